@@ -1,10 +1,12 @@
-import { execFileSync } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { KvService } from '../../src/api/generated/services.js'
 import { RangeRequest } from '../../src/wire/index.js'
 import { clusterFlags, initialClusterOf, type Seat } from '../support/cluster-processes.js'
 import {
   type CertificateFiles,
+  entryPoint,
   type ServerProcess,
   startEtcd,
   startMember,
@@ -38,6 +40,9 @@ export interface BenchSubject {
   start(directory: string, wishes?: StartWishes): Promise<RunningServer>
   /** Starts it as one member of a cluster; resolves when it says that it serves. */
   startOneOf(seats: readonly Seat[], seat: Seat): Promise<ServerProcess>
+  /** Makes a data directory from a snapshot, with its own tool. */
+  restore(snapshot: string, dataDirectory: string): Promise<unknown>
+  readonly hasTopics: boolean
 }
 
 /** Our member, with further flags of its command line, started as its first line says. */
@@ -64,6 +69,8 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
         dataDirectory: seat.dataDirectory,
         flags: [...clusterFlags(seat, seats), ...flags],
       }),
+    restore: (snapshot, dataDirectory) => restoreWith(entryPoint, snapshot, dataDirectory),
+    hasTopics: true,
   }
 }
 
@@ -97,7 +104,16 @@ export function etcdSubject(): BenchSubject {
         initialCluster: initialClusterOf(seats),
         dataDirectory: seat.dataDirectory,
       }),
+    restore(snapshot, dataDirectory) {
+      const tool = etcdVersion()?.includes(' 3.4.') ? 'etcdctl' : 'etcdutl'
+      return restoreWith(tool, snapshot, dataDirectory)
+    },
+    hasTopics: false,
   }
+}
+
+function restoreWith(tool: string, snapshot: string, dataDirectory: string): Promise<unknown> {
+  return promisify(execFile)(tool, ['snapshot', 'restore', snapshot, '--data-dir', dataDirectory])
 }
 
 /** Undefined: there is no etcd on the PATH. */

@@ -220,6 +220,13 @@ describe('the bench', () => {
     longTestMs,
   )
 
+  test('fills the rows of topics that are created', async () => {
+    const { markdown, failures } = await smallBench('level', 'topics: create', 0)
+    expect(failures).toEqual([])
+    const figure = expect.stringMatching(/^[\d,.]+/)
+    expect(figures(markdown)).toEqual([figure, figure])
+  })
+
   test('takes its servers and their data along when a signal ends it', async () => {
     await using folder = await temporaryFolder('bench-test')
     await using bench = await StartedProcess.start({

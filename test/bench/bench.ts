@@ -11,7 +11,9 @@ import { callSteps, type EmptyServer } from './rows/call-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
+import { processorTimeMs } from './rows/process-usage.js'
 import { ThreeMembers } from './rows/three-members.js'
+import { topicSteps } from './rows/topic-rows.js'
 import { outcomeText, renderTable } from './table.js'
 import { keepProcessorsBusy, UndisturbedMeasurements } from './undisturbed-measurements.js'
 
@@ -22,7 +24,7 @@ export interface BenchOptions {
   readonly rounds: number
   /** Size of the data set; 0: none. */
   readonly keys: number
-  /** Only rows that contain this text, counting the section's name and a colon as part of the row's. */
+  /** Only rows that contain one of these texts, with `|` between them. The section's name and a colon are part of a row's. */
   readonly rows: string
   /** How many puts a member missed that comes back to the other two. */
   readonly missedPuts: number
@@ -42,10 +44,14 @@ export interface BenchReport {
   readonly failures: readonly string[]
 }
 
-const startRow: BenchRow = { name: 'start to ready, empty', unit: 'ms' }
+const startRows: readonly BenchRow[] = [
+  { name: 'start to ready, empty', unit: 'ms' },
+  { name: 'processor time of a start', unit: 'ms' },
+]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
 const clusterSection = 'three members'
+const topicSection = 'topics'
 
 /**
  * Drives every server in turn, round after round: row by row where each row has servers of its own, so that
@@ -60,6 +66,7 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
     await bench.access()
     await bench.data()
     await bench.cluster()
+    await bench.topics()
     options.tell(`round ${round} of ${options.rounds} done`)
   }
   return bench.report()
@@ -84,8 +91,8 @@ class Bench {
 
   /** Each row starts from an empty server, so that no row pays for another's data. */
   async calls(): Promise<void> {
-    if (this.#chosen(callSection, startRow)) {
-      await this.#inTurn([startRow], (subject) => startOnce(subject))
+    if (startRows.some((row) => this.#chosen(callSection, row))) {
+      await this.#inTurn(startRows, (subject) => startOnce(subject))
     }
     for (const step of this.#select(callSection, callSteps)) {
       await this.#inTurn(step.rows, (subject) => this.#onEmptyServer(subject, step))
@@ -113,16 +120,25 @@ class Bench {
     }
   }
 
+  async topics(): Promise<void> {
+    for (const step of this.#select(topicSection, topicSteps)) {
+      for (const subject of this.#options.subjects.filter(({ hasTopics }) => hasTopics)) {
+        await this.#attempt(subject, step.rows, () => this.#onThreeMembers(subject, step))
+      }
+    }
+  }
+
   report(): BenchReport {
     const { keys, subjects } = this.#options
     const sections = [
-      { section: callSection, rows: [startRow, ...rowsOf(callSteps)] },
+      { section: callSection, rows: [...startRows, ...rowsOf(callSteps)] },
       { section: accessSection, rows: rowsOf(accessSteps) },
       {
         section: this.#dataSection,
         rows: keys === 0 ? [] : rowsOf([...halfwaySteps(keys), ...dataSteps(keys)]),
       },
       { section: clusterSection, rows: rowsOf(clusterSteps(this.#options)) },
+      { section: topicSection, rows: rowsOf(topicSteps) },
     ]
     const columns = subjects.map(({ name }) => ({
       name,
@@ -140,7 +156,7 @@ class Bench {
   }
 
   #chosen(section: string, row: BenchRow): boolean {
-    return `${section}: ${row.name}`.includes(this.#options.rows)
+    return this.#options.rows.split('|').some((text) => `${section}: ${row.name}`.includes(text))
   }
 
   #select<Subject>(section: string, steps: readonly Step<Subject>[]): Step<Subject>[] {
@@ -257,8 +273,9 @@ async function startOnce(subject: BenchSubject): Promise<readonly Outcome[]> {
   const started = performance.now()
   const server = await subject.start(folder.path)
   const figure = performance.now() - started
+  const usedMs = await processorTimeMs(server.pid)
   await server.stop()
-  return [{ figure }]
+  return [{ figure }, { figure: usedMs }]
 }
 
 async function putOnce(endpoint: string): Promise<void> {

@@ -10,8 +10,8 @@ const usage = `Usage: npm run bench -- [options]
   --seconds N         measured seconds of each row in each round (default 5)
   --warm-up N         seconds of load before each measurement (default 1)
   --keys N            keys of 256 bytes in the data set (default 1000000; 0: none)
-  --rows TEXT         only rows that contain TEXT; "empty server", "TLS and users", "data set"
-                      and "three members" choose a section
+  --rows TEXT         only rows that contain TEXT, or one of several with | between them; "empty server",
+                      "TLS and users", "data set", "three members" and "topics" choose a section
   --missed N          puts that a member missed which comes back to the other two (default 100000)
   --kills N           how often the leader of three is killed in each round (default 3)
   --column L: FLAGS   a column L for our member started with FLAGS; may be repeated

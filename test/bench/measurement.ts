@@ -1,4 +1,4 @@
-import type { LatencySummary } from './load/latencies.js'
+import { Latencies, type LatencySummary } from './load/latencies.js'
 
 export interface Measurement {
   /** In the unit of its row. */
@@ -40,4 +40,21 @@ export function median(figures: readonly number[]): number {
   return Number.isInteger(middle)
     ? ((sorted[middle - 1] ?? Number.NaN) + (sorted[middle] ?? Number.NaN)) / 2
     : (sorted[Math.floor(middle)] ?? Number.NaN)
+}
+
+export async function durationMs(work: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now()
+  await work()
+  return performance.now() - startedMs
+}
+
+/** Runs `work` again and again for the time of a row, once at least. The figure is its median duration (ms). */
+export async function repeated(work: () => Promise<unknown>, time: RunTime): Promise<Measurement> {
+  const measureFromMs = performance.now() + time.warmUpSeconds * 1000
+  while (performance.now() < measureFromMs) await work()
+  const latencies = new Latencies()
+  do latencies.record(await durationMs(work))
+  while (performance.now() < measureFromMs + time.measureSeconds * 1000)
+  const latency = latencies.summary()
+  return { figure: latency.p50Ms, latency }
 }

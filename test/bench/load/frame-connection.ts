@@ -3,6 +3,7 @@ import { connect as connectTls } from 'node:tls'
 
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const frameHeaderBytes = 9
+const maxFrameBytes = 16_384
 const endStream = 0x1
 const endHeaders = 0x4
 const frame = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 }
@@ -99,7 +100,7 @@ export class FrameConnection {
     body[0] = 0
     body.writeUInt32BE(message.length, 1)
     body.set(message, 5)
-    const bytes = frameOf(frame.data, end ? endStream : 0, streamId, body)
+    const bytes = dataFrames(streamId, body, end)
     if (this.#sendWindow >= body.length && this.#waiting.length === 0) {
       this.#sendWindow -= body.length
       this.#write(bytes)
@@ -193,7 +194,7 @@ export class FrameConnection {
     this.#sendWindow += bytes
     const waiting = this.#waiting
     this.#waiting = []
-    // Messages here are far below half a window, so a positive one has room for the next.
+    // Messages here are below half a window, so a positive one has room for the next.
     while (waiting.length > 0 && this.#sendWindow > initialWindowBytes / 2) waiting.shift()?.()
     this.#waiting = waiting
   }
@@ -207,6 +208,14 @@ function frameOf(type: number, flags: number, streamId: number, payload: Buffer)
   bytes.writeUInt32BE(streamId, 5)
   bytes.set(payload, frameHeaderBytes)
   return bytes
+}
+
+function dataFrames(streamId: number, body: Buffer, end: boolean): Buffer {
+  if (body.length <= maxFrameBytes) return frameOf(frame.data, end ? endStream : 0, streamId, body)
+  return Buffer.concat([
+    frameOf(frame.data, 0, streamId, body.subarray(0, maxFrameBytes)),
+    dataFrames(streamId, body.subarray(maxFrameBytes), end),
+  ])
 }
 
 function windowUpdate(bytes: number): Buffer {

@@ -29,22 +29,38 @@ export interface H2loadOptions extends RunTime, CallAccess {
  * level, or so many on that of gRPC that the answers are too short altogether
  */
 export async function h2load(options: H2loadOptions): Promise<Measurement> {
+  const length = Buffer.alloc(grpcHeaderBytes)
+  length.writeUInt32BE(options.message.length, 1)
+  const body = Buffer.concat([length, options.message])
+  const flags = [
+    ...['-H', 'content-type: application/grpc', '-H', 'te: trailers'],
+    ...(options.token === undefined ? [] : ['-H', `token: ${options.token}`]),
+  ]
+  return drive(options, body, flags, await oneAnswerBytes(options))
+}
+
+/** The same for a message in JSON, over HTTP/1.1. There the status of HTTP tells whether a call failed. */
+export function h2loadJson(options: H2loadOptions): Promise<Measurement> {
+  return drive(options, options.message, ['--h1'], 0)
+}
+
+async function drive(
+  options: H2loadOptions,
+  body: Buffer,
+  flags: readonly string[],
+  answerBytes: number,
+): Promise<Measurement> {
   await using folder = await temporaryFolder(
     'bench',
     existsSync(memoryFolder) ? memoryFolder : undefined,
   )
-  const answerBytes = await oneAnswerBytes(options)
-  const body = join(folder.path, 'message')
+  const bodyFile = join(folder.path, 'message')
   const log = join(folder.path, 'log')
-  const length = Buffer.alloc(grpcHeaderBytes)
-  length.writeUInt32BE(options.message.length, 1)
-  await writeFile(body, Buffer.concat([length, options.message]))
+  await writeFile(bodyFile, body)
   const { stdout } = await run('h2load', [
     ...['-c', `${options.connections}`, '-m', `${options.streams}`],
     ...['-D', `${options.measureSeconds}`, `--warm-up-time=${options.warmUpSeconds}`],
-    ...['-d', body, '-H', 'content-type: application/grpc', '-H', 'te: trailers'],
-    ...(options.token === undefined ? [] : ['-H', `token: ${options.token}`]),
-    `--log-file=${log}`,
+    ...['-d', bodyFile, ...flags, `--log-file=${log}`],
     `${options.tls ? 'https' : 'http'}://127.0.0.1:${options.port}${options.path}`,
   ])
   const figure = readReport(stdout, answerBytes)

@@ -1,4 +1,5 @@
 import {
+  AppendRequest,
   Compare,
   CompareResult,
   CompareTarget,
@@ -45,4 +46,15 @@ export function txnMessage(): Buffer {
 
 export function leaseGrantMessage(): Buffer {
   return LeaseGrantRequest.encode(LeaseGrantRequest.create({ ttl: 3600 }))
+}
+
+export function appendMessage(topic: string, records: number): Buffer {
+  return AppendRequest.encode(AppendRequest.create({ topic, records: Array(records).fill(value) }))
+}
+
+/** A put or a range of the first key, as the gateway takes it. */
+export function jsonMessage(call: 'put' | 'range'): Buffer {
+  const key = distinctKey(0).toString('base64')
+  const fields = call === 'put' ? { key, value: value.toString('base64') } : { key }
+  return Buffer.from(JSON.stringify(fields))
 }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { AuthService } from '../../../src/api/generated/services.js'
 import {
@@ -19,6 +18,7 @@ import { h2load } from '../load/h2load.js'
 import { durationOf, openLoopOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
 import { median, type Outcome, type RunTime, type Step } from '../measurement.js'
+import { processorTimeMs } from './process-usage.js'
 
 /** What the steps start servers of, and what drives them. */
 export interface AccessBench {
@@ -164,14 +164,6 @@ async function timedPuts(
   const calls = (figure * (performance.now() - startedAt)) / 1000
   const usedMs = (await processorTimeMs(pid)) - beforeMs
   return { callsPerSecond: figure, microseconds: (usedMs * 1000) / calls }
-}
-
-/** What a process has used of all processors; needs Linux, whose unit here is a hundredth of a second. */
-async function processorTimeMs(pid: number): Promise<number> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'latin1')
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const [user, system] = [fields[11], fields[12]].map(Number)
-  return ((user ?? Number.NaN) + (system ?? Number.NaN)) * 10
 }
 
 /** Starts log-ins at a steady rate, whatever the answers do. */

@@ -1,7 +1,13 @@
 import type { LoadGenerator } from '../load/generator.js'
-import { h2load } from '../load/h2load.js'
+import { h2load, h2loadJson } from '../load/h2load.js'
 import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
-import { leaseGrantMessage, putMessage, rangeMessage, txnMessage } from '../load/messages.js'
+import {
+  jsonMessage,
+  leaseGrantMessage,
+  putMessage,
+  rangeMessage,
+  txnMessage,
+} from '../load/messages.js'
 import type { Step } from '../measurement.js'
 
 /** A server with one key, and what drives it. */
@@ -44,6 +50,21 @@ const distinctKeySteps: CallStep[] = shapes.map(({ connections, streams, label }
     ),
   ],
 }))
+
+const gatewaySteps: CallStep[] = (['put', 'range'] as const).flatMap((call) =>
+  shapes.slice(0, 3).map(({ label, ...shape }) => ({
+    rows: [{ name: `${call}, JSON over HTTP/1.1, ${label}`, unit: 'calls/s' }],
+    measure: async ({ port }, time) => [
+      await h2loadJson({
+        port,
+        path: `/v3/kv/${call}`,
+        message: jsonMessage(call),
+        ...shape,
+        ...time,
+      }),
+    ],
+  })),
+)
 
 const leaseGrantStep: CallStep = {
   rows: [{ name: 'lease grant, 100 connections', unit: 'calls/s' }],
@@ -92,6 +113,7 @@ const watchStep: CallStep = {
 export const callSteps: readonly CallStep[] = [
   ...oneKeySteps,
   ...distinctKeySteps,
+  ...gatewaySteps,
   leaseGrantStep,
   keepAliveStep,
   watchStep,

@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Seat } from '../../support/cluster-processes.js'
 import { waitFor } from '../../support/wait-for.js'
 import { h2load } from '../load/h2load.js'
 import type { Shape } from '../load/job.js'
 import { closedLoopOf, fillOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
 import { type Measurement, median, type Step } from '../measurement.js'
-import type { ThreeMembers } from './three-members.js'
+import { processorTimeMs } from './process-usage.js'
+import { portOf, type ThreeMembers } from './three-members.js'
 
 type ClusterStep = Step<ThreeMembers>
 
@@ -41,6 +41,7 @@ export function clusterSteps({ missedPuts, leaderKills }: ClusterSizes): readonl
     startStep,
     ...shapes.map((shape) => sameCallStep(put, 'the leader', shape)),
     ...shapes.map(distinctPutStep),
+    processorTimeStep,
     sameCallStep(put, 'a follower', hundred),
     sameCallStep(range, 'the leader', hundred),
     sameCallStep(range, 'a follower', hundred),
@@ -79,6 +80,29 @@ function distinctPutStep({ label, ...shape }: Shape & { readonly label: string }
       ),
     ],
   }
+}
+
+const processorTimeStep: ClusterStep = {
+  rows: ['the leader', 'a follower'].map((place) => ({
+    name: `processor time of ${place} for a put, distinct keys, ${hundred.label}`,
+    unit: 'µs',
+  })),
+  async measure(members, time) {
+    const leader = await members.leader()
+    const pids = [leader, await members.follower()].map((seat) => members.pidOf(seat))
+    const putFrom = async (first: number) => {
+      const job = closedLoopOf({ kind: 'ascending puts', first }, hundred, time)
+      await members.generator.measure(portOf(leader), job)
+      const { raftIndex } = await members.status(leader)
+      return { puts: raftIndex, usedMs: await Promise.all(pids.map(processorTimeMs)) }
+    }
+    // The first load makes the members warm.
+    const before = await putFrom(0)
+    const after = await putFrom(before.puts)
+    return after.usedMs.map((usedMs, at) => ({
+      figure: ((usedMs - (before.usedMs[at] as number)) * 1000) / (after.puts - before.puts),
+    }))
+  },
 }
 
 /** Measures at one place. @throws Error when another member leads afterwards */
@@ -155,8 +179,4 @@ async function firstWriteAt(members: ThreeMembers): Promise<number> {
     await pause(betweenTriesMs)
   }
   return writtenAt
-}
-
-function portOf({ endpoint }: Seat): number {
-  return Number(endpoint.split(':').at(-1))
 }

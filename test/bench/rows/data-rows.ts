@@ -1,8 +1,12 @@
+import { WatchService } from '../../../src/api/generated/services.js'
+import { WatchCreateRequest, WatchRequest } from '../../../src/wire/index.js'
+import { RawClient } from '../../support/raw-client.js'
 import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
-import type { BenchRow, Step } from '../measurement.js'
+import { distinctKey } from '../load/messages.js'
+import { type BenchRow, repeated, type Step } from '../measurement.js'
 import type { DataSet } from './data-set.js'
 import { compactionStep, longJobSteps } from './long-job-rows.js'
-import { residentMemory } from './resident-memory.js'
+import { residentMemory } from './process-usage.js'
 
 type DataStep = Step<DataSet>
 
@@ -33,6 +37,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     compactionStep(keys),
     ...putSteps(keys, ', behind a compaction'),
     watchStep(Math.min(mostWatchers, keys)),
+    metricsStep(Math.min(mostWatchers, keys)),
     keepAliveStep(Math.min(mostLeases, keys)),
     memoryStep('after all rows', keys),
   ]
@@ -140,6 +145,34 @@ function watchStep(watchers: number): DataStep {
       }),
     ],
   }
+}
+
+function metricsStep(watchers: number): DataStep {
+  return {
+    rows: [{ name: `/metrics beside ${count(watchers)} watchers`, unit: 'ms' }],
+    async measure({ endpoint }, time) {
+      const client = new RawClient(endpoint)
+      try {
+        const stream = client.open(WatchService.watch)
+        for (let index = 0; index < watchers; index++) {
+          const createRequest = WatchCreateRequest.create({ key: distinctKey(index) })
+          stream.send(WatchRequest.create({ createRequest }))
+        }
+        await stream.at(watchers - 1)
+        const scrapes = await repeated(() => scrape(endpoint), time)
+        stream.cancel()
+        return [scrapes]
+      } finally {
+        client.close()
+      }
+    },
+  }
+}
+
+async function scrape(endpoint: string): Promise<void> {
+  const response = await fetch(`http://${endpoint}/metrics`)
+  const text = await response.text()
+  if (!response.ok) throw new Error(`/metrics answered ${response.status}: ${text}`)
 }
 
 /** As many renewals a second as there are leases. */

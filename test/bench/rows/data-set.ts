@@ -6,7 +6,7 @@ import type { Measurement } from '../measurement.js'
 /** A server with many keys, which can be stopped and started. */
 export class DataSet {
   readonly generator: LoadGenerator
-  readonly #subject: BenchSubject
+  readonly subject: BenchSubject
   readonly #directory: string
   #server: RunningServer
   #loaded = 0
@@ -17,7 +17,7 @@ export class DataSet {
     generator: LoadGenerator,
     server: RunningServer,
   ) {
-    this.#subject = subject
+    this.subject = subject
     this.#directory = directory
     this.generator = generator
     this.#server = server
@@ -55,7 +55,7 @@ export class DataSet {
   async restart(): Promise<number> {
     await this.#server.stop()
     const started = performance.now()
-    this.#server = await this.#subject.start(this.#directory)
+    this.#server = await this.subject.start(this.#directory)
     return performance.now() - started
   }
 

@@ -1,5 +1,9 @@
+import { createWriteStream } from 'node:fs'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { KvService, MaintenanceService } from '../../../src/api/generated/services.js'
+import { readSnapshot } from '../../../src/client/index.js'
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -7,11 +11,13 @@ import {
   RangeRequest,
 } from '../../../src/wire/index.js'
 import { RawClient } from '../../support/raw-client.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { closedLoopOf, durationOf, fillOf, openLoopOf } from '../load/jobs.js'
 import { distinctKey } from '../load/messages.js'
-import type { Outcome, RunTime, Step } from '../measurement.js'
+import { durationMs, type Outcome, type RunTime, type Step } from '../measurement.js'
 import { bareDiskStep } from './bare-disk-row.js'
 import type { DataSet } from './data-set.js'
+import { memoryGrowthMib } from './process-usage.js'
 
 const putsPerSecond = 500
 const longestJobMs = 3_600_000
@@ -41,8 +47,13 @@ export function longJobSteps(keys: number): readonly Step<DataSet>[] {
     },
     { name: `HashKV of ${all} keys`, timed: true, run: hashes },
     deletion(keys),
+    { name: `snapshot of ${all} keys`, timed: true, run: timedSnapshot },
   ]
-  return [bareDiskStep(putsPerSecond), ...jobs.map((job) => besideStep(job, keys))]
+  return [
+    bareDiskStep(putsPerSecond),
+    ...jobs.map((job) => besideStep(job, keys)),
+    restoreStep(all),
+  ]
 }
 
 /** The one of them that removes what others compare. */
@@ -97,6 +108,40 @@ async function hashes(data: DataSet, time: RunTime): Promise<number | { omitted:
       if (elapsedMs >= time.measureSeconds * 1000) return elapsedMs / done
     }
   })
+}
+
+async function timedSnapshot(data: DataSet): Promise<number> {
+  await using folder = await temporaryFolder('bench')
+  return await durationMs(() => saveSnapshot(data, join(folder.path, 'snapshot')))
+}
+
+async function saveSnapshot({ endpoint }: DataSet, path: string): Promise<void> {
+  async function* blobs() {
+    const signal = AbortSignal.timeout(longestJobMs)
+    for await (const { blob } of readSnapshot([endpoint], {}, signal)) yield blob
+  }
+  await pipeline(blobs(), createWriteStream(path, { highWaterMark: 2 ** 20, flush: true }))
+}
+
+function restoreStep(keys: string): Step<DataSet> {
+  return {
+    rows: [
+      { name: `memory that a snapshot of ${keys} keys takes`, unit: 'MiB' },
+      { name: `restore of a snapshot of ${keys} keys`, unit: 'ms' },
+      { name: `first start from a snapshot of ${keys} keys`, unit: 'ms' },
+    ],
+    async measure(data) {
+      const { subject, pid } = data
+      await using folder = await temporaryFolder('bench')
+      const file = join(folder.path, 'snapshot')
+      const memoryMib = await memoryGrowthMib(pid, () => saveSnapshot(data, file))
+      const restoreMs = await durationMs(() => subject.restore(file, join(folder.path, 'data')))
+      const starting = subject.start(folder.path)
+      const startMs = await durationMs(() => starting)
+      await (await starting).stop()
+      return [{ figure: memoryMib }, { figure: restoreMs }, { figure: startMs }]
+    },
+  }
 }
 
 function deletion(keys: number): LongJob {

@@ -83,6 +83,14 @@ export class ThreeMembers implements AsyncDisposable {
     return follower
   }
 
+  clientOf(seat: Seat): RawClient {
+    return this.#member(seat).client
+  }
+
+  pidOf(seat: Seat): number {
+    return this.#member(seat).server.process.pid
+  }
+
   status(seat: Seat): Promise<StatusResponse> {
     return this.#member(seat).client.call(MaintenanceService.status, StatusRequest.create())
   }
@@ -129,4 +137,8 @@ export class ThreeMembers implements AsyncDisposable {
     if (member === undefined) throw new Error(`${seat.name} does not run`)
     return member
   }
+}
+
+export function portOf({ endpoint }: Seat): number {
+  return Number(endpoint.split(':').at(-1))
 }

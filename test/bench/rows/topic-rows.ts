@@ -1,0 +1,124 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { TopicsService } from '../../../src/api/generated/services.js'
+import {
+  CreateTopicRequest,
+  DeleteTopicRequest,
+  DescribeTopicRequest,
+  type Partition,
+} from '../../../src/wire/index.js'
+import type { Seat } from '../../support/cluster-processes.js'
+import { waitFor } from '../../support/wait-for.js'
+import { h2load } from '../load/h2load.js'
+import { appendMessage } from '../load/messages.js'
+import { durationMs, repeated, type Step } from '../measurement.js'
+import { processorTimeMs, residentMemory } from './process-usage.js'
+import { portOf, type ThreeMembers } from './three-members.js'
+
+type TopicStep = Step<ThreeMembers>
+
+const name = 'orders'
+const timeoutMs = 60_000
+/** Groups rest after a few heartbeats, and V8 gives memory back when the process has been idle for a while. */
+const settlingMs = 20_000
+
+const createStep: TopicStep = {
+  rows: [{ name: 'create, 12 partitions, until all have leaders', unit: 'ms' }],
+  async measure(members, time) {
+    let topics = 0
+    return [await repeated(() => create(members, `topic-${topics++}`, 12), time)]
+  },
+}
+
+const createRateStep: TopicStep = {
+  rows: [{ name: 'create, 1 partition, 10 at a time', unit: 'topics/s' }],
+  async measure(members, time) {
+    let topics = 0
+    const creator = () => repeated(() => create(members, `topic-${topics++}`, 1), time)
+    const tookMs = await durationMs(() => Promise.all(Array.from({ length: 10 }, creator)))
+    return [{ figure: (topics * 1000) / tookMs }]
+  },
+}
+
+const manyPartitionsStep: TopicStep = {
+  rows: [
+    { name: '1,000 partitions: create', unit: 'ms' },
+    { name: '1,000 partitions: processor time of an idle member', unit: '% of a core' },
+    { name: '1,000 partitions: resident memory of an idle member', unit: 'MiB' },
+    { name: '1,000 partitions: delete', unit: 'ms' },
+  ],
+  async measure(members, { measureSeconds }) {
+    const pid = members.pidOf(await members.leader())
+    const createMs = await durationMs(() => create(members, name, 1000))
+    await pause(settlingMs)
+    const beforeMs = await processorTimeMs(pid)
+    await pause(measureSeconds * 1000)
+    const percent = ((await processorTimeMs(pid)) - beforeMs) / (measureSeconds * 10)
+    const { anonymousMib, fileBackedMib } = await residentMemory(pid)
+    const deleteMs = await durationMs(() => deleteTopic(members))
+    return [createMs, percent, anonymousMib + fileBackedMib, deleteMs].map((figure) => ({ figure }))
+  },
+}
+
+/** The member that dies leads the cluster too, so the new leaders can be recorded only after another election. */
+const failoverStep: TopicStep = {
+  rows: [{ name: 'member killed until its 100 partitions have new leaders', unit: 'ms' }],
+  async measure(members) {
+    await create(members, name, 300)
+    const seat = await members.leader()
+    const { leader: killedId } = await members.status(seat)
+    const haveLeaders = async () => {
+      const request = DescribeTopicRequest.create({ name })
+      const { topic } = await anyClient(members).call(TopicsService.describeTopic, request)
+      return topic?.partitions.every(({ leaderId }) => ![0n, killedId].includes(leaderId)) === true
+    }
+    await members.kill(seat)
+    return [{ figure: await durationMs(() => waitFor('new leaders', haveLeaders, timeoutMs)) }]
+  },
+}
+
+const appendSteps: TopicStep[] = [
+  { records: 1, connections: 1, streams: 1, label: 'one record, 1 connection' },
+  { records: 1, connections: 100, streams: 1, label: 'one record, 100 connections' },
+  { records: 100, connections: 1, streams: 16, label: '100 records, 1 connection x 16 streams' },
+].map(({ records, label, ...shape }) => ({
+  rows: [{ name: `append, ${label}`, unit: 'records/s' }],
+  async measure(members, time) {
+    const [partition] = await create(members, name, 1)
+    const leader = partition?.replicas.find(({ brokerId }) => brokerId === partition.leaderId)
+    const seat = members.running.find((each) => each.name === leader?.name)
+    if (seat === undefined) throw new Error('the partition has no leader')
+    const call = { path: TopicsService.append.path, message: appendMessage(name, records) }
+    const measured = await h2load({ port: portOf(seat), ...call, ...shape, ...time })
+    return [{ ...measured, figure: measured.figure * records }]
+  },
+}))
+
+/** Topics with three replicas on three members. Records have 256 bytes. */
+export const topicSteps: readonly TopicStep[] = [
+  createStep,
+  createRateStep,
+  manyPartitionsStep,
+  failoverStep,
+  ...appendSteps,
+]
+
+async function create(
+  members: ThreeMembers,
+  name: string,
+  partitions: number,
+): Promise<readonly Partition[]> {
+  const request = CreateTopicRequest.create({ name, partitions, replicationFactor: 3 })
+  const created = await anyClient(members).call(TopicsService.createTopic, request, timeoutMs)
+  if (created.warnings.length > 0) throw new Error(created.warnings.join('; '))
+  return created.topic?.partitions ?? []
+}
+
+async function deleteTopic(members: ThreeMembers): Promise<void> {
+  const request = DeleteTopicRequest.create({ name })
+  const { failures } = await anyClient(members).call(TopicsService.deleteTopic, request, timeoutMs)
+  if (failures.length > 0) throw new Error(failures.join('; '))
+}
+
+function anyClient(members: ThreeMembers) {
+  return members.clientOf(members.running[0] as Seat)
+}
