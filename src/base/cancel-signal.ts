@@ -17,6 +17,16 @@ export interface CancelSignal {
   removeEventListener(type: 'abort', listener: CancelListener): void
 }
 
+export function isSignal(value: unknown): value is CancelSignal {
+  if (typeof value !== 'object' || value === null) return false
+  const { aborted, addEventListener, removeEventListener } = value as Partial<CancelSignal>
+  return (
+    typeof aborted === 'boolean' &&
+    typeof addEventListener === 'function' &&
+    typeof removeEventListener === 'function'
+  )
+}
+
 /** A {@link CancelSignal} that its owner can abort. */
 export class CancelSource implements CancelSignal {
   aborted = false

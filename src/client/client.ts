@@ -145,13 +145,19 @@ export class Client<Value = string> implements AsyncDisposable {
   async put(key: string, value: Value, options: PutOptions = {}): Promise<number> {
     checkOptions(options, 'ttlSeconds', 'ifRevision', 'signal')
     const { ttlSeconds, signal } = options
-    const bytes = this.#values.encode(value)
-    if (ttlSeconds === undefined) return this.#put(key, bytes, 0n, options)
+    const request = PutRequest.create({
+      key: textBytes(key, 'the key'),
+      value: this.#values.encode(value),
+    })
+    if (ttlSeconds === undefined) return this.#put(key, request, options)
     const { id } = await this.#calls.leaseGrant({ ttl: Math.ceil(ttlSeconds) }, { signal })
     try {
-      return await this.#put(key, bytes, id, options)
+      return await this.#put(key, { ...request, lease: id }, options)
     } catch (error) {
-      if (hasCode(error, 'revision-mismatch')) await this.#calls.leaseRevoke({ id }, { signal })
+      // After other errors the key may be there, and needs its lease.
+      if (hasCode(error, 'revision-mismatch', 'key-not-provided', 'request-too-large')) {
+        await this.#calls.leaseRevoke({ id }, { signal })
+      }
       throw error
     }
   }
@@ -238,9 +244,6 @@ export class Client<Value = string> implements AsyncDisposable {
   #watch(range: KeyRange, options: WatchOptions = {}): Subscription<Change<Value>> {
     checkOptions(options, 'from', 'signal')
     const { from, signal } = options
-    if (from !== undefined && !(Number.isSafeInteger(from) && from > 0)) {
-      throw new TypeError(`from must be a revision, not ${from}`)
-    }
     const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0 })
     const stop = (): void => watch.close()
     return new Subscription(this.#changesOf(watch), {
@@ -270,11 +273,9 @@ export class Client<Value = string> implements AsyncDisposable {
 
   async #put(
     key: string,
-    value: Buffer,
-    lease: bigint,
+    request: PutRequest,
     { signal, ifRevision }: WriteOptions,
   ): Promise<number> {
-    const request = PutRequest.create({ key: textBytes(key, 'the key'), value, lease })
     const header =
       ifRevision === undefined
         ? (await this.#calls.put(request, { signal })).header

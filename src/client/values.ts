@@ -1,3 +1,5 @@
+import { inspect } from 'node:util'
+import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 
 /** Turns the values of a client into bytes and back. */
@@ -42,14 +44,38 @@ export function jsonValues<Value>(): ValueCodec<Value> {
   }
 }
 
+type OptionRule = readonly [expected: string, holds: (value: unknown) => boolean]
+
+const optionRules: Readonly<Record<string, OptionRule>> = {
+  ttlSeconds: [
+    'a number above 0',
+    (value) => typeof value === 'number' && isWhole(Math.ceil(value), 1),
+  ],
+  ifRevision: ['a revision or 0', (value) => isWhole(value, 0)],
+  from: ['a revision', (value) => isWhole(value, 1)],
+  signal: ['an AbortSignal', isSignal],
+}
+
+function isWhole(value: unknown, least: number): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= least
+}
+
 /**
- * From JavaScript, an option with a wrong name would have no effect, and nobody would know.
- * @throws TypeError that names an option which is not among `known`
+ * From JavaScript, an option with a wrong name or value would do what was not meant, and nobody would know.
+ * @throws TypeError that names an option which is not among `known`, or whose value is wrong
  */
-export function checkOptions(options: object, ...known: readonly string[]): void {
-  for (const name of Object.keys(options)) {
-    if (known.includes(name)) continue
-    throw new TypeError(`${name}: is not an option here; there are ${known.join(', ')}`)
+export function checkOptions(options: unknown, ...known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null) {
+    throw new TypeError(`the options must be an object with ${known.join(', ')}`)
+  }
+  for (const [name, value] of Object.entries(options)) {
+    if (!known.includes(name)) {
+      throw new TypeError(`${name}: is not an option here; there are ${known.join(', ')}`)
+    }
+    const [expected, holds] = optionRules[name] ?? []
+    if (value !== undefined && holds?.(value) === false) {
+      throw new TypeError(`${name} must be ${expected}, not ${inspect(value, { depth: -1 })}`)
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import { type CancelSignal, CancelSource, isSignal } from '../base/cancel-signal.js'
 import { MetastoreError } from '../base/errors.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink } from '../watch/index.js'
@@ -282,16 +282,6 @@ class ProgramSignal {
       return error
     }
   }
-}
-
-function isSignal(value: unknown): value is CancelSignal {
-  if (typeof value !== 'object' || value === null) return false
-  const { aborted, addEventListener, removeEventListener } = value as Partial<CancelSignal>
-  return (
-    typeof aborted === 'boolean' &&
-    typeof addEventListener === 'function' &&
-    typeof removeEventListener === 'function'
-  )
 }
 
 /** Says what is wrong with a value. {@link ArgumentReader} adds the path to it. */
