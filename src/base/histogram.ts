@@ -16,6 +16,12 @@ export class Histogram {
     this.counts = new Array(bounds.length + 1).fill(0)
   }
 
+  /** How many values are in the classes that begin at `least` or above. Default: all. */
+  countAbove(least = 0): number {
+    const counted = this.counts.filter((_, at) => (this.bounds[at - 1] ?? 0) >= least)
+    return counted.reduce((sum, count) => sum + count, 0)
+  }
+
   add(value: number): void {
     const { bounds, counts } = this
     let at = 0

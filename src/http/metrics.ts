@@ -18,6 +18,8 @@ export interface MetricsSources {
     | 'clusterVersion'
     | 'proposals'
     | 'operations'
+    | 'keyCount'
+    | 'compactedRevision'
   >
   readonly versions: { readonly api: string }
   readonly calls: Pick<CallStarter, 'methods'>
@@ -130,6 +132,12 @@ export class MetricsPage {
     gauge('etcd_server_quota_backend_bytes', 'What may be stored; +Inf: there is no quota.', () =>
       storage().quotaBytes > 0 ? storage().quotaBytes : Number.POSITIVE_INFINITY,
     )
+    gauge('etcd_debugging_mvcc_keys_total', 'Keys that there are.', () => store.keyCount)
+    gauge(
+      'etcd_debugging_mvcc_compact_revision',
+      'The last compaction.',
+      () => store.compactedRevision,
+    )
     gauge('metastore_leases', 'Leases that have not ended.', () => storage().leases)
     gauge('metastore_backup_age_seconds', 'How old the newest backup by schedule is.', () => {
       const { lastBackupMs } = this.#sources.work
@@ -163,6 +171,13 @@ export class MetricsPage {
       'etcd_mvcc_txn_total',
       'Transactions of several operations.',
       () => operations.transactions,
+    )
+    const lease = 'etcd_debugging_lease'
+    counter(`${lease}_granted_total`, 'Leases granted.', () => operations.succeeded('leaseGrant'))
+    counter(`${lease}_revoked_total`, 'Leases revoked.', () => operations.succeeded('leaseRevoke'))
+    counter(`${lease}_renewed_total`, 'Keepalives taken here.', () => operations.keepAlives)
+    counter('etcd_server_slow_apply_total', 'Commands that took over 0.1 s to be applied.', () =>
+      operations.applyDurations.reduce((sum, { seconds }) => sum + seconds.countAbove(0.1), 0),
     )
     const { unary, stream } = this.#sources.work.clientRequests
     counter('etcd_server_client_requests_total', 'Calls by the version that clients name.', () =>

@@ -182,6 +182,11 @@ export class KeyValueState implements History, SweepTarget {
     return this.#committed.compactedRevision
   }
 
+  /** Keys that are not deleted. */
+  get keyCount(): number {
+    return this.#index.liveCount
+  }
+
   /** The storage quota and what counts against it (bytes); without a quota both are 0. */
   get quota(): Pick<SetQuota, 'bytes' | 'alarmStays'> & { readonly usedBytes: number } {
     const { quota, compactedRevision } = this.#committed

@@ -16,6 +16,7 @@ export interface ApplyDurations {
 /** What a member counts of the operations that it has applied or read. Each write pays for it. */
 export class OperationCounts {
   ranges = 0
+  keepAlives = 0
   #puts = 0
   #deletes = 0
   #transactions = 0
@@ -49,6 +50,11 @@ export class OperationCounts {
     const list = (histograms: ReadonlyMap<CommandKind, Histogram>, succeeded: boolean) =>
       [...histograms].map(([kind, seconds]) => ({ kind, succeeded, seconds }))
     return [...list(this.#succeeded, true), ...list(this.#refused, false)]
+  }
+
+  /** How many commands of a kind were applied and not refused. */
+  succeeded(kind: CommandKind): number {
+    return this.#succeeded.get(kind)?.countAbove() ?? 0
   }
 
   /** Some commands are now applied, each of which {@link applied} follows, and {@link visible} all of them. */

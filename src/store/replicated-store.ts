@@ -200,6 +200,7 @@ export class ReplicatedStore implements Store {
     init: Partial<LeaseKeepAliveRequest>,
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
+    this.operations.keepAlives++
     return this.#leases.keepAlive(init, options)
   }
 
@@ -331,6 +332,10 @@ export class ReplicatedStore implements Store {
 
   get compactedRevision(): number {
     return this.#parts.state.compactedRevision
+  }
+
+  get keyCount(): number {
+    return this.#parts.state.keyValues.keyCount
   }
 
   /** The writes whose callers wait for a commit, and those since the start that were not committed in time. */

@@ -24,6 +24,7 @@ const publishedSeries = [
   'etcd_disk_backend_commit_duration_seconds_bucket',
   'etcd_disk_wal_fsync_duration_seconds_bucket',
   'etcd_mvcc_db_total_size_in_bytes',
+  'etcd_mvcc_db_total_size_in_use_in_bytes',
   'etcd_network_client_grpc_received_bytes_total',
   'etcd_network_client_grpc_sent_bytes_total',
   'etcd_network_peer_received_bytes_total',
@@ -122,6 +123,28 @@ test('leases are counted as long as they last', async () => {
   expect(await leases()).toBe(1)
   await alone.post('/v3/lease/revoke', { ID: '7' })
   expect(await leases()).toBe(0)
+})
+
+test('keys, the last compaction and what was done with leases are counted', async () => {
+  await using member = await serveHttp()
+  for (const key of ['YQ==', 'YQ==', 'Yg==']) await member.post('/v3/kv/put', { key })
+  await member.post('/v3/kv/compaction', { revision: '3' })
+  for (const id of ['1', '2', '2']) await member.post('/v3/lease/grant', { ID: id, TTL: '600' })
+  await member.post('/v3/lease/keepalive', { ID: '1' })
+  await member.post('/v3/lease/revoke', { ID: '1' })
+  expect(Object.fromEntries(await scrape(member))).toMatchObject({
+    etcd_debugging_mvcc_keys_total: 2,
+    etcd_debugging_mvcc_compact_revision: 3,
+    etcd_debugging_lease_granted_total: 2,
+    etcd_debugging_lease_renewed_total: 1,
+    etcd_debugging_lease_revoked_total: 1,
+  })
+})
+
+test('the event loop and the heap of the process are there too', async () => {
+  const samples = await scrape(alone)
+  expect(samples.get('nodejs_heap_size_used_bytes')).toBeGreaterThan(0)
+  expect(samples.get('nodejs_eventloop_lag_seconds')).toBeGreaterThanOrEqual(0)
 })
 
 test('calls are counted by method and status, however they come', async () => {
