@@ -7,6 +7,7 @@ import {
   type ChangeResult,
   decodeChange,
   type Entry,
+  type LogPosition,
   type LogStatus,
   type MemberChange,
   type MemberId,
@@ -40,7 +41,7 @@ interface ProposalsOptions {
 /**
  * The proposals of this member's callers. Each waits until it can be submitted to a leader, and
  * then until its entry is applied. Both waits have a deadline. A proposal that a leader may have
- * received is never submitted again, because it could take effect twice.
+ * received is submitted again only when it is certain to be lost, so that none takes effect twice.
  */
 export class Proposals {
   private readonly pending: PendingRequests<PendingProposal>
@@ -48,6 +49,7 @@ export class Proposals {
   private waiting: PendingProposal[] = []
   /** The leader has just refused some proposals, so the next ones wait for the next tick. */
   private paused = false
+  private appliedTerm = 0
   /** Proposals that were refused for want of a leader or of time. */
   failedCount = 0
 
@@ -159,10 +161,15 @@ export class Proposals {
     return counter === undefined ? undefined : this.inFlight.get(counter)
   }
 
-  appliedTo(index: number): void {
+  appliedTo({ index, term }: LogPosition): void {
     const { count } = this
     this.inFlight.appliedTo(index)
     this.failedCount += count - this.count
+    if (term === this.appliedTerm) return
+    this.appliedTerm = term
+    const lost = this.inFlight.takeForwardedBefore(term)
+    for (const proposal of lost) proposal.resetToWaiting()
+    this.waiting = lost.concat(this.waiting)
   }
 
   /** A snapshot has replaced the state, and the log up to `index`. */
@@ -278,6 +285,7 @@ export class Proposals {
       payloads.push(data)
       bytes += data.length
       proposal.forwardedTo = to
+      proposal.forwardedTerm = term
       proposal.submitted()
       this.inFlight.add(proposal)
     }
@@ -318,6 +326,8 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   isSubmitted = false
   /** The leader that it was forwarded to; none if it waits, or is in this member's own log. */
   forwardedTo: MemberId = noMember
+  /** The only term in which that leader accepts it. Undefined: it is not forwarded, or may be part of a snapshot. */
+  forwardedTerm: number | undefined = undefined
   /** The leader that it was submitted to has lost its leadership, so the proposal may be lost. */
   leaderFailed = false
   payload: Buffer
@@ -358,10 +368,11 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     this.deadlineMs = this.submitDeadlineMs + this.timeoutMs * (1 - submitShare)
   }
 
-  /** Called when the leader has refused it. It waits for a leader again. */
+  /** Called when the leader has refused or lost it. It waits for a leader again. */
   resetToWaiting(): void {
     this.isSubmitted = false
     this.forwardedTo = noMember
+    this.forwardedTerm = undefined
     this.leaderFailed = false
     this.deadlineMs = this.submitDeadlineMs
   }
@@ -416,10 +427,23 @@ class InFlightProposals {
   }
 
   /**
+   * To be called when an entry of `term` is applied. No entry of an earlier term can follow it in the log, so what was
+   * forwarded then and has not come back is lost.
+   */
+  takeForwardedBefore(term: number): PendingProposal[] {
+    const lost = [...this.byCounter.values()].filter(
+      ({ forwardedTerm = term }) => forwardedTerm < term,
+    )
+    for (const proposal of lost) this.delete(proposal)
+    return lost
+  }
+
+  /**
    * The snapshot does not tell which entries it contains, so these proposals may have taken effect.
    */
   snapshotInstalled(index: number): void {
     this.refuseAppended(index, 'request-timed-out')
+    for (const proposal of this.byCounter.values()) proposal.forwardedTerm = undefined
   }
 
   private refuseAppended(index: number, code: ErrorCode): void {

@@ -449,7 +449,7 @@ class NodeComponents {
       applyConfigurationChanges: (entries) => this.membership.applyChanges(entries),
       onApplied: ({ index, term }) => {
         common.raft.applied(index)
-        this.proposals.appliedTo(index)
+        this.proposals.appliedTo({ index, term })
         this.reads.appliedTo(index)
         this.compactor.afterApply({ index, term })
         this.snapshotSender.startTransfers({ index, term })

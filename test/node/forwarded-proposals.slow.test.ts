@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.js'
 import { codeOf } from '../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
+import { SnapshotGroup } from './snapshot-group.js'
 
 function propose(group: RaftGroup, id: bigint, text: string, options = {}): Promise<unknown> {
   return group.member(id).node.propose(Buffer.from(text), undefined, options)
@@ -158,6 +159,33 @@ test('a proposal that the next leader commits resolves where it was proposed', a
   group.network.heal()
   expect(await group.clock.complete(answer)).toBe('survives')
   expect(await group.settled()).toEqual(['before', 'survives'])
+  await group.close()
+})
+
+test('a proposal that was lost with the leader goes to the next one', async () => {
+  const group = await RaftGroup.start()
+  await group.kill((await group.leader()).id)
+  const answers = group.followers().map(({ id }) => propose(group, id, `of ${id}`))
+  const texts = await group.clock.complete(Promise.all(answers))
+  expect((await group.settled()).toSorted()).toEqual(texts)
+  await group.close()
+})
+
+test('a proposal that may be part of a snapshot does not go to the next leader', async () => {
+  const group = new SnapshotGroup('on-disk')
+  const first = await group.start()
+  await group.write(1)
+  const follower = group.member(await group.follower())
+  const next = [...group.members.keys()].find((id) => id !== first.id && id !== follower.id) ?? 0n
+  for (const id of [first.id, next]) group.network.cut(id, follower.id)
+  const outcome = follower.node.propose(Buffer.from('once'), undefined).catch(({ code }) => code)
+  await group.write(60)
+  await group.clock.complete(first.node.transferLeadership(next))
+  group.network.heal()
+  await group.clock.until(() => follower.machine.rows.length > 60)
+  await group.write(1)
+  expect(await group.clock.complete(outcome)).toBe('leader-failed')
+  expect(follower.machine.rows.filter(({ text }) => text === 'once')).toHaveLength(1)
   await group.close()
 })
 
