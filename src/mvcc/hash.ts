@@ -134,8 +134,10 @@ class ChangeHash {
   }
 
   #add(hash: number, { key: row, value }: Row, isDeletion: boolean): number {
-    this.#name.write(row.slice(1, 9), 0, 'latin1')
-    this.#name.write(row.slice(9, 17), 9, 'latin1')
+    for (let at = 0; at < 8; at++) {
+      this.#name[at] = row.charCodeAt(1 + at)
+      this.#name[9 + at] = row.charCodeAt(9 + at)
+    }
     const nameBytes = isDeletion ? 18 : 17
     return crc32c(value, crc32c(this.#name, hash, 0, nameBytes))
   }

@@ -8,7 +8,7 @@ import { messageWriter } from './writer.js'
 /** Longer parts are copied directly into the result, and not with a writer. */
 const largeBytes = 8 * 1024
 /** A longer response is not copied at all. Its parts are sent one after the other. */
-const mostJoinedBytes = 512 * 1024
+const mostJoinedBytes = 64 * 1024
 
 /** The largest size of the tag and length of a field, and of all fields of a response except its keys. */
 const mostFieldHeadBytes = 6
@@ -142,7 +142,7 @@ export class KeyValueFieldWriter {
       size += 2 + length
       for (let rest = length; rest > 127; rest >>>= 7) size++
     }
-    this.bytes = Buffer.allocUnsafeSlow(size)
+    this.bytes = Buffer.allocUnsafe(size)
   }
 
   /** Begins the next field, and returns the index in {@link bytes} where its KeyValue belongs. */

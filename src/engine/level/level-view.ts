@@ -27,7 +27,7 @@ const maxBackgroundChunkRows = 256
 /** The log waits for these scans, so they read more at once. It takes about 2 ms. */
 const maxAppliedChunkRows = 1024
 /** So few single rows are read at once: that takes less time than to wait for another thread. */
-const maxBlockingRows = 4
+const maxBlockingRows = 16
 /** Single rows that another thread reads before other scans have their turn. */
 const maxRowsAtOnce = 256
 /** An iterator that holds more memory than this has to release it before it is closed. */
@@ -110,10 +110,14 @@ export class LevelView implements EngineView {
       const readChunk = () => {
         // The view may have been closed while other tasks ran.
         if (this.#closed) throw closedError('view')
-        return this.#snapshot.getMany(keys)
+        return this.#snapshot.getManyStored(keys)
       }
-      read.push(...(await this.#tasks.run(readChunk)))
+      const stored = await this.#tasks.run(readChunk)
       if (this.#closed) throw closedError('view')
+      // Checked outside of the task, so that the next one reads meanwhile.
+      for (const [at, value] of stored.entries()) {
+        read.push(value && this.#checksum.decode(keys[at] as ByteString, value))
+      }
     }
     let next = 0
     return values.map((value) => (value === null ? read[next++] : value))
@@ -171,16 +175,12 @@ export class SharedSnapshot {
     return stored === undefined ? undefined : this.#checksum.decode(key, stored)
   }
 
-  /** Reads without blocking the event loop. @throws MetastoreError `data-corrupt`, `disk-failed` */
-  async getMany(keys: ByteString[]): Promise<Values> {
+  /** Reads values with their checksums, without blocking the event loop. @throws MetastoreError `data-corrupt`, `disk-failed` */
+  async getManyStored(keys: ByteString[]): Promise<Values> {
     try {
-      const stored =
-        this.#options === undefined
-          ? await this.#database.getMany(keys)
-          : await this.#database.getMany<string, Buffer>(keys, this.#options)
-      return stored.map(
-        (value, index) => value && this.#checksum.decode(keys[index] as string, value),
-      )
+      return this.#options === undefined
+        ? await this.#database.getMany(keys)
+        : await this.#database.getMany<string, Buffer>(keys, this.#options)
     } catch (thrown) {
       throw readFailure(thrown)
     }

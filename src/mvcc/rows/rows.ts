@@ -46,12 +46,20 @@ export const authRow = 'e'
 export const rolePrefix = 't'
 export const userPrefix = 'u'
 
-/** The place of most changes. */
-const firstPlace = orderedNumber(0)
-
-/** Change number `sub` of the request that made revision `main`. */
+/**
+ * Change number `sub` of the request that made revision `main`: the prefix, and both as {@link orderedNumber}. The name is
+ * made in one piece, because V8 has to copy a joined string before it can compare it.
+ */
 export function changeRow(main: number, sub: number): ByteString {
-  return changePrefix + orderedNumber(main) + (sub === 0 ? firstPlace : orderedNumber(sub))
+  const high = Math.floor(main / 0x1_0000_0000)
+  // biome-ignore format: one line for four bytes
+  return String.fromCharCode(
+    changePrefix.charCodeAt(0),
+    high >>> 24, (high >>> 16) & 255, (high >>> 8) & 255, high & 255,
+    main >>> 24, (main >>> 16) & 255, (main >>> 8) & 255, main & 255,
+    0, 0, 0, 0,
+    sub >>> 24, (sub >>> 16) & 255, (sub >>> 8) & 255, sub & 255,
+  )
 }
 
 /** The changes of the revisions from `from` on, before `end`. */

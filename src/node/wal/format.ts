@@ -160,7 +160,7 @@ export interface FrameKey {
   readonly salt: number
 }
 
-/** 1: frames have a CRC-32C. 2: a CRC-32, which Node computes several times faster; for logs with much data. */
+/** 1: frames have a CRC-32C. 2: a CRC-32, which Node computes several times faster. New logs have 2. */
 export type FormatVersion = 1 | 2
 
 function checksum(bytes: Buffer, { formatVersion, salt }: FrameKey, start: number, end: number) {
