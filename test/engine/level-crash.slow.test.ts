@@ -5,7 +5,6 @@ import type { Clock } from '../../src/base/clock.js'
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
 import { LevelEngine } from '../../src/engine/index.js'
-import { linkFolder } from '../../src/engine/level/level-folders.js'
 import { cases } from '../support/effort.js'
 import {
   BatchGate,
@@ -82,7 +81,7 @@ async function imageOf(live: string): Promise<string> {
     const copy = join(await folders.make(), 'image')
     await mkdir(copy)
     const copied = (await readdir(live))
-      .filter((name) => name !== 'LOCK' && name !== linkFolder)
+      .filter((name) => name !== 'LOCK')
       .map((name) => copyFile(join(live, name), join(copy, name)).catch(() => 'gone'))
     const results = await Promise.all(copied)
     if (!results.includes('gone') && (await manifestOf(live)) === before) return copy

@@ -20,7 +20,6 @@ import {
   openLevelDatabase,
   RowChecksum,
 } from './level-database.js'
-import { HardLinks } from './level-folders.js'
 import { LevelView, SharedSnapshot } from './level-view.js'
 import { Overlay } from './overlay.js'
 import { FolderSize, SpaceReclaimer } from './space-reclaimer.js'
@@ -69,7 +68,6 @@ export class LevelEngine implements Engine {
   readonly #writer: BatchWriter
   readonly #verifier: TableVerifier
   readonly #folderSize: FolderSize
-  readonly #hardLinks: HardLinks
   readonly #reclaimer: SpaceReclaimer
   readonly #maxOverlayBytes: number
   readonly #overlay = new Overlay()
@@ -98,7 +96,6 @@ export class LevelEngine implements Engine {
     this.#verifier = verifier
     this.#snapshot = new SharedSnapshot(database, checksum)
     this.#folderSize = new FolderSize(database, options.folder, options.clock ?? systemClock)
-    this.#hardLinks = new HardLinks(options.folder, options.clock ?? systemClock)
     this.#reclaimer = new SpaceReclaimer(database, options.reclaimStepBytes)
     this.#maxOverlayBytes = options.maxOverlayBytes ?? defaultMaxOverlayBytes
     this.#position = last.position
@@ -129,7 +126,6 @@ export class LevelEngine implements Engine {
       const checksum = new RowChecksum()
       const last = await readLastBatch(database, checksum, folder)
       const engine = new LevelEngine(database, checksum, last, verifier, options)
-      await engine.#hardLinks.start()
       await engine.#folderSize.measure()
       verifier.start((error) => engine.#failed(error))
       return engine
@@ -200,7 +196,6 @@ export class LevelEngine implements Engine {
 
   async reclaim(range: RowRange, signal?: CancelSignal): Promise<void> {
     await this.flush()
-    this.#hardLinks.filesMayChange()
     await this.#reclaimer.reclaim(range.gte, range.lt ?? internalPrefix, signal)
   }
 
@@ -219,7 +214,6 @@ export class LevelEngine implements Engine {
     await this.#reclaimer.close()
     await this.#verifier.close()
     await this.#folderSize.settled()
-    await this.#hardLinks.close()
     await this.#database.close()
   }
 
@@ -246,7 +240,6 @@ export class LevelEngine implements Engine {
 
   #batchDurable(position: number): void {
     this.#overlay.finishBatch()
-    this.#hardLinks.filesMayChange()
     if (position === this.#durablePosition) return
     this.#durablePosition = position
     this.#durableListener(position)
