@@ -30,6 +30,7 @@ export function keysRoutes(store: Store): Route[] {
     ),
     storeRoute(KeysService.changes, (request, options) => store.changes(request, options)),
     storeRoute(KeysService.search, (request, options) => search(store, request, options)),
+    storeRoute(KeysService.leased, (request, options) => store.leased(limitOf(request), options)),
   ]
 }
 

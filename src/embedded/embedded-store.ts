@@ -72,7 +72,7 @@ type CheckedMethod =
  * when it is called, so the program may change the object afterwards. For a wrong argument a method rejects with a
  * TypeError that names it, and writes nothing. All other errors are of type MetastoreError, with a code.
  */
-export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'cluster'> {
+export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Reads a range in key order, in several responses of about 1 MiB. All of them show the store at the same revision.

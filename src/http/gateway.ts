@@ -79,6 +79,7 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'metastore/keys/page': 'Page',
     'metastore/keys/changes': 'Changes',
     'metastore/keys/search': 'Search',
+    'metastore/keys/leased': 'Leased',
   },
   'metastore.v1.Topics': {
     'metastore/brokers/register': 'RegisterBroker',

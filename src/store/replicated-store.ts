@@ -28,6 +28,7 @@ import {
   type HashKVRequest,
   type HashKVResponse,
   type HashResponse,
+  type LeasedResponse,
   type LeaseGrantRequest,
   type LeaseGrantResponse,
   type LeaseKeepAliveRequest,
@@ -51,6 +52,7 @@ import { Changes } from './changes.js'
 import type { ClusterService } from './cluster.js'
 import type { Compactions } from './compaction.js'
 import type { LeaseService } from './leases/lease-service.js'
+import { readLeased } from './leases/leased-keys.js'
 import { Alarms, Downgrades, Hashes, Snapshots } from './maintenance.js'
 import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './members.js'
 import type { OperationCounts } from './operation-counts.js'
@@ -156,6 +158,10 @@ export class ReplicatedStore implements Store {
 
   changes(init: Partial<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse> {
     return this.#changes.read(init, options)
+  }
+
+  leased(limit: number, options?: CallOptions): Promise<LeasedResponse> {
+    return readLeased(this.#parts, limit, options)
   }
 
   put(init: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {

@@ -28,6 +28,7 @@ import type {
   HashKVRequest,
   HashKVResponse,
   HashResponse,
+  LeasedResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
   LeaseKeepAliveRequest,
@@ -183,6 +184,8 @@ export interface Store {
    * part of the history, and says where the next one goes on.
    */
   changes(request: Partial<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse>
+  /** Up to `limit` leases with their keys, and as many names of locks and elections, without what the caller may not read. */
+  leased(limit: number, options?: CallOptions): Promise<LeasedResponse>
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
   deleteRange(
     request: Partial<DeleteRangeRequest>,

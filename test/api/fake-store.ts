@@ -16,6 +16,7 @@ import {
   DowngradeResponse,
   HashKVResponse,
   HashResponse,
+  LeasedResponse,
   LeaseGrantResponse,
   LeaseKeepAliveResponse,
   LeaseLeasesResponse,
@@ -143,6 +144,10 @@ export class FakeStore implements Store {
 
   changes(request: object, options?: CallOptions): Promise<ChangesResponse> {
     return this.#answer('changes', request, options, ChangesResponse.create({ header }))
+  }
+
+  leased(limit: number, options?: CallOptions): Promise<LeasedResponse> {
+    return this.#answer('leased', { limit }, options, LeasedResponse.create({ header }))
   }
 
   put(request: object, options?: CallOptions): Promise<PutResponse> {

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { KeysService } from '../../src/api/generated/services.js'
 import { seededRandom } from '../../src/base/random.js'
-import { ListKeysRequest, PageRequest, SearchRequest } from '../../src/wire/index.js'
+import { LeasedRequest, ListKeysRequest, PageRequest, SearchRequest } from '../../src/wire/index.js'
 import { testHost } from '../support/hosts.js'
 import { bytes } from '../support/requests.js'
-import { turnOnAuth } from '../support/users.js'
+import { logIn, turnOnAuth } from '../support/users.js'
 import { type ServedStore, serveStore } from './served-store.js'
 
 let served: ServedStore
@@ -114,6 +114,46 @@ test('nobody lists keys that he may not read', async () => {
   await turnOnAuth(other.store)
   const request = ListKeysRequest.create({ prefix: bytes('b') })
   expect(await other.client.unary(KeysService.list, request)).toMatchObject({
+    failure: { message: 'etcdserver: user name is empty' },
+  })
+})
+
+test('locks are found on any lease, and every list of leased keys has its bound', async () => {
+  await using other = await serveStore({ host: testHost })
+  const { store, client } = other
+  const put = (key: string, lease: bigint) => store.put({ key: bytes(key), lease })
+  const read = (limit: number) => client.call(KeysService.leased, LeasedRequest.create({ limit }))
+  for (const id of [1n, 2n, 0xabn]) await store.leaseGrant({ id, ttl: 600 })
+  await Promise.all(Array.from({ length: 2500 }, (_, index) => put(`plain-${index}`, 1n)))
+  for (const key of ['lock/ab', 'lead/ab', 'none/1']) await put(key, 0xabn)
+  const found = await read(2)
+  expect(found.leases.map(({ lease, keys, count }) => [lease, keys.length, count])).toEqual([
+    [1n, 20, 2500],
+    [2n, 0, 0],
+  ])
+  expect(found).toMatchObject({
+    count: 3,
+    queues: [bytes('lead'), bytes('lock')],
+    moreQueues: false,
+  })
+  expect(await read(1)).toMatchObject({ queues: [bytes('lead')], moreQueues: true })
+})
+
+test('a user hears only of the leases and locks whose keys he may read', async () => {
+  await using other = await serveStore({ host: testHost })
+  const { store, client } = other
+  for (const id of [1n, 2n, 3n]) await store.leaseGrant({ id, ttl: 600 })
+  for (const [key, lease] of Object.entries({ 'a/1': 1n, 'b/1': 1n, 'b/2': 2n })) {
+    await store.put({ key: bytes(key), lease })
+  }
+  await turnOnAuth(store)
+  expect(await store.leased(10, { caller: await logIn(store, 'ann', 'hers') })).toMatchObject({
+    leases: [{ lease: 1n, keys: [bytes('a/1')], count: 1 }],
+    count: 1,
+    queues: [bytes('a')],
+  })
+  expect((await store.leased(10, { caller: await logIn(store, 'root', 'secret') })).count).toBe(3)
+  expect(await client.unary(KeysService.leased, LeasedRequest.create())).toMatchObject({
     failure: { message: 'etcdserver: user name is empty' },
   })
 })

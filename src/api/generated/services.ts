@@ -77,6 +77,8 @@ import {
   HealthCheckResponse,
   LeaderRequest,
   LeaderResponse,
+  LeasedRequest,
+  LeasedResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
   LeaseKeepAliveRequest,
@@ -488,6 +490,12 @@ export const KeysService = {
     kind: 'unary',
     request: SearchRequest,
     response: SearchResponse,
+  },
+  leased: {
+    path: '/metastore.v1.Keys/Leased',
+    kind: 'unary',
+    request: LeasedRequest,
+    response: LeasedResponse,
   },
 } as const satisfies Service
 

@@ -18,6 +18,7 @@ import {
 } from '../../wire/index.js'
 import { Refusal } from '../refusal.js'
 import { readRows } from '../rows/row-reader.js'
+import type { KeyRange } from '../rows/rows.js'
 import { authRow, rolePrefix, roleRow, rowsWithPrefix, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { KeySet } from './key-set.js'
@@ -169,6 +170,13 @@ export class AuthTable {
     if (!this.#enabled || caller.hasAllRights === true) return
     this.requireToken(caller)
     for (const right of rights) this.#requireRight(caller.user, right)
+  }
+
+  /** For who leaves out what is forbidden, and has {@link require}d a user before. */
+  mayRead({ user, hasAllRights }: Caller, keys: KeyRange): boolean {
+    if (!this.#enabled || hasAllRights === true) return true
+    const rights = user ? this.#rightsOf(user) : undefined
+    return rights !== undefined && (rights.isRoot || rights.readable.covers(keys))
   }
 
   /** @throws MetastoreError where the caller has shown a token, and it does not hold */

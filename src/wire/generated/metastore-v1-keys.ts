@@ -596,3 +596,190 @@ function writeSearchResponse(message: SearchResponse, writer: Writer): void {
     writer.message(10, mark)
   }
 }
+
+export interface LeasedRequest {
+  limit: number
+}
+
+export const LeasedRequest: MessageCodec<LeasedRequest> = {
+  name: 'metastore.v1.LeasedRequest',
+  create: (init = {}) => ({
+    limit: init.limit ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeLeasedRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readLeasedRequest(new Reader(bytes)),
+  read: readLeasedRequest,
+  write: writeLeasedRequest,
+}
+
+function readLeasedRequest(reader: Reader): LeasedRequest {
+  let limit = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        limit = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    limit,
+  }
+}
+
+function writeLeasedRequest(message: LeasedRequest, writer: Writer): void {
+  if (message.limit !== 0) writer.int64(8, message.limit)
+}
+
+export interface LeasedResponse {
+  header: ResponseHeader | undefined
+  leases: readonly LeasedKeys[]
+  count: number
+  queues: readonly Buffer[]
+  moreQueues: boolean
+}
+
+export const LeasedResponse: MessageCodec<LeasedResponse> = {
+  name: 'metastore.v1.LeasedResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    leases: init.leases ?? [],
+    count: init.count ?? 0,
+    queues: init.queues ?? [],
+    moreQueues: init.moreQueues ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeLeasedResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readLeasedResponse(new Reader(bytes)),
+  read: readLeasedResponse,
+  write: writeLeasedResponse,
+}
+
+function readLeasedResponse(reader: Reader): LeasedResponse {
+  let header: ResponseHeader | undefined
+  const leases: LeasedKeys[] = []
+  let count = 0
+  const queues: Buffer[] = []
+  let moreQueues = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 18: {
+        const outer = reader.enter()
+        leases.push(readLeasedKeys(reader))
+        reader.leave(outer)
+        break
+      }
+      case 24:
+        count = reader.int64()
+        break
+      case 34:
+        queues.push(reader.bytes())
+        break
+      case 40:
+        moreQueues = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    leases,
+    count,
+    queues,
+    moreQueues,
+  }
+}
+
+function writeLeasedResponse(message: LeasedResponse, writer: Writer): void {
+  if (message.moreQueues) writer.bool(40, message.moreQueues)
+  for (let index = message.queues.length - 1; index >= 0; index--) {
+    writer.bytes(34, message.queues[index] as Buffer)
+  }
+  if (message.count !== 0) writer.int64(24, message.count)
+  for (let index = message.leases.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeLeasedKeys(message.leases[index] as LeasedKeys, writer)
+    writer.message(18, mark)
+  }
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface LeasedKeys {
+  lease: bigint
+  keys: readonly Buffer[]
+  count: number
+}
+
+export const LeasedKeys: MessageCodec<LeasedKeys> = {
+  name: 'metastore.v1.LeasedKeys',
+  create: (init = {}) => ({
+    lease: init.lease ?? 0n,
+    keys: init.keys ?? [],
+    count: init.count ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeLeasedKeys(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readLeasedKeys(new Reader(bytes)),
+  read: readLeasedKeys,
+  write: writeLeasedKeys,
+}
+
+function readLeasedKeys(reader: Reader): LeasedKeys {
+  let lease = 0n
+  const keys: Buffer[] = []
+  let count = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        lease = reader.signedId()
+        break
+      case 18:
+        keys.push(reader.bytes())
+        break
+      case 24:
+        count = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    lease,
+    keys,
+    count,
+  }
+}
+
+function writeLeasedKeys(message: LeasedKeys, writer: Writer): void {
+  if (message.count !== 0) writer.int64(24, message.count)
+  for (let index = message.keys.length - 1; index >= 0; index--) {
+    writer.bytes(18, message.keys[index] as Buffer)
+  }
+  if (message.lease !== 0n) writer.id(8, message.lease)
+}
