@@ -1,4 +1,4 @@
-import type { Browser, Page, Route } from 'playwright-core'
+import type { Browser, Locator, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServedMember } from '../support/served-member.js'
 import { launchBrowser, serveKeys, visit } from './browser.js'
@@ -13,6 +13,8 @@ beforeAll(async () => {
   served = await serveKeys({
     'config/web/port': '8080',
     'config/web/host': 'web.example',
+    json: '{"name": "text", "size": 42}',
+    yaml: 'name: text\n# remark\n',
     readme: 'all about it',
     [`markup/${markup}`]: markup,
   })
@@ -37,6 +39,44 @@ function valueBox(page: Page, key: string) {
 async function hear(page: Page, text: string): Promise<void> {
   await page.getByRole('status').getByText(text).waitFor()
 }
+
+/** Red, green and blue, each up to 255. */
+async function colourOf(shown: Locator, property = 'color'): Promise<number[]> {
+  const colour: string = await shown.evaluate(
+    (element, name) => element.ownerDocument.defaultView.getComputedStyle(element)[name],
+    property,
+  )
+  return (colour.match(/\d+/g) ?? []).map(Number)
+}
+
+describe('colours', () => {
+  test.each([
+    ['json', ['"name"', '"text"', '42']],
+    ['yaml', ['name', 'text', '# remark']],
+  ])('each kind of word in %s has its own', async (key, words) => {
+    await using visitor = await visit(browser, `${served.url}/#/keys/${key}`)
+    const value = valueBox(visitor.page, key)
+    const parts = [value, ...words.map((word) => value.getByText(word, { exact: true }))]
+    const colours = () => Promise.all(parts.map(async (part) => String(await colourOf(part))))
+    // The editor shows a text first, and colours it when it has time.
+    await expect
+      .poll(async () => new Set(await colours()).size, { timeout: 20_000 })
+      .toBe(parts.length)
+  })
+
+  test('the page and its editor are dark where the system is', async () => {
+    await using visitor = await visit(browser, `${served.url}/#/keys/readme`)
+    const { page } = visitor
+    const shades = async () => {
+      const ground = await colourOf(page.locator('html'), 'backgroundColor')
+      const text = await colourOf(valueBox(page, 'readme'))
+      return [ground, text].map((colour) => (Math.max(...colour) < 128 ? 'dark' : 'light'))
+    }
+    expect(await shades()).toEqual(['light', 'dark'])
+    await page.emulateMedia({ colorScheme: 'dark' })
+    expect(await shades()).toEqual(['dark', 'light'])
+  })
+})
 
 describe('keys', () => {
   test('a value is found in the tree, changed and saved', async () => {
@@ -79,6 +119,40 @@ describe('keys', () => {
     await bob.page.getByRole('button', { name: 'Save mine' }).click()
     await hear(bob.page, 'Saved.')
     expect(await stored('shared')).toBe('of Bob')
+  })
+
+  test('a save is refused where somebody else writes while it is on its way', async () => {
+    const put = (value: string) =>
+      served.member.store.put({ key: Buffer.from('raced'), value: Buffer.from(value) })
+    await put('old')
+    await using visitor = await visit(browser, `${served.url}/#/keys/raced`)
+    const { page } = visitor
+    await page.route('**/kv/txn', async (save) => {
+      await put('theirs')
+      await save.continue()
+    })
+    await valueBox(page, 'raced').fill('mine')
+    const answered = page.waitForResponse('**/kv/txn')
+    await page.getByRole('button', { name: 'Save' }).click()
+    await answered
+    expect(await stored('raced')).toBe('theirs')
+    const difference = page.getByRole('textbox', { name: 'Difference' })
+    expect(await difference.innerText()).toMatch(/theirs\s+mine/)
+    await page.getByRole('button', { name: 'Take theirs' }).click()
+    expect(await valueBox(page, 'raced').innerText()).toBe('theirs')
+  })
+
+  test('a typed prefix leaves the keys that begin so, in the tree and in the list', async () => {
+    await using visitor = await visit(browser, `${served.url}/#/keys`)
+    const { page } = visitor
+    await page.getByRole('searchbox').pressSequentially('config/web/h')
+    for (const name of ['Tree', 'List']) {
+      await page.getByRole('button', { name }).click()
+      await page.getByRole('treeitem', { name: 'host' }).waitFor()
+      expect(await page.getByRole('treeitem').count()).toBe(1)
+    }
+    await page.getByRole('searchbox').fill('web/h')
+    await page.getByText('No key begins so.').waitFor()
   })
 
   test('a new key is made, deleted, and brought back', async () => {
@@ -179,6 +253,23 @@ describe('the past', () => {
     await page.getByRole('button', { name: 'Restore this value' }).click()
     await hear(page, 'Restored.')
     expect(await stored('past')).toBe('first')
+  })
+
+  test('each version shows what is different from the one before', async () => {
+    for (const line of ['one', 'two', 'three']) {
+      await served.member.store.put({
+        key: Buffer.from('lines'),
+        value: Buffer.from(`kept\n${line}`),
+      })
+    }
+    await using visitor = await visit(browser, `${served.url}/#/history/lines`)
+    const { page } = visitor
+    const marked = (role: 'deletion' | 'insertion') => page.getByRole(role).allTextContents()
+    await page.getByRole('insertion').waitFor()
+    expect([await marked('deletion'), await marked('insertion')]).toEqual([['two'], ['three']])
+    await page.getByRole('button', { name: 'Changed' }).last().click()
+    await page.getByRole('deletion').getByText('one').waitFor()
+    expect(await marked('insertion')).toEqual(['two'])
   })
 
   test('a deleted key is found among the changes, and comes back', async () => {
