@@ -1,6 +1,12 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
+import {
+  type Browser,
+  type BrowserContextOptions,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core'
 import { expect } from 'vitest'
 import { serveMember } from '../support/served-member.js'
 
@@ -61,6 +67,23 @@ export async function visit(
       expect(complaints).toEqual([])
     },
   }
+}
+
+/** Somebody whose clock {@link passTimeUntil} can move. */
+export async function visitWithClock(browser: Browser, url: string): Promise<Visitor> {
+  const visitor = await visit(browser, 'about:blank')
+  await visitor.page.clock.install()
+  await visitor.page.goto(url)
+  return visitor
+}
+
+/** Moves the page's clock on, so that it asks for news at once, until it shows something. */
+export async function passTimeUntil(shown: Locator): Promise<void> {
+  const look = async () => {
+    await shown.page().clock.runFor(2000)
+    return shown.isVisible()
+  }
+  await expect.poll(look, { timeout: 20_000, message: String(shown) }).toBe(true)
 }
 
 /** A member with some keys. */

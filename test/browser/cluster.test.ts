@@ -1,10 +1,12 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { MetastoreCluster } from '../../src/testing/metastore-cluster.js'
+import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { daysFromNow, selfSigned, writeIdentity } from '../support/certificates.js'
+import { bytes } from '../support/requests.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
-import { turnOnAuth } from '../support/users.js'
-import { launchBrowser, serveKeys, visit } from './browser.js'
+import { grant, turnOnAuth } from '../support/users.js'
+import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 let browser: Browser
 
@@ -27,8 +29,6 @@ test('the first page says how the cluster is', async () => {
   await page.getByText('north leads in term').waitFor()
   await page.getByText('certificate for clients ends in 30 days').waitFor()
   await page.getByRole('definition').getByText('2', { exact: true }).waitFor()
-  await served.member.store.leaseGrant({ id: 7n, ttl: 600 })
-  await page.getByText('Leases1', { exact: true }).waitFor()
   const writes = page.getByRole('figure', { name: 'Writes a second' })
   await writes.getByText('0', { exact: true }).waitFor()
   let isWriting = true
@@ -39,6 +39,40 @@ test('the first page says how the cluster is', async () => {
   await writes.getByText(/^[1-9]/).waitFor()
   isWriting = false
   await writing
+})
+
+test('the first page plots latencies, size, leases, and watchers with the slow ones', async () => {
+  await using served = await serveKeys({}, '--metrics', 'extensive')
+  const { store } = served.member
+  await using visitor = await visitWithClock(browser, served.url)
+  const plot = (name: string) => visitor.page.getByRole('figure', { name })
+  await plot('Leases').getByText('0', { exact: true }).waitFor()
+  await store.leaseGrant({ ttl: 600 })
+  const stream = store.watch({ send: () => false })
+  for (const key of ['large', 'calm']) stream.create({ key: bytes(key) })
+  for (const fill of 'abc')
+    await store.put({ key: bytes('large'), value: Buffer.alloc(2 ** 20, fill) })
+  await passTimeUntil(plot('Leases').getByRole('img', { name: 'at most 1 in' }))
+  await passTimeUntil(plot('Size').getByText(/^3.* MiB$/))
+  await passTimeUntil(plot('Watchers').getByText('1 behind'))
+  await plot('Watchers').getByText('2', { exact: true }).waitFor()
+  for (const name of ['Time to answer', 'Time to apply']) {
+    await passTimeUntil(plot(name).getByText(/[1-9].* [mµ]s$/))
+  }
+  stream.close()
+})
+
+test('the first page tells of an alarm for as long as it is raised', async () => {
+  await using served = await serveKeys({}, '--name', 'north')
+  const { store } = served.member
+  const alarm = { alarm: AlarmType.NOSPACE, memberId: store.header().memberId }
+  await store.alarm({ ...alarm, action: AlarmAction.ACTIVATE })
+  await using visitor = await visitWithClock(browser, served.url)
+  const { page } = visitor
+  await page.getByRole('heading', { name: 'Needs attention' }).waitFor()
+  await page.getByRole('alert').getByText('The quota is used up (north)').waitFor()
+  await store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE })
+  await passTimeUntil(page.getByRole('heading', { name: 'All is well' }))
 })
 
 test('the first page names a member that does not answer', async () => {
@@ -118,6 +152,49 @@ test('leases count down, and a lock says who has it', async () => {
   await page.getByRole('button', { name: 'Delete 1 too?' }).click()
   await page.getByText('Nobody has one.').waitFor()
   expect((await store.range({ key })).kvs).toEqual([])
+})
+
+test('a lock says who holds it and who waits in which order, however many leases there are', async () => {
+  await using served = await serveKeys({})
+  const { store } = served.member
+  await Promise.all(Array.from({ length: 120 }, () => store.leaseGrant({ ttl: 300 })))
+  for (const lease of [0xcn, 0xan, 0xbn]) {
+    await store.leaseGrant({ id: lease, ttl: 600 })
+    await store.put({ key: bytes(`printer/${lease.toString(16)}`), lease })
+  }
+  await using visitor = await visitWithClock(browser, `${served.url}/#/leases`)
+  const { page } = visitor
+  await page.getByText('100 of 123').waitFor()
+  const places = page.getByRole('list', { name: 'Queue of printer' }).getByRole('listitem')
+  expect(await places.allTextContents()).toEqual([
+    'holds lease c',
+    'waits lease a',
+    'waits lease b',
+  ])
+  await store.leaseRevoke({ id: 0xcn })
+  await passTimeUntil(places.filter({ hasText: 'holds lease a' }))
+})
+
+test('a user sees the leases and elections of his keys, though there are others', async () => {
+  await using served = await serveKeys({})
+  const { store } = served.member
+  for (const id of [1n, 2n]) await store.leaseGrant({ id, ttl: 600 })
+  const leases = { 'a/1': 1n, 'half/1': 1n, 'secret/1': 1n, 'secret/2': 2n }
+  for (const [key, lease] of Object.entries(leases)) {
+    await store.put({ key: bytes(key), value: bytes('worker'), lease })
+  }
+  await turnOnAuth(store)
+  await grant(store, 'a', 'half/1')
+  await using visitor = await visit(browser, `${served.url}/#/leases`)
+  const { page } = visitor
+  await page.getByLabel('User').fill('ann')
+  await page.getByLabel('Password').fill('hers')
+  await page.getByRole('button', { name: 'Log in' }).click()
+  await page.getByRole('link', { name: 'half/1' }).waitFor()
+  const queues = page.getByRole('list', { name: 'Queue of' })
+  expect(await queues.allTextContents()).toEqual(['leads worker'])
+  expect(await page.getByRole('meter').count()).toBe(1)
+  expect(await page.getByText('secret').count()).toBe(0)
 })
 
 test('from another machine, the page changes nothing until somebody allows it', async () => {

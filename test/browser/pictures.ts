@@ -116,12 +116,14 @@ async function addWork(cluster: MetastoreCluster): Promise<void> {
   await client.put('config/web', JSON.stringify(web, null, 2))
   await client.delete('features/new-checkout')
   await client.put('sessions/ann', 'here', { ttlSeconds: 1800 })
-  for (const [id, worker] of [
-    [0x51n, 'worker-1'],
-    [0x52n, 'worker-2'],
+  for (const [id, name, worker] of [
+    [0x694d7a1c03e2b851n, 'leaders/nightly-job', 'worker-1'],
+    [0x1f0b66d2c94a7e52n, 'leaders/nightly-job', 'worker-2'],
+    [0x32c85e907ab1d453n, 'locks/migration', ''],
+    [0x5ae3019bf6427c54n, 'locks/migration', ''],
   ] as const) {
     await store.leaseGrant({ id, ttl: 600 })
-    const key = Buffer.from(`leaders/nightly-job/${id.toString(16)}`)
+    const key = Buffer.from(`${name}/${id.toString(16)}`)
     await store.put({ key, value: Buffer.from(worker), lease: id })
   }
   const call = (path: string, request: object) =>

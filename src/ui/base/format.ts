@@ -16,7 +16,7 @@ export function formatBytes(bytes: number): string {
 }
 
 export function formatMs(value: number): string {
-  return `${short.format(value)} ms`
+  return value < 1 ? `${short.format(value * 1000)} µs` : `${short.format(value)} ms`
 }
 
 /** As etcdctl writes the ids of members and leases. */

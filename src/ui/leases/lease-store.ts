@@ -1,13 +1,15 @@
 import { type Bytes, fromBase64, prefixRange } from '../base/bytes.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
-import type { Server } from '../base/server.js'
+import { CallError, type Server } from '../base/server.js'
 
 export interface Lease {
   readonly id: string
   readonly grantedSeconds: number
   /** By the reader's clock. */
   readonly endsAtMs: number
+  /** The first few. */
   readonly keys: readonly Bytes[]
+  readonly keyCount: number
 }
 
 /** A lock or an election: who is first in the queue has it. */
@@ -22,68 +24,104 @@ export interface Place {
   readonly key: Bytes
   /** What a candidate proclaims; empty for a lock. */
   readonly value: Bytes
+  readonly lease: string
 }
 
-/** Each of them takes a call. */
-const maxLeases = 100
-const maxQueues = 50
+/** Of leases, and of queues. Each of them takes a call. */
+const limit = 100
 const maxPlaces = 10
 
 export interface Leases {
   readonly leases: readonly Lease[]
   readonly queues: readonly Queue[]
-  /** How many there are in all. */
+  readonly hasMoreQueues: boolean
+  /** How many leases there are in all. */
   readonly count: number
 }
 
+interface LeasedKeys {
+  readonly lease: string
+  readonly keys?: readonly string[]
+  readonly count?: string
+}
+
+interface LeasedResponse {
+  readonly leases?: readonly LeasedKeys[]
+  readonly count?: string
+  readonly queues?: readonly string[]
+  readonly more_queues?: boolean
+}
+
+/** etcd's own list of leases does not do: it is refused as a whole where one key may not be read. */
 export async function readLeases(server: Server): Promise<Leases> {
-  const { leases: all = [] } = await server.call<{ leases?: { ID: string }[] }>('lease/leases')
-  const read = all.slice(0, maxLeases).map(({ ID }) => readLease(server, ID))
-  const known = (await Promise.all(read)).filter((lease) => lease !== undefined)
-  const leases = known.filter((lease) => !isOwn(lease))
-  const names = new Set(leases.flatMap(queuesOf))
-  const queues = [...names].slice(0, maxQueues).map((name) => readQueue(server, name))
-  const count = leases.length + Math.max(0, all.length - maxLeases)
-  return { leases, queues: await Promise.all(queues), count }
+  const found = await server.call<LeasedResponse>('metastore/keys/leased', { limit })
+  const { leases: listed = [], queues: names = [] } = found
+  const [read, queues] = await Promise.all([
+    Promise.all(
+      listed.filter((lease) => !isOfMember(lease)).map((lease) => readLease(server, lease)),
+    ),
+    Promise.all(
+      names
+        .map(fromBase64)
+        .filter((name) => !isReserved(name))
+        .map((name) => readQueue(server, name)),
+    ),
+  ])
+  const leases = read.filter((lease) => lease !== undefined)
+  return {
+    leases,
+    queues: queues.filter((queue) => queue !== undefined),
+    hasMoreQueues: found.more_queues ?? false,
+    count: Number(found.count ?? 0) - listed.length + leases.length,
+  }
 }
 
 /** With these the members say that they are there. */
-function isOwn({ keys }: Lease): boolean {
-  return keys.length > 0 && keys.every((key) => key.startsWith('__metastore/'))
+function isOfMember({ keys = [] }: LeasedKeys): boolean {
+  return keys.length > 0 && keys.map(fromBase64).every(isReserved)
+}
+
+function isReserved(key: Bytes): boolean {
+  return key.startsWith('__metastore/')
 }
 
 /** Undefined: it has just ended. */
-async function readLease(server: Server, id: string): Promise<Lease | undefined> {
-  const answer = await server.call<{ TTL?: string; grantedTTL?: string; keys?: string[] }>(
-    'lease/timetolive',
-    { ID: id, keys: true },
-  )
+async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | undefined> {
+  const { lease: id, keys = [], count = '0' } = listed
+  const answer = await server.call<{ TTL?: string; grantedTTL?: string }>('lease/timetolive', {
+    ID: id,
+  })
   const seconds = Number(answer.TTL ?? 0)
   if (seconds < 0) return undefined
   return {
     id,
     grantedSeconds: Number(answer.grantedTTL ?? 0),
     endsAtMs: Date.now() + seconds * 1000,
-    keys: (answer.keys ?? []).map(fromBase64),
+    keys: keys.map(fromBase64),
+    keyCount: Number(count),
   }
 }
 
-/** Who waits for a lock or a lead has a key there that ends with his lease. */
-function queuesOf({ id, keys }: Lease): Bytes[] {
-  const end = `/${BigInt.asUintN(64, BigInt(id)).toString(16)}`
-  return keys.filter((key) => key.endsWith(end)).map((key) => key.slice(0, -end.length))
-}
-
-async function readQueue(server: Server, name: Bytes): Promise<Queue> {
+/** Undefined: all have just left it, or the reader may not see all of it, and so not who is first. */
+async function readQueue(server: Server, name: Bytes): Promise<Queue | undefined> {
   const request = {
     ...prefixRange(`${name}/`),
     limit: maxPlaces,
     sort_target: 'CREATE',
     sort_order: 'ASCEND',
   }
-  const { kvs = [], count = '0' } = await server.call<RangeResponse>('kv/range', request)
-  const placeOf = (kv: KeyValue) => ({ key: fromBase64(kv.key), value: fromBase64(kv.value) })
-  return { name, places: kvs.map(placeOf), others: Number(count) - kvs.length }
+  try {
+    const { kvs = [], count = '0' } = await server.call<RangeResponse>('kv/range', request)
+    if (kvs.length === 0) return undefined
+    return { name, places: kvs.map(placeOf), others: Number(count) - kvs.length }
+  } catch (error) {
+    if (error instanceof CallError && error.isForbidden) return undefined
+    throw error
+  }
+}
+
+function placeOf({ key, value, lease = '0' }: KeyValue): Place {
+  return { key: fromBase64(key), value: fromBase64(value), lease }
 }
 
 export async function revokeLease(server: Server, id: string): Promise<void> {

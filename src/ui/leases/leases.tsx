@@ -4,9 +4,10 @@ import { ConfirmedButton } from '../base/confirmed-button.js'
 import { formatCount, formatId, formatSeconds } from '../base/format.js'
 import { useRepeated, useSurroundings } from '../base/hooks.js'
 import { linkToKey } from '../base/route.js'
-import { type Lease, type Leases, type Queue, readLeases, revokeLease } from './lease-store.js'
+import { type Lease, type Leases, type Place, readLeases, revokeLease } from './lease-store.js'
 
 const readIntervalMs = 5000
+const maxNameCharacters = 200
 
 /** What ends by itself: leases with their keys, and the locks and leads that stand on them. */
 export function LeasesPage() {
@@ -34,11 +35,11 @@ export function LeasesPage() {
       </header>
       {count === 0 && (
         <p class="hint">
-          Nobody has one. A lease ends after its time unless somebody keeps it alive, and its keys
-          go with it.
+          {server.user === undefined ? 'Nobody has one.' : 'No key that you may read has one.'} A
+          lease ends after its time unless somebody keeps it alive, and its keys go with it.
         </p>
       )}
-      {queues.length > 0 && <Queues queues={queues} />}
+      {queues.length > 0 && <Queues {...found} />}
       {leases.length > 0 && (
         <ul class="card leases">
           {leases
@@ -52,35 +53,46 @@ export function LeasesPage() {
   )
 }
 
-function Queues({ queues }: { readonly queues: readonly Queue[] }) {
+function Queues({ queues, hasMoreQueues }: Leases) {
   return (
     <section class="card queues">
       <h2>Locks and elections</h2>
       <ul>
-        {queues.map(({ name, places: [first, ...waiting], others }) => (
+        {queues.map(({ name, places, others }) => (
           <li key={name}>
             <strong class="mono">{shown(name)}</strong>
-            {first !== undefined && (
-              <a class="mono" href={linkToKey(first.key)}>
-                {first.value === '' ? 'held' : shown(first.value)}
-              </a>
-            )}
-            <span class="quiet">
-              {waiting.length === 0
-                ? 'nobody waits'
-                : `${formatCount(waiting.length + others)} waiting`}
-            </span>
+            <ol aria-label={`Queue of ${shown(name)}`}>
+              {places.map((place, index) => (
+                <PlaceRow key={place.key} place={place} isFirst={index === 0} />
+              ))}
+              {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
+            </ol>
           </li>
         ))}
+        {hasMoreQueues && <li class="quiet">There are more. They are among the keys.</li>}
       </ul>
     </section>
+  )
+}
+
+/** A candidate says who he is. Of who wants a lock, only the lease is known. */
+function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst: boolean }) {
+  const { key, value, lease } = place
+  const role = value === '' ? 'holds' : 'leads'
+  return (
+    <li>
+      <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? role : 'waits'}</span>{' '}
+      <a class="mono" href={linkToKey(key)}>
+        {value === '' ? `lease ${formatId(lease)}` : shown(value).slice(0, maxNameCharacters)}
+      </a>
+    </li>
   )
 }
 
 function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Promise<void> }) {
   const { server, mayEdit, tell } = useSurroundings()
   const seconds = useSecondsTo(lease.endsAtMs)
-  const { id, keys, grantedSeconds } = lease
+  const { id, keys, keyCount, grantedSeconds } = lease
   const revoke = async () => {
     try {
       await revokeLease(server, id)
@@ -102,20 +114,22 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
       {mayEdit && (
         <ConfirmedButton
           title="Revoke"
-          question={keys.length === 0 ? 'Really?' : `Delete ${formatCount(keys.length)} too?`}
+          question={keyCount === 0 ? 'Really?' : `Delete ${formatCount(keyCount)} too?`}
           run={revoke}
         />
       )}
       {keys.length > 0 && (
         <ul>
-          {keys.slice(0, 20).map((key) => (
+          {keys.map((key) => (
             <li key={key}>
               <a class="mono" href={linkToKey(key)}>
                 {shown(key)}
               </a>
             </li>
           ))}
-          {keys.length > 20 && <li class="quiet">{`and ${formatCount(keys.length - 20)} more`}</li>}
+          {keyCount > keys.length && (
+            <li class="quiet">{`and ${formatCount(keyCount - keys.length)} more`}</li>
+          )}
         </ul>
       )}
     </li>

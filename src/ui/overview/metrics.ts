@@ -1,12 +1,17 @@
-/** What the plots show of one moment, and of the time since the moment before. */
+/**
+ * What the plots show of one moment, and of the time since the moment before. Durations are averages. Undefined: there was no
+ * moment before, or nothing to be timed.
+ */
 export interface Sample {
-  readonly atMs: number
-  readonly writesPerSecond: number
-  readonly readsPerSecond: number
-  /** How long a sync of the log took on average; undefined: there was none. */
+  readonly writesPerSecond: number | undefined
+  readonly readsPerSecond: number | undefined
+  readonly requestMs: number | undefined
+  readonly applyMs: number | undefined
   readonly syncMs: number | undefined
   readonly watchers: number
   readonly slowWatchers: number
+  readonly leases: number
+  readonly sizeBytes: number
 }
 
 /** Two minutes, with a sample every 2 s. */
@@ -21,35 +26,39 @@ export class Samples {
     return this.#samples
   }
 
-  /** Undefined: nothing was read yet. */
-  get leases(): number | undefined {
-    return this.#last?.sums.get('metastore_leases')
+  /** A member times its calls only with `--metrics extensive`. */
+  get timesRequests(): boolean {
+    return this.#last?.sums.has(`${request}_count`) ?? false
   }
 
   add(text: string, atMs: number): void {
     const sums = sumsOf(text)
-    const before = this.#last
-    this.#last = { atMs, sums }
     // Counters of a member that has started anew begin with 0.
-    if (before === undefined || sumOf(sums, startedAt) !== sumOf(before.sums, startedAt)) return
-    const grown = (...names: string[]) =>
-      names.reduce((sum, name) => sum + sumOf(sums, name) - sumOf(before.sums, name), 0)
-    const seconds = (atMs - before.atMs) / 1000
-    const syncs = grown(`${sync}_count`)
+    const before = this.#last?.sums.get(startedAt) === sums.get(startedAt) ? this.#last : undefined
+    this.#last = { atMs, sums }
+    const grown = (name: string) => sumOf(sums, name) - sumOf(before?.sums ?? sums, name)
+    const perSecond = (count: number) => before && (count * 1000) / (atMs - before.atMs)
+    const averageMs = (name: string) => {
+      const count = grown(`${name}_count`)
+      return count > 0 ? (grown(`${name}_sum`) / count) * 1000 : undefined
+    }
     const sample = {
-      atMs,
-      writesPerSecond: grown('etcd_mvcc_put_total', 'etcd_mvcc_delete_total') / seconds,
-      readsPerSecond: grown('etcd_mvcc_range_total') / seconds,
-      syncMs: syncs > 0 ? (grown(`${sync}_sum`) / syncs) * 1000 : undefined,
+      writesPerSecond: perSecond(grown('etcd_mvcc_put_total') + grown('etcd_mvcc_delete_total')),
+      readsPerSecond: perSecond(grown('etcd_mvcc_range_total')),
+      requestMs: averageMs(request),
+      applyMs: averageMs('etcd_server_apply_duration_seconds'),
+      syncMs: averageMs('etcd_disk_wal_fsync_duration_seconds'),
       watchers: sumOf(sums, 'etcd_debugging_mvcc_watcher_total'),
       slowWatchers: sumOf(sums, 'etcd_debugging_mvcc_slow_watcher_total'),
+      leases: sumOf(sums, 'metastore_leases'),
+      sizeBytes: sumOf(sums, 'etcd_mvcc_db_total_size_in_bytes'),
     }
     this.#samples = [...this.#samples, sample].slice(-maxSamples)
   }
 }
 
 const startedAt = 'process_start_time_seconds'
-const sync = 'etcd_disk_wal_fsync_duration_seconds'
+const request = 'grpc_server_handling_seconds'
 
 function sumOf(sums: ReadonlyMap<string, number>, name: string): number {
   return sums.get(name) ?? 0
@@ -57,7 +66,10 @@ function sumOf(sums: ReadonlyMap<string, number>, name: string): number {
 
 function sumsOf(text: string): Map<string, number> {
   const sums = new Map<string, number>()
-  for (const [, name = '', value] of text.matchAll(/^(\w+)(?:\{.*\})? (\S+)$/gm)) {
+  for (const [line, name = '', value] of text.matchAll(/^(\w+)(?:\{.*\})? (\S+)$/gm)) {
+    // A watch or a lock lasts as long as clients like, which says nothing of the member.
+    const isOfKeys = line.includes('"etcdserverpb.KV"') && line.includes('"unary"')
+    if (name.startsWith(request) && !isOfKeys) continue
     sums.set(name, (sums.get(name) ?? 0) + Number(value))
   }
   return sums

@@ -3,7 +3,7 @@ import { formatBytes, formatCount, formatMs, formatRate } from '../base/format.j
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import type { Member, RangeResponse, Status } from '../base/messages.js'
 import { Members, type MembersProps, nameOf, problemsOf, useMembers } from './members.js'
-import type { Samples } from './metrics.js'
+import type { Sample, Samples } from './metrics.js'
 import { Plot } from './plot.js'
 
 const sampleIntervalMs = 2000
@@ -27,7 +27,7 @@ export function Overview({ samples }: { readonly samples: Samples }) {
       <Plots samples={samples} />
       <div class="columns">
         <Members status={status} members={members} />
-        <Storage status={status} leases={samples.leases} />
+        <Storage status={status} />
       </div>
     </>
   )
@@ -67,35 +67,29 @@ function describeAlarm(error: string, members: readonly Member[]): string {
 function Plots({ samples }: { readonly samples: Samples }) {
   const { all } = samples
   const slow = all.at(-1)?.slowWatchers ?? 0
+  const values = (name: keyof Sample) => all.map((sample) => sample[name])
   return (
     <section class="plots" aria-label="This member in the last two minutes">
-      <Plot
-        title="Writes a second"
-        values={all.map(({ writesPerSecond }) => writesPerSecond)}
-        format={formatRate}
-      />
-      <Plot
-        title="Reads a second"
-        values={all.map(({ readsPerSecond }) => readsPerSecond)}
-        format={formatRate}
-      />
-      <Plot title="Sync of the log" values={all.map(({ syncMs }) => syncMs)} format={formatMs} />
+      <Plot title="Writes a second" values={values('writesPerSecond')} format={formatRate} />
+      <Plot title="Reads a second" values={values('readsPerSecond')} format={formatRate} />
       <Plot
         title="Watchers"
-        values={all.map(({ watchers }) => watchers)}
-        format={formatRate}
+        values={values('watchers')}
+        format={formatCount}
         note={slow > 0 ? `${formatCount(slow)} behind` : undefined}
       />
+      <Plot title="Leases" values={values('leases')} format={formatCount} />
+      {samples.timesRequests && (
+        <Plot title="Time to answer" values={values('requestMs')} format={formatMs} />
+      )}
+      <Plot title="Time to apply" values={values('applyMs')} format={formatMs} />
+      <Plot title="Sync of the log" values={values('syncMs')} format={formatMs} />
+      <Plot title="Size" values={values('sizeBytes')} format={formatBytes} />
     </section>
   )
 }
 
-interface StorageProps {
-  readonly status: Status
-  readonly leases: number | undefined
-}
-
-function Storage({ status, leases }: StorageProps) {
+function Storage({ status }: { readonly status: Status }) {
   const { server, revision } = useSurroundings()
   const { value: keys } = useLoaded(async () => {
     const all = { key: btoa('\0'), range_end: btoa('\0'), count_only: true }
@@ -108,7 +102,6 @@ function Storage({ status, leases }: StorageProps) {
       <h2>Data</h2>
       <dl>
         {keys !== undefined && <Fact name="Keys" value={formatCount(keys)} />}
-        {leases !== undefined && <Fact name="Leases" value={formatCount(leases)} />}
         <Fact name="Revision" value={formatCount(revision)} />
         <Fact name="Size here" value={formatBytes(size)} />
         <Fact name="Quota" value={quota === 0 ? 'none' : formatBytes(quota)} />
