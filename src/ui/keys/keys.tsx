@@ -36,6 +36,7 @@ export function Keys({ selected, showsHistory }: KeysProps) {
   return (
     <div class={selected === undefined ? 'split' : 'split with-key'}>
       <section class="browser" aria-label="All keys">
+        {selected === undefined && <h1 class="hidden">Keys</h1>}
         <div class="tools">
           <ViewChoice view={view} onChoose={setView} />
           {mayEdit && (
