@@ -58,8 +58,9 @@ export interface PartitionGroups {
   /** Resolves when `to` leads. Rejects with `not-leader`, `bad-leader-transferee`, `request-timed-out`. */
   transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
   /**
-   * Makes these the replicas of the group, by one change of Raft's configuration. New ones have to be started with
-   * `joins`. Only the leader can do it. Resolves when the change is complete.
+   * Makes these the replicas of the group. New ones have to be started with `joins`, and vote when they have caught up.
+   * Only the leader can do it, within its present term. Resolves when the change is complete. After
+   * `request-timed-out` they go on catching up, and another call goes on from there.
    */
   changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
   /** Calls `listener` when a group has another leader, as seen here; 0n: none. Returns a function that removes it. */
@@ -321,7 +322,7 @@ class Groups implements PartitionGroups {
   #countPeers(): ReadonlySet<MemberId> {
     this.#peers ??= new Set(
       [...this.#replicas.values()]
-        .flatMap(({ replicas }) => replicas)
+        .flatMap(({ members }) => members)
         .filter((id) => id !== this.#options.memberId),
     )
     return this.#peers

@@ -5,17 +5,14 @@ import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { Random } from '../base/random.js'
 import type { PeerMessage, SnapshotRequest, Transport, WaitOptions } from '../node/index.js'
-import { LeaderConditions, transferLeadership } from '../node/leadership.js'
 import { PendingRequest, PendingRequests } from '../node/pending-requests.js'
 import { isNodeMessage } from '../node/transport.js'
 import type { GroupCheckpoint, GroupWrite } from '../node/wal/shared-log.js'
 import {
-  type Configuration,
   defaultRaftLimits,
   type Entry,
   type HardState,
   type LogPosition,
-  type MemberChange,
   type MemberId,
   type Message,
   noMember,
@@ -29,6 +26,7 @@ import { PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import { answerRequest, RecordSender, receiveRecords, type TransferQueue } from './catch-up.js'
 import { Idleness } from './idleness.js'
+import { defaultTimeoutMs, Leadership } from './leadership.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import type { ReadRecords, Records } from './records.js'
@@ -36,7 +34,6 @@ import type { ReadRecords, Records } from './records.js'
 const mebibyte = 1024 * 1024
 const heartbeatTicks = 5
 const electionTicks = 10
-const defaultTimeoutMs = 10_000
 /** The records of one append, so that it fits into one message between members. */
 const maxAppendBytes = 8 * mebibyte
 const maxWaitingReads = 10_000
@@ -91,7 +88,7 @@ export interface PartitionStatus {
   readonly firstOffset: number
   /** What the records take. */
   readonly sizeBytes: number
-  /** During a change, those of before and after. */
+  /** Those that vote. During a change, those of before and after. */
   readonly replicas: readonly MemberId[]
   /** What a leader knows of the others: up to which index each has the log, and how many entries it lacks. */
   readonly followers: readonly {
@@ -118,7 +115,7 @@ export class Replica {
   readonly #raft: Raft
   readonly #idleness: Idleness
   readonly #campaigns: Campaigns
-  readonly #conditions: LeaderConditions
+  readonly #leadership: Leadership
   readonly #appends = new PendingAppends()
   readonly #reads = new PendingRequests<PendingRequest<void>>({
     count: maxWaitingReads,
@@ -155,7 +152,7 @@ export class Replica {
       send([{ type: 'heartbeat-response', from: memberId, to, term: raft.term, readRound: 0 }])
     }
     this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
-    this.#conditions = new LeaderConditions(raft, clock)
+    this.#leadership = new Leadership({ raft, clock, onWork: () => this.#wake() })
     transport.start({
       receive: (message) => this.#guard(() => this.#receive(message)),
       connected: () => {},
@@ -178,6 +175,11 @@ export class Replica {
     return voters.length === 0
       ? this.#options.replicas
       : [...new Set([...voters, ...votersOutgoing])]
+  }
+
+  /** With those that have no vote yet. */
+  get members(): readonly MemberId[] {
+    return [...this.replicas, ...this.#raft.configuration.learners]
   }
 
   /** The memory taken by records that are not in the store. */
@@ -236,8 +238,7 @@ export class Replica {
         return
       }
       this.#appends.add(pending)
-      this.#idleness.wake()
-      this.#options.schedule(this)
+      this.#wake()
     })
   }
 
@@ -255,66 +256,37 @@ export class Replica {
     const removal = await records.findOld(retention, dateMs())
     if (removal === undefined || this.#stopped || this.#retired !== undefined) return
     this.#raft.propose([{ data: encodeRemoval(removal) }])
-    this.#idleness.wake()
-    this.#options.schedule(this)
+    this.#wake()
   }
 
   async transferLeadership(to: MemberId, options: WaitOptions): Promise<void> {
     if (this.#retired !== undefined) throw this.#retired
-    const { timeoutMs = defaultTimeoutMs, signal } = options
-    const onWork = () => {
-      this.#idleness.wake()
-      this.#options.schedule(this)
-    }
-    await transferLeadership(to, {
-      ...{ raft: this.#raft, clock: this.#options.clock, conditions: this.#conditions },
-      ...{ onWork, timeoutMs, signal },
-    })
+    await this.#leadership.transfer(to, options)
   }
 
   /** See `PartitionGroups.changeReplicas`. */
   async changeReplicas(replicas: readonly MemberId[], options: WaitOptions): Promise<void> {
     if (this.#retired !== undefined) throw this.#retired
-    const raft = this.#raft
-    const changes = changesTo(replicas, raft.configuration)
-    if (changes.length > 0) this.#proposeChanges(changes)
-    const isChanged = () => changesTo(replicas, raft.configuration).length === 0
-    await this.#conditions.waitFor(
-      ({ role }) => {
-        if (isChanged() && raft.configuration.votersOutgoing.length === 0) return true
-        return role === 'leader' ? false : new MetastoreError('leader-changed')
-      },
-      {
-        signal: options.signal,
-        deadlineMs: this.#deadlineMs(options),
-        timeoutCode: 'request-timed-out',
-      },
-    )
+    await this.#leadership.changeReplicas(replicas, options)
     // After a crash the log alone would not say that the change was committed, and those who left could not be asked.
     await this.#checkpointing
     await this.makeCheckpoint()
   }
 
-  #proposeChanges(changes: readonly MemberChange[]): void {
-    const change = { changes, transition: 'auto', context: new Uint8Array() } as const
-    const result = this.#raft.proposeConfigurationChange(change)
-    if (result.outcome === 'change-pending') throw new MetastoreError('unhealthy-cluster')
-    if (result.outcome === 'change-invalid') throw new MetastoreError('too-few-started-members')
-    const error = this.#errorOf(result)
-    if (error !== undefined) throw error
+  #wake(): void {
     this.#idleness.wake()
     this.#options.schedule(this)
   }
 
   tick(nowMs: number): void {
     if (this.#reads.count > 0) this.#reads.expire(nowMs)
+    this.#leadership.conditions.check()
     this.#guard(() => {
       if (this.#idleness.isIdle) {
         this.#idleness.idleTick()
         return
       }
       if (this.#appends.count > 0) this.#appends.expire(nowMs)
-      this.#conditions.check()
       this.#raft.tick()
       this.#campaigns.tick()
       this.#idleness.ticked()
@@ -324,12 +296,12 @@ export class Replica {
 
   /** The process of another member has appeared. */
   appeared(member: MemberId): void {
-    if (this.replicas.includes(member)) this.#guard(() => this.#idleness.wake())
+    if (this.members.includes(member)) this.#guard(() => this.#idleness.wake())
   }
 
   /** The process of another member is gone. */
   gone(member: MemberId): void {
-    if (!this.replicas.includes(member)) return
+    if (!this.members.includes(member)) return
     this.#sender.stop(member)
     this.#guard(() => {
       if (this.#raft.status().leaderId === member) this.#leaderGone()
@@ -357,7 +329,7 @@ export class Replica {
     const error = new MetastoreError('server-stopped')
     this.#appends.refuseAll(error)
     this.#reads.refuseAll(error)
-    this.#conditions.refuseAll(error)
+    this.#leadership.conditions.refuseAll(error)
     this.#sender.stopAll()
     await this.#options.transport.close()
     await this.#options.records.close()
@@ -383,6 +355,8 @@ export class Replica {
     // Who asks for votes does not lead any more.
     const asksForVote = message.type === 'pre-vote-request' || message.type === 'vote-request'
     if (asksForVote && message.from === raft.status().leaderId) raft.forgetLeader()
+    // A replica that joins may have been here before. Its vote could elect one that has not heard of its own removal.
+    if (asksForVote && raft.configuration.voters.length === 0) return
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     if (hasEntries && this.newBytes > maxNewBytes) return
     raft.step(message)
@@ -453,7 +427,7 @@ export class Replica {
       this.#applied = { index: entry.index, term: entry.term }
       this.#raft.applied(entry.index)
     }
-    this.#conditions.check()
+    this.#leadership.conditions.check()
     for (const read of this.#reads) read.respond(undefined)
     const largest = Math.max(records.newBytes, records.removedBytes)
     if (largest >= checkpointBytes) void this.makeCheckpoint()
@@ -524,7 +498,7 @@ export class Replica {
 
   #roleChanged(role: Role, leaderId: MemberId): void {
     if (role !== 'leader') this.#appends.leaderChanged()
-    this.#conditions.check()
+    this.#leadership.conditions.check()
     if (leaderId === this.#leaderId) return
     this.#leaderId = leaderId
     this.#options.onLeaderChange(leaderId, this.#raft.term)
@@ -574,14 +548,4 @@ class WaitingRead extends PendingRequest<void> {
 
 function isRaftMessage(message: PeerMessage): message is Message {
   return !isNodeMessage(message) && message.type !== 'snapshot-request'
-}
-
-/** What turns the voters of a configuration into these. */
-function changesTo(wanted: readonly MemberId[], { voters }: Configuration): MemberChange[] {
-  const added = wanted.filter((id) => !voters.includes(id))
-  const removed = voters.filter((id) => !wanted.includes(id))
-  return [
-    ...added.map((id) => ({ kind: 'add-voter', id }) as const),
-    ...removed.map((id) => ({ kind: 'remove', id }) as const),
-  ]
 }

@@ -15,6 +15,7 @@ import {
   UnregisterBrokerResponse,
 } from '../wire/index.js'
 import {
+  allHostsOf,
   brokerKey,
   decodeBroker,
   decodeTopic,
@@ -70,9 +71,7 @@ export class Brokers {
     const id = this.#idIn(request)
     const asKeeper = { ...options, caller: topicKeeper }
     const topics = await this.#store.range(prefixRange(folders.topics), asKeeper)
-    const used = topics.kvs
-      .map(decodeTopic)
-      .find(({ partitions }) => partitions.flat().includes(id))
+    const used = topics.kvs.map(decodeTopic).find((topic) => allHostsOf(topic).includes(id))
     if (used !== undefined) {
       const message = `broker ${toHexId(id)} hosts partitions of topic ${used.name}`
       throw new MetastoreError('broker-in-use', message)

@@ -60,7 +60,12 @@ export class LocalBroker {
     this.#network = network
     this.metadata = new Metadata({ store, clock, onError })
     const shared = { memberId, store, clock, onError, metadata: this.metadata }
-    this.reconciler = new Reconciler({ ...shared, groups, counts: options.counts })
+    this.reconciler = new Reconciler({
+      ...shared,
+      groups,
+      counts: options.counts,
+      ask: (...request) => this.ask(...request),
+    })
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
     this.#cleaner = startCleaner({ metadata: this.metadata, groups, clock, onError })
     const transport = network.transport(brokerCallsId)

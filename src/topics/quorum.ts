@@ -4,7 +4,7 @@ import { toHexId } from '../base/ids.js'
 import type { CallOptions } from '../store/index.js'
 import { DescribeQuorumResponse, type ReplicaStatus } from '../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
-import type { TopicRecord } from './records.js'
+import { allHostsOf, type TopicRecord } from './records.js'
 import { within } from './within.js'
 
 /** How long brokers may take to say how their replicas are. */
@@ -12,18 +12,17 @@ const timeoutMs = 2_000
 
 /** Asks all brokers of a topic how the Raft groups of its partitions are. */
 export async function describeQuorum(
-  { id: topicId, modRevision: revision, partitions, moves }: TopicRecord,
+  topic: TopicRecord,
   broker: LocalBroker,
   clock: Clock,
   options: CallOptions,
 ): Promise<DescribeQuorumResponse> {
   const replicas: ReplicaStatus[] = []
   const failures: string[] = []
-  const brokers = new Set([...partitions.flat(), ...[...moves.values()].flat()])
-  const asked = [...brokers].map(async (id) => {
+  const asked = allHostsOf(topic).map(async (id) => {
     const fail = (why: string) => failures.push(`broker ${toHexId(id)}: ${why}`)
     if (!broker.reaches(id)) return fail('it cannot be reached')
-    const quorum = { topicId, revision }
+    const quorum = { topicId: topic.id, revision: topic.modRevision }
     return within(clock, timeoutMs, options.signal, async (signal) => {
       const answer = await broker.ask(id, { quorum }, signal)
       replicas.push(...DescribeQuorumResponse.decode(answer).replicas)

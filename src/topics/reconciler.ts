@@ -1,15 +1,13 @@
 import { topicKeeper } from '../base/caller.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
-import { type Clock, pause } from '../base/clock.js'
+import { pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
-import type { PartitionGroups } from '../partitions/index.js'
-import type { Store } from '../store/index.js'
-import type { Metadata } from './metadata.js'
+import { Mover, type MoverOptions } from './mover.js'
 import {
   encodeLeader,
-  encodeTopic,
   groupIdOf,
+  hostsOf,
   leaderKey,
   type TopicRecord,
   topicIdOf,
@@ -22,14 +20,8 @@ const retryDelayMs = 200
 /** The time between two comparisons. Changes that come meanwhile are looked at together. */
 const pauseMs = 5
 
-export interface ReconcilerOptions {
-  readonly memberId: bigint
-  readonly store: Store
-  readonly metadata: Metadata
-  readonly groups: PartitionGroups
-  readonly clock: Clock
+export interface ReconcilerOptions extends MoverOptions {
   readonly counts: TopicCounts
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** A partition with a replica on this member. */
@@ -37,8 +29,6 @@ interface Assignment {
   readonly topic: TopicRecord
   readonly partition: number
   readonly replicas: readonly bigint[]
-  /** Where the partition is moving to. */
-  readonly target: readonly bigint[] | undefined
 }
 
 /**
@@ -54,9 +44,7 @@ export class Reconciler {
   readonly #leading = new Map<bigint, number>()
   /** Groups whose leader is being recorded. */
   readonly #recording = new Set<bigint>()
-  /** The revision of the topic for which the replicas of a group that is led here were found right. */
-  readonly #settled = new Map<bigint, number>()
-  readonly #moving = new Set<bigint>()
+  readonly #mover: Mover
   /** Why groups could not be started. */
   readonly #failures = new Map<bigint, unknown>()
   #isDue = false
@@ -65,10 +53,10 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     const { metadata, groups, memberId } = options
     this.#options = options
+    this.#mover = new Mover(options)
     this.#releases = [
       metadata.onChange(() => this.#wake()),
       groups.onLeaderChange((id, leaderId, term) => {
-        this.#settled.delete(id)
         if (leaderId === memberId) this.#leading.set(id, term)
         else this.#leading.delete(id)
         this.#wake()
@@ -105,6 +93,7 @@ export class Reconciler {
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
     for (const release of this.#releases) release()
+    this.#mover.close()
     await this.#running
   }
 
@@ -163,10 +152,9 @@ export class Reconciler {
     await Promise.all(work)
     for (const [id, term] of this.#leading) {
       const assignment = assignments.get(id)
-      if (assignment === undefined) continue
-      this.#recordLeader(id, term, assignment)
-      this.#moveReplicas(id, assignment)
+      if (assignment !== undefined) this.#recordLeader(id, term, assignment)
     }
+    this.#mover.compare()
   }
 
   /** By group. */
@@ -175,9 +163,8 @@ export class Reconciler {
     const assignments = new Map<bigint, Assignment>()
     for (const topic of metadata.topics.values()) {
       for (const [partition, replicas] of topic.partitions.entries()) {
-        const target = topic.moves.get(partition)
-        if (!replicas.includes(memberId) && target?.includes(memberId) !== true) continue
-        assignments.set(groupIdOf(topic.id, partition), { topic, partition, replicas, target })
+        if (!hostsOf(topic, partition).includes(memberId)) continue
+        assignments.set(groupIdOf(topic.id, partition), { topic, partition, replicas })
       }
     }
     return assignments
@@ -207,7 +194,6 @@ export class Reconciler {
     try {
       await groups.remove(id)
       this.#leading.delete(id)
-      this.#settled.delete(id)
       counts.groupsStopped++
       if (isRunning) counts.groupsRunning--
     } catch (error) {
@@ -234,54 +220,6 @@ export class Reconciler {
         () => this.#wake(),
         (error: unknown) => this.#failed('recording the leader of a partition', error),
       )
-  }
-
-  /** The leader changes the replicas of its group, and records it. A move that was taken back is changed back too. */
-  #moveReplicas(id: bigint, { topic, partition, replicas, target }: Assignment): void {
-    if (this.#settled.get(id) === topic.modRevision || this.#moving.has(id)) return
-    this.#moving.add(id)
-    this.#changeReplicas(id, target ?? replicas)
-      .then((isDone) =>
-        isDone && target !== undefined ? this.#recordMove(topic, partition, target) : undefined,
-      )
-      .then(() => this.#settled.set(id, topic.modRevision))
-      .finally(() => this.#moving.delete(id))
-      .then(
-        () => this.#wake(),
-        (error: unknown) => this.#failed('moving a partition', error),
-      )
-  }
-
-  /**
-   * A leader never removes itself: without it, the others might not hear that the change is complete. It hands over, and
-   * the next leader goes on. Then the answer is false.
-   */
-  async #changeReplicas(id: bigint, wanted: readonly bigint[]): Promise<boolean> {
-    const { groups, memberId } = this.#options
-    const options = { signal: this.#closing }
-    const [first] = wanted
-    if (wanted.includes(memberId) || first === undefined) {
-      await groups.changeReplicas(id, wanted, options)
-      return true
-    }
-    const present = groups.status(id)?.replicas ?? []
-    await groups.changeReplicas(id, [...new Set([...present, ...wanted])], options)
-    await groups.transferLeadership(id, first, options)
-    return false
-  }
-
-  /** Where the record has changed meanwhile, it is looked at again. */
-  async #recordMove(
-    topic: TopicRecord,
-    partition: number,
-    target: readonly bigint[],
-  ): Promise<void> {
-    const key = topicKey(topic.name)
-    const moves = new Map(topic.moves)
-    moves.delete(partition)
-    const moved = { ...topic, partitions: topic.partitions.with(partition, target), moves }
-    const request = txn([modifiedAt(key, topic.modRevision)], [put(key, encodeTopic(moved))])
-    await this.#options.store.txn(request, { caller: topicKeeper, signal: this.#closing })
   }
 
   /** Tries again after a while. */

@@ -60,8 +60,50 @@ export interface TopicRecord {
   readonly partitions: readonly (readonly bigint[])[]
   /** The brokers that a partition is moving to, by partition. */
   readonly moves: ReadonlyMap<number, readonly bigint[]>
+  /** Former targets of a move under way, by partition. They may vote already, so they stay until the move ends. */
+  readonly leaving: ReadonlyMap<number, readonly bigint[]>
   /** What is not the default. */
   readonly config: ReadonlyMap<string, number>
+}
+
+/** The brokers on which a partition runs, also while it moves. */
+export function hostsOf(
+  { partitions, moves, leaving }: TopicRecord,
+  partition: number,
+): readonly bigint[] {
+  const replicas = partitions[partition] ?? []
+  const target = moves.get(partition)
+  if (target === undefined) return replicas
+  return [...new Set([...replicas, ...target, ...(leaving.get(partition) ?? [])])]
+}
+
+export function allHostsOf(topic: TopicRecord): bigint[] {
+  return [...new Set(topic.partitions.flatMap((_, partition) => hostsOf(topic, partition)))]
+}
+
+/** With partitions moving to `targets`. A move is taken back by one to where the partition was. */
+export function withMoves(topic: TopicRecord, targets: TopicRecord['moves']): TopicRecord {
+  const moves = new Map(topic.moves)
+  const leaving = new Map(topic.leaving)
+  for (const [partition, target] of targets) {
+    const replicas = topic.partitions[partition] ?? []
+    if (!moves.has(partition) && target.join() === replicas.join()) continue
+    moves.set(partition, target)
+    const former = hostsOf(topic, partition).filter(
+      (id) => !replicas.includes(id) && !target.includes(id),
+    )
+    if (former.length > 0) leaving.set(partition, former)
+    else leaving.delete(partition)
+  }
+  return { ...topic, moves, leaving }
+}
+
+/** With partitions on these brokers and no others: their moves have ended. */
+export function withReplicas(topic: TopicRecord, replicas: TopicRecord['moves']): TopicRecord {
+  const others = (all: TopicRecord['moves']) =>
+    new Map([...all].filter(([partition]) => !replicas.has(partition)))
+  const partitions = topic.partitions.map((before, partition) => replicas.get(partition) ?? before)
+  return { ...topic, partitions, moves: others(topic.moves), leaving: others(topic.leaving) }
 }
 
 /** The values are JSON, so that people and programs can read what a watch brings. Ids are as in etcdctl. */
@@ -69,6 +111,7 @@ interface StoredTopic {
   readonly replicationFactor: number
   readonly partitions: readonly (readonly string[])[]
   readonly moves?: Readonly<Record<string, readonly string[]>>
+  readonly leaving?: Readonly<Record<string, readonly string[]>>
   readonly config?: Readonly<Record<string, number>>
 }
 
@@ -90,13 +133,16 @@ export function encodeTopic({
   replicationFactor,
   partitions,
   moves,
+  leaving,
   config,
 }: Omit<TopicRecord, 'name' | 'id' | 'modRevision'>): Buffer {
   const hex = (replicas: readonly bigint[]): string[] => replicas.map(toHexId)
-  const moving = [...moves].map(([partition, replicas]) => [partition, hex(replicas)])
+  const byPartition = (brokers: TopicRecord['moves']) =>
+    Object.fromEntries([...brokers].map(([partition, ids]) => [partition, hex(ids)]))
   const stored: StoredTopic = {
     ...{ replicationFactor, partitions: partitions.map(hex) },
-    ...(moving.length > 0 && { moves: Object.fromEntries(moving) }),
+    ...(moves.size > 0 && { moves: byPartition(moves) }),
+    ...(leaving.size > 0 && { leaving: byPartition(leaving) }),
     ...(config.size > 0 && { config: Object.fromEntries(config) }),
   }
   return encode(stored)
@@ -104,14 +150,15 @@ export function encodeTopic({
 
 export function decodeTopic({ key, value, createRevision, modRevision }: KeyValue): TopicRecord {
   const stored = JSON.parse(value.toString()) as StoredTopic
-  const { replicationFactor, partitions, moves = {}, config = {} } = stored
+  const { replicationFactor, partitions, moves = {}, leaving = {}, config = {} } = stored
   const ids = (replicas: readonly string[]): bigint[] => replicas.map((id) => BigInt(`0x${id}`))
+  const byPartition = (brokers: typeof moves) =>
+    new Map(Object.entries(brokers).map(([partition, hex]) => [Number(partition), ids(hex)]))
   return {
     ...{ name: nameIn(key), id: createRevision, modRevision, replicationFactor },
     partitions: partitions.map(ids),
-    moves: new Map(
-      Object.entries(moves).map(([partition, replicas]) => [Number(partition), ids(replicas)]),
-    ),
+    moves: byPartition(moves),
+    leaving: byPartition(leaving),
     config: new Map(Object.entries(config)),
   }
 }

@@ -9,6 +9,7 @@ import {
   RequestOp,
   type TxnRequest,
 } from '../wire/index.js'
+import { allHostsOf, brokerKey, encodeTopic, type TopicRecord, topicKey } from './records.js'
 
 /** The `operations` are done together, if all conditions hold. */
 export function txn(
@@ -16,6 +17,13 @@ export function txn(
   operations: readonly RequestOp[],
 ): Partial<TxnRequest> {
   return { compare: conditions, success: operations }
+}
+
+/** Writes the record, unless it has changed since it was read, or one of its brokers is none any more. */
+export function putTopic(topic: TopicRecord): Partial<TxnRequest> {
+  const key = topicKey(topic.name)
+  const brokers = allHostsOf(topic).map((id) => exists(brokerKey(id)))
+  return txn([modifiedAt(key, topic.modRevision), ...brokers], [put(key, encodeTopic(topic))])
 }
 
 export function exists(key: Buffer): Compare {

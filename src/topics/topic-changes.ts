@@ -26,14 +26,15 @@ import type { Catalog, FoundTopic } from './catalog.js'
 import type { LocalBroker } from './local-broker.js'
 import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
 import {
-  brokerKey,
-  encodeTopic,
+  allHostsOf,
   groupIdOf,
+  hostsOf,
   leadersOf,
   type TopicRecord,
   topicKey,
+  withMoves,
 } from './records.js'
-import { createdAt, exists, modifiedAt, put, remove, removeAll, txn } from './requests.js'
+import { modifiedAt, putTopic, remove, removeAll, txn } from './requests.js'
 import { readConfig } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
 import { within } from './within.js'
@@ -164,13 +165,10 @@ export class TopicChanges {
     const { brokers, store } = this.#parts
     const record = await this.#get(request.name, options)
     const known = await brokers.list(ListBrokersRequest.create({ linearizable: true }), options)
-    const moves = new Map(record.moves)
-    for (const reassignment of request.reassignments) {
-      const target = checkReassignment(record, reassignment, known.brokers)
-      if (target === undefined) moves.delete(reassignment.partition)
-      else moves.set(reassignment.partition, target)
-    }
-    const modRevision = await this.#replace({ ...record, moves }, options)
+    const targets = new Map(
+      request.reassignments.map((each) => [each.partition, targetOf(record, each, known.brokers)]),
+    )
+    const modRevision = await this.#replace(withMoves(record, targets), options)
     if (modRevision === undefined) return this.reassign(request, options)
     return ReassignPartitionsResponse.create({ header: store.header() })
   }
@@ -192,13 +190,12 @@ export class TopicChanges {
     return found.record
   }
 
-  /** Answers the revision of the new record; undefined: nothing was done, because the record has changed. */
+  /** Answers the revision of the new record; undefined: nothing was done, because the records have changed. */
   async #replace(record: TopicRecord, options: CallOptions): Promise<number | undefined> {
-    const key = topicKey(record.name)
-    const { succeeded, header } = await this.#parts.store.txn(
-      txn([modifiedAt(key, record.modRevision)], [put(key, encodeTopic(record))]),
-      { ...options, caller: topicKeeper },
-    )
+    const { succeeded, header } = await this.#parts.store.txn(putTopic(record), {
+      ...options,
+      caller: topicKeeper,
+    })
     return succeeded ? header?.revision : undefined
   }
 
@@ -215,7 +212,7 @@ export class TopicChanges {
       throw new MetastoreError('too-few-brokers', message)
     }
     const partitions = placePartitions(spec, brokers, preferences(metadata.topics.values()))
-    const empty = { id: 0, modRevision: 0, moves: new Map(), config: new Map() }
+    const empty = { id: 0, modRevision: 0, moves: new Map(), leaving: new Map(), config: new Map() }
     return { ...empty, name, replicationFactor, partitions }
   }
 
@@ -245,15 +242,8 @@ export class TopicChanges {
 
   /** Answers the record as it is now; undefined: nothing was done, because the records have changed. */
   async #addRecord(planned: TopicRecord, options: CallOptions): Promise<TopicRecord | undefined> {
-    const key = topicKey(planned.name)
-    const brokers = [...new Set(planned.partitions.flat())]
-    const conditions = [createdAt(key, 0), ...brokers.map((id) => exists(brokerKey(id)))]
-    const { succeeded, header } = await this.#parts.store.txn(
-      txn(conditions, [put(key, encodeTopic(planned))]),
-      { ...options, caller: topicKeeper },
-    )
-    const id = header?.revision ?? 0
-    return succeeded ? { ...planned, id, modRevision: id } : undefined
+    const id = await this.#replace(planned, options)
+    return id === undefined ? undefined : { ...planned, id, modRevision: id }
   }
 
   async #describe(record: TopicRecord, options: CallOptions): Promise<CreateTopicResponse> {
@@ -352,7 +342,8 @@ export class TopicChanges {
     counts.deleted++
     counts.partitionsDeleted += partitions.length
     const failures = await this.#untilStopped(record, header?.revision ?? 0, options)
-    const isStopped = (replicas: readonly bigint[]) => !replicas.some((id) => failures.has(id))
+    const isStopped = (_: unknown, partition: number) =>
+      !hostsOf(record, partition).some((id) => failures.has(id))
     return DeleteTopicResponse.create({
       ...{ header, name, topicId, partitionsDeleted: partitions.length },
       raftGroupsStopped: partitions.filter(isStopped).length,
@@ -365,15 +356,15 @@ export class TopicChanges {
 
   /** Asks all brokers of the topic side by side. Answers those that have not stopped its partitions, and why. */
   async #untilStopped(
-    { id: topicId, partitions }: TopicRecord,
+    record: TopicRecord,
     revision: number,
     options: CallOptions,
   ): Promise<Map<bigint, unknown>> {
     const { broker, clock } = this.#parts
     const failures = new Map<bigint, unknown>()
-    const waits = [...new Set(partitions.flat())].map(async (id) => {
+    const waits = allHostsOf(record).map(async (id) => {
       const ask = async (signal: CancelSignal): Promise<void> => {
-        await broker.ask(id, { stopped: { topicId, revision } }, signal)
+        await broker.ask(id, { stopped: { topicId: record.id, revision } }, signal)
       }
       try {
         if (!broker.reaches(id)) throw new MetastoreError('unreachable', 'it cannot be reached')
@@ -396,19 +387,19 @@ function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec:
 }
 
 /**
- * Answers the ids of the brokers; undefined: the partition stays where it was.
+ * Answers the ids of the brokers; if none is named, of those where the partition was.
  * @throws MetastoreError `invalid-topic`
  */
-function checkReassignment(
+function targetOf(
   { name, partitions, replicationFactor }: TopicRecord,
   { partition, replicas }: Reassignment,
   brokers: readonly Broker[],
-): readonly bigint[] | undefined {
+): readonly bigint[] {
   const what = `partition ${partition} of topic ${name}`
   if (partitions[partition] === undefined) {
     throw new MetastoreError('topic-not-found', `there is no ${what}`)
   }
-  if (replicas.length === 0) return undefined
+  if (replicas.length === 0) return partitions[partition]
   const ids = replicas.map(({ brokerId, name: broker }) => {
     const known = brokers.find((each) =>
       brokerId === 0n ? each.name === broker : each.brokerId === brokerId,
@@ -432,7 +423,7 @@ function preferences(topics: Iterable<TopicRecord>): Map<bigint, number> {
 }
 
 function brokersOf({ topic }: FoundTopic): ReadonlyMap<bigint, string> {
-  const replicas = topic.partitions.flatMap((partition) => partition.replicas)
+  const replicas = topic.partitions.flatMap((each) => [...each.replicas, ...each.movingTo])
   return new Map(replicas.map(({ brokerId, name }) => [brokerId, name]))
 }
 

@@ -75,8 +75,7 @@ export class SimulatedBrokers {
   start(id: bigint): void {
     const process = new SimulatedProcess(this.clock, ++this.#lives)
     this.#processes.set(id, process)
-    const disk = this.#disks.get(id) ?? new SimulatedDisk(this.clock, this.random)
-    this.#disks.set(id, disk)
+    const disk = this.disk(id)
     disk.handTo(process)
     const storage = { fileSystem: disk, segmentBytes: 64 * 1024 }
     this.#openStore(id, process, storage).then(
@@ -97,6 +96,19 @@ export class SimulatedBrokers {
     for (const network of this.#networks.values()) void network.transportOf(id)?.close()
     if (losesPower) this.#disks.get(id)?.losePower()
     else this.#disks.get(id)?.endProcess()
+  }
+
+  /** The ways between the replicas of one group; by default those of the store. */
+  network(groupId = clusterId): InMemoryNetwork {
+    const network = this.#networks.get(groupId) ?? new InMemoryNetwork(this.clock.defer)
+    this.#networks.set(groupId, network)
+    return network
+  }
+
+  disk(id: bigint): SimulatedDisk {
+    const disk = this.#disks.get(id) ?? new SimulatedDisk(this.clock, this.random)
+    this.#disks.set(id, disk)
+    return disk
   }
 
   isolate(id: bigint): void {
@@ -174,8 +186,7 @@ export class SimulatedBrokers {
 
   /** Nothing reaches a process that has ended. */
   #transport(groupId: bigint, id: bigint, process: SimulatedProcess): Transport {
-    const network = this.#networks.get(groupId) ?? new InMemoryNetwork(this.clock.defer)
-    this.#networks.set(groupId, network)
+    const network = this.network(groupId)
     const transport = network.transport(id)
     for (const each of this.#isolated) network.isolate(each)
     return withOverrides(transport, {

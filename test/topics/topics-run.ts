@@ -97,17 +97,30 @@ export class TopicsRun {
       topics
         .createPartitions(CreatePartitionsRequest.create({ name, partitions: 3 }), {})
         .catch(ignore)
-    } else if (what === 11) {
-      const ids = known?.replicas ?? []
-      const partition = random.below(3)
+    } else if (what <= 12 && known !== undefined) {
+      void this.#move(topics, name, known)
+    } else if (known !== undefined) {
+      void this.#append(name, known, random.below(known.partitions))
+    }
+  }
+
+  /** Moves a partition, and often takes that back or names other brokers while it is under way. */
+  async #move(topics: RunningBroker['topics'], name: string, known: KnownTopic): Promise<void> {
+    const { random } = this.#brokers
+    const partition = random.below(known.partitions)
+    const changes = random.below(4)
+    for (let change = 0; change <= changes; change++) {
       const first = random.below(3)
-      const replicas = ids.map((_, at) =>
+      const isTakenBack = change > 0 && random.below(2) === 0
+      const replicas = (isTakenBack ? [] : known.replicas).map((_, at) =>
         Broker.create({ brokerId: BigInt(1 + ((first + at) % 3)) }),
       )
       const reassignments = [Reassignment.create({ partition, replicas })]
-      topics.reassign(ReassignPartitionsRequest.create({ name, reassignments }), {}).catch(ignore)
-    } else if (known !== undefined) {
-      void this.#append(name, known, random.below(known.partitions))
+      await topics
+        .reassign(ReassignPartitionsRequest.create({ name, reassignments }), {})
+        .catch(ignore)
+      void this.#append(name, known, partition)
+      await this.#pause(random.below(this.#any([30, 300])))
     }
   }
 
@@ -161,6 +174,11 @@ export class TopicsRun {
         return running.find(({ groups }) => groups?.status(group)?.role === 'leader')?.id
       })
       expectEqual(leaders, real)
+      for (const [partition, replicas] of (found?.record.partitions ?? []).entries()) {
+        const leader = running.find(({ id }) => id === real?.[partition])
+        const voters = leader?.groups?.status(groupIdOf(topicId, partition))?.replicas
+        expectEqual([name, new Set(voters)], [name, new Set(replicas)])
+      }
     }
     for (const { id, groups } of running) {
       expectEqual([id, [...(groups?.list() ?? [])].sort()], [id, assigned.get(id)?.sort()])

@@ -1,0 +1,102 @@
+import { emptyBuffer } from '../base/bytes.js'
+import type { Clock } from '../base/clock.js'
+import { MetastoreError } from '../base/errors.js'
+import type { WaitOptions } from '../node/index.js'
+import { LeaderConditions, transferLeadership } from '../node/leadership.js'
+import type { ChangeResult, MemberChange, MemberId, Raft } from '../raft/index.js'
+
+export const defaultTimeoutMs = 10_000
+
+interface LeadershipOptions {
+  readonly raft: Raft
+  readonly clock: Clock
+  /** Called when Raft has something to do. */
+  readonly onWork: () => void
+}
+
+/** What the steps of one call share. The call fails when its term is over. */
+interface Call {
+  readonly term: number
+  readonly deadlineMs: number
+  readonly signal: WaitOptions['signal']
+}
+
+/** What only the leader of a partition does, besides appending. */
+export class Leadership {
+  readonly conditions: LeaderConditions
+  readonly #options: LeadershipOptions
+
+  constructor(options: LeadershipOptions) {
+    this.#options = options
+    this.conditions = new LeaderConditions(options.raft, options.clock)
+  }
+
+  transfer(to: MemberId, { timeoutMs = defaultTimeoutMs, signal }: WaitOptions): Promise<void> {
+    const { conditions } = this
+    return transferLeadership(to, { ...this.#options, conditions, timeoutMs, signal })
+  }
+
+  /** See `PartitionGroups.changeReplicas`. */
+  async changeReplicas(wanted: readonly MemberId[], options: WaitOptions): Promise<void> {
+    const { raft } = this.#options
+    const call = this.#begin(options)
+    // A change that was begun before, also by another leader, has to end first.
+    await this.#commit([], call)
+    const { voters, learners } = raft.configuration
+    const added = wanted.filter((id) => !voters.includes(id))
+    const unknown = added.filter((id) => !learners.includes(id))
+    if (unknown.length > 0) await this.#commit(changesOf('add-learner', unknown), call)
+    const { commit } = raft.status()
+    const haveCaughtUp = () =>
+      raft.progress().every(({ id, match }) => !added.includes(id) || match >= commit)
+    await this.#until(haveCaughtUp, call)
+    const removed = [...voters, ...learners].filter((id) => !wanted.includes(id))
+    const changes = [...changesOf('add-voter', added), ...changesOf('remove', removed)]
+    if (changes.length > 0) await this.#commit(changes, call)
+    // With one more entry a majority has stored that the change is committed, and can elect without those who left.
+    if (wanted.includes(raft.status().id)) await this.#commit([], call)
+  }
+
+  #begin({ timeoutMs = defaultTimeoutMs, signal }: WaitOptions): Call {
+    const { raft, clock } = this.#options
+    return { term: raft.term, deadlineMs: clock.nowMs() + timeoutMs, signal }
+  }
+
+  /** Resolves when the changes, or an empty entry if there are none, are applied, and joint consensus is over. */
+  async #commit(changes: readonly MemberChange[], call: Call): Promise<void> {
+    const { raft, onWork } = this.#options
+    const index = indexOf(
+      changes.length === 0
+        ? raft.propose([{ data: emptyBuffer }])
+        : raft.proposeConfigurationChange({ changes, transition: 'auto', context: emptyBuffer }),
+    )
+    onWork()
+    const isJoint = () => raft.configuration.votersOutgoing.length > 0
+    await this.#until(() => raft.status().applied >= index && !isJoint(), call)
+  }
+
+  #until(holds: () => boolean, call: Call): Promise<void> {
+    return this.conditions.waitFor(
+      ({ role, term }) => {
+        if (term === call.term && holds()) return true
+        return term === call.term && role === 'leader'
+          ? false
+          : new MetastoreError('leader-changed')
+      },
+      { ...call, timeoutCode: 'request-timed-out' },
+    )
+  }
+}
+
+function changesOf(kind: MemberChange['kind'], ids: readonly MemberId[]): MemberChange[] {
+  return ids.map((id) => ({ kind, id }))
+}
+
+/** @throws MetastoreError why Raft has not taken the entry */
+function indexOf(result: ChangeResult): number {
+  if (result.outcome === 'accepted') return result.firstIndex
+  if (result.outcome === 'change-pending') throw new MetastoreError('unhealthy-cluster')
+  if (result.outcome === 'change-invalid') throw new MetastoreError('too-few-started-members')
+  if (result.outcome === 'too-much-uncommitted') throw new MetastoreError('too-many-requests')
+  throw new MetastoreError('not-leader')
+}

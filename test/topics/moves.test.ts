@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import { SimulatedTopic } from './simulated-topic.js'
+
+test.each([
+  ['taken back', [], [1n]],
+  ['given another target', [3n], [3n]],
+])('a move that is %s when its target votes already loses nothing', async (_, to, hosts) => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  await topic.append('one')
+  await topic.move([2n])
+  await topic.clock.until(() => topic.status(1n)?.replicas.includes(2n) === true)
+  topic.network(topic.groupId).isolate(2n)
+  await topic.move(to)
+  await topic.clock.advance(3_000)
+  topic.heal()
+  await topic.clock.advance(15_000)
+  expect([topic.hosts, await topic.moves()]).toEqual([hosts, []])
+  await topic.append('two')
+  expect(await topic.read()).toEqual(['one', 'two'])
+})
+
+test('a new replica has no vote, and the old one stays, until it has the records', async () => {
+  const topic = await SimulatedTopic.withReplicas(2)
+  topic.network(topic.groupId).isolate(3n)
+  await topic.move([1n, 3n])
+  await topic.clock.advance(15_000)
+  expect([topic.status(1n)?.replicas, await topic.moves()]).toEqual([[1n, 2n], [[1n, 3n]]])
+  await topic.append('one')
+  topic.heal()
+  await topic.clock.until(() => !topic.hosts.includes(2n))
+  expect([topic.status(3n)?.endOffset, await topic.moves()]).toEqual([1, []])
+})
+
+test('a move to a broker that is down can be taken back', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  topic.crash(3n, false)
+  await topic.move([3n])
+  await topic.clock.advance(3_000)
+  await topic.move([])
+  await topic.clock.advance(1_000)
+  expect([await topic.moves(), await topic.append('one')]).toEqual([[], 0])
+})
+
+test('a broker that has yet to hear that it lost a partition does not get it back before', async () => {
+  const topic = await SimulatedTopic.withReplicas(2)
+  topic.network().isolate(2n)
+  await topic.move([1n, 3n])
+  await topic.clock.advance(3_000)
+  await topic.move([1n, 2n])
+  await topic.clock.advance(3_000)
+  expect(topic.status(1n)?.replicas).toEqual([1n, 3n])
+  topic.heal()
+  await topic.clock.until(() => !topic.hosts.includes(3n))
+  expect(await topic.append('one')).toBe(0)
+})
+
+test('the target of a move stays a broker, and a deletion waits for it', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  topic.crash(3n, false)
+  await topic.move([3n])
+  for (const brokerId of [1n, 3n]) {
+    const leaving = topic.clock.complete(topic.at(1n).topics.brokers.unregister({ brokerId }))
+    await expect(leaving).rejects.toMatchObject({ code: 'broker-in-use' })
+  }
+  const failures = [expect.stringContaining('broker m3')]
+  expect(await topic.delete()).toMatchObject({ raftGroupsStopped: 0, failures })
+})
