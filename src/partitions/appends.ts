@@ -16,7 +16,7 @@ export class PendingAppend extends PendingRequest<number> {
 
 /** The appends that a leader has put into its log, and that are not committed yet. */
 export class PendingAppends extends PendingRequests<PendingAppend> {
-  /** The sequence number of the last append of each producer. */
+  /** The highest sequence number of each producer. */
   readonly #last = new Map<bigint, number>()
 
   constructor() {
@@ -25,13 +25,18 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
 
   override add(append: PendingAppend): void {
     const { producerId, sequence } = append.origin
-    if (producerId !== 0n) this.#last.set(producerId, sequence)
+    if (producerId !== 0n && sequence > (this.#last.get(producerId) ?? -1))
+      this.#last.set(producerId, sequence)
     super.add(append)
   }
 
   /** Keeps an append out of the log that would be refused when it is committed. */
   gapBefore({ producerId, sequence }: AppendOrigin, records: Records): Error | undefined {
     if (producerId === 0n) return undefined
+    if (sequence < 0) {
+      const message = `the appends of a producer are numbered from 0 on, so none is ${sequence}`
+      return new MetastoreError('sequence-out-of-order', message)
+    }
     const last = this.#last.get(producerId) ?? -1
     const next = Math.max(records.nextSequence(producerId), last + 1)
     return sequence > next ? outOfOrder(producerId, sequence, next) : undefined

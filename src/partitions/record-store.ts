@@ -69,15 +69,17 @@ export function endOffsetOf({ baseOffset, data }: RecordBatch): number {
   return baseOffset + countRecords(data)
 }
 
-/** Reads from batches in memory, which follow each other without gaps. */
+/** Reads from batches in memory, up to the first record that is not there. */
 export function readBatches(
   batches: readonly RecordBatch[],
   reader: RecordReader,
   endOffset: number,
 ): void {
   for (let at = findBatch(batches, reader.nextOffset); at < batches.length; at++) {
-    if (reader.isFull || reader.nextOffset >= endOffset) return
-    reader.add(batches[at] as RecordBatch)
+    const batch = batches[at] as RecordBatch
+    const { isFull, nextOffset } = reader
+    if (isFull || nextOffset >= endOffset || nextOffset < batch.baseOffset) return
+    reader.add(batch)
   }
 }
 

@@ -48,6 +48,8 @@ export class Records {
   #producers = new Producers()
   #new: RecordBatch[] = []
   #newBytes = 0
+  /** Appends that were repeated or refused add no records, but stay in Raft's log until the next checkpoint. */
+  #ignoredBytes = 0
   #firstOffset = 0
   #endOffset: number
   /** The size of all batches since the first offset. */
@@ -110,7 +112,7 @@ export class Records {
 
   /** The memory taken by records that are not in the store. */
   get newBytes(): number {
-    return this.#newBytes
+    return this.#newBytes + this.#ignoredBytes
   }
 
   /**
@@ -122,7 +124,10 @@ export class Records {
     if (removal !== undefined) return this.#remove(removal)
     const header = headerOf(data)
     const baseOffset = this.#producers.add(header, this.#endOffset)
-    if (baseOffset !== this.#endOffset) return baseOffset
+    if (baseOffset !== this.#endOffset) {
+      this.#ignoredBytes += data.length + entryOverheadBytes
+      return baseOffset
+    }
     this.#endOffset += header.count
     this.#new.push({ baseOffset, data })
     this.#sizeBytes += data.length
@@ -185,6 +190,7 @@ export class Records {
   ): Promise<{ readonly captured: T; readonly state: Buffer; readonly firstOffset: number }> {
     return this.#change(async () => {
       const captured = capture()
+      this.#ignoredBytes = 0
       const { summary, firstOffset } = this
       await this.#moveToStore()
       return { captured, state: this.#stateWith(summary), firstOffset }
@@ -262,9 +268,16 @@ export class Records {
 
   async #read(reader: RecordReader, endOffset: number): Promise<void> {
     while (!reader.isFull && reader.nextOffset < endOffset) {
+      const before = reader.nextOffset
       const firstNew = this.#new[0]?.baseOffset ?? this.#endOffset
       if (reader.nextOffset >= firstNew) readBatches(this.#new, reader, endOffset)
       else await this.#store.read(reader, Math.min(firstNew, endOffset))
+      if (reader.nextOffset === before && !reader.isFull) {
+        throw new MetastoreError(
+          'offset-out-of-range',
+          `the record at offset ${before} was removed`,
+        )
+      }
     }
   }
 

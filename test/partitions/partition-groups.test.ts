@@ -91,6 +91,18 @@ describe('a partition', () => {
     expect(await append(2n, 'b', 1)).toMatch(/was done long ago: only its last 16 can be repeated$/)
   })
 
+  test('keeps a negative sequence out of its log, and is not set back by a repeated one', async () => {
+    members = await PartitionMembers.start()
+    const leader = members.at(await members.create(topic))
+    const append = (sequence: number) =>
+      leader.append(topic, recordsOf('a'), { origin: { producerId: 5n, sequence } })
+    const answers = await members.clock.complete(Promise.all([0, 1, 0, 2].map(append)))
+    expect(answers.map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 0, 2])
+    const commit = leader.status(topic)?.commit
+    await expect(members.clock.complete(append(-1))).rejects.toThrow('are numbered from 0 on')
+    expect(leader.status(topic)?.commit).toBe(commit)
+  })
+
   test('moves its leadership', async () => {
     members = await PartitionMembers.start()
     await members.create(topic, [1n, 2n, 3n])
