@@ -59,7 +59,7 @@ export interface PeerLimits {
    * bytes in the sockets of both sides. At least 64 KiB, because peers acknowledge as much at a time. Default 1 MiB.
    */
   readonly dataWindowBytes: number
-  /** Requests to one peer that are not answered yet. Default 1,000. */
+  /** Requests of one group to one peer that are not answered yet. Default 1,000. */
   readonly maxPendingRequests: number
   /** How long a peer may take to accept a connection. Default 1,000. */
   readonly connectTimeoutMs: number

@@ -151,6 +151,8 @@ class GroupTransport implements Transport {
   readonly #options: GroupTransportOptions
   /** Cancels the requests and snapshots that are being sent. */
   readonly #pending = new Set<CancelSource>()
+  /** By peer. Each group counts its own, so that a busy one leaves room for the others. */
+  readonly #requestCounts = new Map<MemberId, number>()
   #receiver: PeerReceiver | undefined
   #closed = false
 
@@ -198,14 +200,17 @@ class GroupTransport implements Transport {
   async sendRequest(to: MemberId, payload: Buffer, signal: CancelSignal): Promise<Buffer> {
     const { groupId, settings } = this.#options
     const peer = this.#peer(to)
-    if (peer.pendingRequests >= settings.maxPendingRequests) {
+    const counts = this.#requestCounts
+    const count = counts.get(to) ?? 0
+    if (count >= settings.maxPendingRequests) {
       throw new MetastoreError('too-many-requests')
     }
     if (payload.length >= settings.maxMessageBytes) throw new MetastoreError('request-too-large')
+    counts.set(to, count + 1)
     return this.#untilClosed(
       signal,
       (source) => new OutgoingRequest(peer, groupId, payload, source).response,
-    )
+    ).finally(() => counts.set(to, (counts.get(to) ?? 1) - 1))
   }
 
   close(): Promise<void> {

@@ -45,8 +45,6 @@ export class Peer {
   #failedAttempts = 0
   #connectedAtMs = 0
   #attemptListeners: (() => void)[] = []
-  /** Requests to the peer that are not answered yet. */
-  pendingRequests = 0
 
   /** Begins to connect. `onConnected` is called each time that messages can reach the peer again. */
   constructor(
@@ -275,7 +273,6 @@ export class OutgoingRequest implements ClientCallListener {
     this.response = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject }
     })
-    peer.pendingRequests++
     if (signal.aborted) {
       this.handleEvent()
       return
@@ -329,7 +326,6 @@ export class OutgoingRequest implements ClientCallListener {
     if (settle === undefined) return undefined
     this.#settle = undefined
     this.#signal.removeEventListener('abort', this)
-    this.#peer.pendingRequests--
     return settle
   }
 }

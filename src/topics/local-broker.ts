@@ -14,7 +14,7 @@ import {
   ReadResponse,
   ReplicaStatus,
 } from '../wire/index.js'
-import { BrokerCalls, brokerCallsId } from './broker-calls.js'
+import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import { Heartbeat } from './heartbeat.js'
 import { Metadata } from './metadata.js'
 import { Reconciler } from './reconciler.js'
@@ -49,6 +49,7 @@ export class LocalBroker {
   readonly reconciler: Reconciler
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
+  readonly #waitingReads: BrokerCalls
   readonly #heartbeat: Heartbeat
   readonly #cleaner: BackgroundTask
 
@@ -68,8 +69,10 @@ export class LocalBroker {
     })
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
     this.#cleaner = startCleaner({ metadata: this.metadata, groups, clock, onError })
-    const transport = network.transport(brokerCallsId)
-    this.#calls = new BrokerCalls(transport, (request, signal) => this.#answer(request, signal))
+    const callsOf = (id: bigint) =>
+      new BrokerCalls(network.transport(id), (request, signal) => this.#answer(request, signal))
+    this.#calls = callsOf(brokerCallsId)
+    this.#waitingReads = callsOf(waitingReadsId)
   }
 
   /** Whether a request would reach the member now. */
@@ -82,15 +85,16 @@ export class LocalBroker {
    * @throws MetastoreError the error of that member; `no-leader` if it cannot be reached
    */
   ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
-    return memberId === this.memberId
-      ? this.#answer(request, signal)
-      : this.#calls.ask(memberId, request, signal)
+    if (memberId === this.memberId) return this.#answer(request, signal)
+    const calls = (request.read?.waitMs ?? 0) > 0 ? this.#waitingReads : this.#calls
+    return calls.ask(memberId, request, signal)
   }
 
   /** Goes offline, and stops all partitions. Their data stays. Idempotent. */
   async close(): Promise<void> {
     await this.#heartbeat.close()
     await this.#calls.close()
+    await this.#waitingReads.close()
     await this.#cleaner.close()
     await this.reconciler.close()
     await this.groups.close()
