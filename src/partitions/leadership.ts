@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { WaitOptions } from '../node/index.js'
 import { LeaderConditions, transferLeadership } from '../node/leadership.js'
-import type { ChangeResult, MemberChange, MemberId, Raft } from '../raft/index.js'
+import type { ChangeResult, MemberChange, MemberId, Raft, ReadState } from '../raft/index.js'
 
 export const defaultTimeoutMs = 10_000
 
@@ -25,6 +25,9 @@ interface Call {
 export class Leadership {
   readonly conditions: LeaderConditions
   readonly #options: LeadershipOptions
+  #lastRequestId = 0
+  /** The latest answer of ReadIndex. It serves all requests up to its own. */
+  #confirmed: ReadState = { requestId: 0, index: 0 }
 
   constructor(options: LeadershipOptions) {
     this.#options = options
@@ -34,6 +37,25 @@ export class Leadership {
   transfer(to: MemberId, { timeoutMs = defaultTimeoutMs, signal }: WaitOptions): Promise<void> {
     const { conditions } = this
     return transferLeadership(to, { ...this.#options, conditions, timeoutMs, signal })
+  }
+
+  /** See `PartitionGroups.confirmLeadership`. */
+  async confirm(options: WaitOptions): Promise<void> {
+    const { raft, onWork } = this.#options
+    const requestId = ++this.#lastRequestId
+    if (raft.status().role !== 'leader') throw new MetastoreError('not-leader')
+    if (!raft.readIndex(requestId)) throw new MetastoreError('too-many-requests')
+    onWork()
+    const isConfirmed = () =>
+      this.#confirmed.requestId >= requestId && raft.logStatus.applied >= this.#confirmed.index
+    await this.#until(isConfirmed, this.#begin(options))
+  }
+
+  /** Called with the answers of ReadIndex. */
+  confirmed(states: readonly ReadState[]): void {
+    for (const state of states)
+      if (state.requestId > this.#confirmed.requestId) this.#confirmed = state
+    this.conditions.check()
   }
 
   /** See `PartitionGroups.changeReplicas`. */

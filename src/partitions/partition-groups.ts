@@ -55,6 +55,11 @@ export interface PartitionGroups {
    * them; they are gone a little later. On a follower nothing happens.
    */
   removeOld(id: bigint, retention: Retention): Promise<void>
+  /**
+   * Resolves when this replica has led since the call began, and has all records that were acknowledged before it
+   * (ReadIndex). Rejects with `not-leader`, `leader-changed`, `request-timed-out`.
+   */
+  confirmLeadership(id: bigint, options?: WaitOptions): Promise<void>
   /** Resolves when `to` leads. Rejects with `not-leader`, `bad-leader-transferee`, `request-timed-out`. */
   transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
   /**
@@ -202,6 +207,10 @@ class Groups implements PartitionGroups {
 
   async removeOld(id: bigint, retention: Retention): Promise<void> {
     await this.#replica(id).removeOld(retention)
+  }
+
+  async confirmLeadership(id: bigint, options: WaitOptions = {}): Promise<void> {
+    await this.#replica(id).confirmLeadership(options)
   }
 
   async transferLeadership(id: bigint, to: MemberId, options: WaitOptions = {}): Promise<void> {

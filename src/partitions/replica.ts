@@ -76,6 +76,8 @@ export interface ReplicaOptions {
 
 export interface PartitionStatus {
   readonly role: Role
+  /** The disk is full: the replica can be read, but hears nothing of its group any more. */
+  readonly isRetired: boolean
   /** 0n: none is known. */
   readonly leaderId: MemberId
   readonly term: number
@@ -214,7 +216,7 @@ export class Replica {
     })
     return {
       ...{ role, leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes },
-      ...{ replicas: this.replicas, followers },
+      ...{ replicas: this.replicas, followers, isRetired },
     }
   }
 
@@ -257,6 +259,11 @@ export class Replica {
     if (removal === undefined || this.#stopped || this.#retired !== undefined) return
     this.#raft.propose([{ data: encodeRemoval(removal) }])
     this.#wake()
+  }
+
+  async confirmLeadership(options: WaitOptions): Promise<void> {
+    if (this.#retired !== undefined) throw this.#retired
+    await this.#leadership.confirm(options)
   }
 
   async transferLeadership(to: MemberId, options: WaitOptions): Promise<void> {
@@ -319,6 +326,7 @@ export class Replica {
   retire(error: MetastoreError): void {
     this.#retired = error
     for (const append of this.#appends) append.refuse(error)
+    this.#leadership.conditions.refuseAll(new MetastoreError('leader-changed'))
     this.#sender.stopAll()
   }
 
@@ -375,6 +383,7 @@ export class Replica {
     if (messages.length > 0) this.#send(messages)
     this.#store(ready)
     if (committedEntries.length > 0) this.#apply(committedEntries)
+    if (ready.readStates.length > 0) this.#leadership.confirmed(ready.readStates)
     // The request is in the next Ready, and leaves before more is applied: the records end where it says.
     for (const to of snapshotTargets) this.#raft.sendSnapshot(to, this.#captureApplied())
   }

@@ -52,6 +52,12 @@ export function openTopics(options: MemberTopicsOptions): Topics {
           directory: `${storage.directory}/partitions`,
           segmentBytes: storage.segmentBytes,
         },
+        onOutOfSpace: (error) =>
+          logger
+            .with({ caller: 'server/open-topics.ts' })
+            .error('the disk is full: the partitions here take no records until the next start', {
+              error,
+            }),
         onFatal: (error) =>
           options.onFatal(error instanceof Error ? error : new Error(messageOf(error))),
       })

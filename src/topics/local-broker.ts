@@ -11,6 +11,7 @@ import {
   type BrokerRequest,
   DescribeQuorumResponse,
   FollowerStatus,
+  type ReadRequest,
   ReadResponse,
   ReplicaStatus,
 } from '../wire/index.js'
@@ -21,6 +22,10 @@ import { Reconciler } from './reconciler.js'
 import { partitionOf, topicIdOf } from './records.js'
 import { startCleaner } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
+
+/** With these a response stays below the 4 MiB that gRPC clients take by default. */
+const maxReadBytes = 3 * 1024 * 1024
+const maxReadRecords = 100_000
 
 /** The ways to the other members. */
 export interface BrokerNetwork {
@@ -118,6 +123,21 @@ export class LocalBroker {
     return DescribeQuorumResponse.create({ replicas })
   }
 
+  async #read(groupId: bigint, request: ReadRequest, signal: CancelSignal): Promise<ReadResponse> {
+    const { groups } = this
+    const { waitMs, maxRecords, maxBytes, earliest } = request
+    // A leader whose disk is full cannot ask the others. It is read until another one is recorded.
+    if (groups.status(groupId)?.isRetired !== true)
+      await groups.confirmLeadership(groupId, { signal })
+    const firstOffset = groups.status(groupId)?.firstOffset ?? 0
+    const offset = earliest ? Math.max(request.offset, firstOffset) : request.offset
+    const limits = {
+      maxRecords: Math.min(maxRecords, maxReadRecords) || undefined,
+      maxBytes: Math.min(maxBytes, maxReadBytes) || undefined,
+    }
+    return groups.read(groupId, offset, limits, { signal, waitMs })
+  }
+
   async #answer(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     const { append, read, targetId, started, stopped, groupId = 0n } = request
     const { groups, reconciler } = this
@@ -127,14 +147,7 @@ export class LocalBroker {
       const { baseOffset } = await groups.append(groupId, records, { signal, origin })
       return AppendResponse.encode({ baseOffset })
     }
-    if (read !== undefined) {
-      const { waitMs, maxRecords, maxBytes, earliest } = read
-      const firstOffset = groups.status(groupId)?.firstOffset ?? 0
-      const offset = earliest ? Math.max(read.offset, firstOffset) : read.offset
-      const limits = { maxRecords: maxRecords || undefined, maxBytes: maxBytes || undefined }
-      const found = await groups.read(groupId, offset, limits, { signal, waitMs })
-      return ReadResponse.encode(found)
-    }
+    if (read !== undefined) return ReadResponse.encode(await this.#read(groupId, read, signal))
     if (request.quorum !== undefined) {
       return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
     }

@@ -18,6 +18,7 @@ const followWaitMs = 5_000
 const leaderIsElsewhere: readonly ErrorCode[] = [
   'not-leader',
   'no-leader',
+  'leader-changed',
   'partition-not-found',
   'server-stopped',
 ]
@@ -35,6 +36,12 @@ const mayBeDone: readonly ErrorCode[] = [
 interface PartitionName {
   readonly topic: string
   readonly partition: number
+}
+
+/** The partition of one call. */
+interface CalledPartition extends PartitionName {
+  /** Set when the name is first looked up, so that the call never goes on with a later topic of that name. */
+  topicId?: number
 }
 
 interface PartitionCallsParts {
@@ -59,26 +66,49 @@ export class PartitionCalls {
    */
   async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
     const append = AppendRequest.create({ ...request, topic: '', partition: 0 })
-    const response = await this.#askLeader(request, options, async (leader, groupId, signal) => {
-      const { broker } = this.#parts
+    const { topic, partition, producerId } = request
+    let mayBeAppended = false
+    const ask = async (leader: bigint, groupId: bigint, signal: CancelSignal) => {
       try {
-        return await broker.ask(leader, { append, groupId }, signal)
+        return await this.#parts.broker.ask(leader, { append, groupId }, signal)
       } catch (error) {
-        if (!hasCode(error, ...mayBeDone)) throw error
-        if (request.producerId !== 0n) throw new MetastoreError('not-leader')
-        const message = `the leader of ${nameOf(request)} was lost, or has lost the others: the records may be appended or not`
-        throw new MetastoreError('leader-failed', message)
+        if (!signal.aborted && !hasCode(error, ...mayBeDone)) throw error
+        mayBeAppended = true
+        throw producerId === 0n ? leaderFailed(request) : new MetastoreError('not-leader')
       }
-    })
-    return AppendResponse.decode(response)
+    }
+    try {
+      return AppendResponse.decode(await this.#askLeader({ topic, partition }, options, ask))
+    } catch (error) {
+      throw mayBeAppended && hasCode(error, 'partition-leaderless') ? leaderFailed(request) : error
+    }
   }
 
   /** @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range` */
-  async read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+  read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+    return this.#read({ topic: request.topic, partition: request.partition }, request, options)
+  }
+
+  /** Goes on reading until the signal aborts, or the topic is deleted. Yields also when no record came for a while. */
+  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
+    const called = { topic: request.topic, partition: request.partition }
+    let { offset } = request
+    while (options.signal?.aborted !== true) {
+      const found = await this.#read(called, { ...request, offset, waitMs: followWaitMs }, options)
+      yield found
+      offset = found.nextOffset
+    }
+  }
+
+  async #read(
+    called: CalledPartition,
+    request: ReadRequest,
+    options: CallOptions,
+  ): Promise<ReadResponse> {
     const waitMs = Math.min(Math.max(request.waitMs, 0), maxWaitMs)
     const read = ReadRequest.create({ ...request, topic: '', waitMs })
     const response = await this.#askLeader(
-      request,
+      called,
       options,
       (leader, groupId, signal) => this.#parts.broker.ask(leader, { read, groupId }, signal),
       waitMs,
@@ -86,19 +116,9 @@ export class PartitionCalls {
     return ReadResponse.decode(response)
   }
 
-  /** Goes on reading until the signal aborts, or the topic is deleted. */
-  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
-    let { offset } = request
-    while (options.signal?.aborted !== true) {
-      const found = await this.read({ ...request, offset, waitMs: followWaitMs }, options)
-      if (found.records.length > 0) yield found
-      offset = found.nextOffset
-    }
-  }
-
   /** Asks whoever leads the partition, and the next one if that has changed, within a limited time. */
   async #askLeader(
-    name: PartitionName,
+    name: CalledPartition,
     options: CallOptions,
     ask: (leader: bigint, groupId: bigint, signal: CancelSignal) => Promise<Buffer>,
     waitMs = 0,
@@ -133,20 +153,26 @@ export class PartitionCalls {
     })
   }
 
-  /** The replica here knows better than the record, which comes later. */
+  /** The replica here knows better than the record, which comes later, as long as it hears from its group. */
   #leaderOf({ topic, partition }: PartitionName, groupId: bigint): bigint {
     const { groups, metadata } = this.#parts.broker
     const status = groups.status(groupId)
-    return status?.leaderId ?? metadata.leaderOf(topic, partition)?.leaderId ?? 0n
+    const { leaderId = 0n, term = 0 } = metadata.leaderOf(topic, partition) ?? {}
+    return status === undefined || status.isRetired || status.term < term
+      ? leaderId
+      : status.leaderId
   }
 
   /** @throws MetastoreError `topic-not-found` */
-  async #groupOf({ topic: name, partition }: PartitionName, options: CallOptions): Promise<bigint> {
+  async #groupOf(called: CalledPartition, options: CallOptions): Promise<bigint> {
+    const { topic: name, partition } = called
     const { metadata } = this.#parts.broker
     const isKnown = () => (metadata.topics.get(name)?.partitions.length ?? 0) > partition
     if (!isKnown()) await this.#parts.refresh(name, options)
     const topic = metadata.topics.get(name)
     if (topic === undefined) throw topicNotFound(name)
+    called.topicId ??= topic.id
+    if (called.topicId !== topic.id) throw topicNotFound(`${name} with the id ${called.topicId}`)
     if (partition >= 0 && isKnown()) return groupIdOf(topic.id, partition)
     const last = topic.partitions.length - 1
     const message = `topic ${name} has the partitions 0 to ${last}, and no partition ${partition}`
@@ -156,6 +182,11 @@ export class PartitionCalls {
 
 export function topicNotFound(name: string): MetastoreError {
   return new MetastoreError('topic-not-found', `topic ${name} does not exist`)
+}
+
+function leaderFailed(name: PartitionName): MetastoreError {
+  const message = `the leader of ${nameOf(name)} was lost, or has lost the others: the records may be appended or not`
+  return new MetastoreError('leader-failed', message)
 }
 
 function nameOf({ topic, partition }: PartitionName): string {

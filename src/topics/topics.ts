@@ -1,4 +1,5 @@
 import type { BackgroundTask } from '../base/background-task.js'
+import { anonymous, program } from '../base/caller.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { type Logger, RateLimitedLogger } from '../base/logger.js'
@@ -121,13 +122,18 @@ export class Topics {
   /** See {@link PartitionCalls.read}. */
   async read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
     this.catalog.require('read', request.topic, options)
-    return (await this.#begin()).partitions.read(request, options)
+    const found = await (await this.#begin()).partitions.read(request, options)
+    this.#requireStillReadable(request.topic, options)
+    return found
   }
 
   /** See {@link PartitionCalls.follow}. */
   async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
     this.catalog.require('read', request.topic, options)
-    yield* (await this.#begin()).partitions.follow(request, options)
+    for await (const found of (await this.#begin()).partitions.follow(request, options)) {
+      this.#requireStillReadable(request.topic, options)
+      if (found.records.length > 0) yield found
+    }
   }
 
   /** This member is offline as a broker from now on, and its partitions stop. Idempotent. */
@@ -136,6 +142,12 @@ export class Topics {
     const work = await this.#work?.catch(() => undefined)
     await work?.backup?.close()
     await work?.broker.close()
+  }
+
+  /** Like a watch, a call that runs needs no token any more, but a user who still has the right. */
+  #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
+    if (caller.hasAllRights === true) return
+    this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })
   }
 
   async #beginIfUsed(): Promise<void> {

@@ -212,6 +212,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     append: (...args) => groups.append(...args),
     read: (...args) => groups.read(...args),
     removeOld: (...args) => groups.removeOld(...args),
+    confirmLeadership: (...args) => groups.confirmLeadership(...args),
     transferLeadership: (...args) => groups.transferLeadership(...args),
     changeReplicas: (...args) => groups.changeReplicas(...args),
     onLeaderChange: (...args) => groups.onLeaderChange(...args),
