@@ -27,6 +27,8 @@ export interface PartitionGroups {
   start(group: PartitionGroup): Promise<void>
   /** Stops the replica and removes its data. Nothing of it is left. Does nothing when there is none. */
   remove(id: bigint): Promise<void>
+  /** Keeps the data of a group that does not run. It is not listed any more and cannot start, also after a restart. */
+  putAside(id: bigint): Promise<void>
   /** The groups that run here, and those whose data was found at the start and that nobody has started. */
   list(): readonly bigint[]
   /** Whether the group runs here. */
@@ -183,6 +185,10 @@ class Groups implements PartitionGroups {
       await replica?.stop()
       await this.#storage.remove(id)
     })
+  }
+
+  putAside(id: bigint): Promise<void> {
+    return this.#change(id, () => this.#storage.putAside(id))
   }
 
   list(): readonly bigint[] {

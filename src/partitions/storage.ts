@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import type { Clock } from '../base/clock.js'
+import { MetastoreError } from '../base/errors.js'
 import type { FileSystem } from '../base/file-system.js'
 import { toHexId } from '../base/ids.js'
 import type { Random } from '../base/random.js'
-import { asDiskError } from '../node/disk-io.js'
+import { asDiskError, makeDurableDirectory } from '../node/disk-io.js'
 import {
   type GroupCheckpoint,
   type GroupWrite,
@@ -21,6 +22,9 @@ import {
 import { RecordFiles } from './record-files.js'
 import { MemoryRecordStore, type RecordStore } from './record-store.js'
 import { Records } from './records.js'
+
+/** Names the groups that are put aside. Their data stays where it is, because a part of it is in the log of all. */
+const asideFolder = 'unknown'
 
 export interface PartitionStorageOptions {
   readonly fileSystem: FileSystem
@@ -65,6 +69,7 @@ export interface PartitionStorage {
   open(group: FoundingGroup): Promise<StoredReplica>
   append(id: bigint, write: GroupWrite): Promise<void>
   remove(id: bigint): Promise<void>
+  putAside(id: bigint): Promise<void>
   close(): Promise<void>
 }
 
@@ -82,6 +87,8 @@ export class MemoryStorage implements PartitionStorage {
 
   async remove(): Promise<void> {}
 
+  async putAside(): Promise<void> {}
+
   async close(): Promise<void> {}
 }
 
@@ -93,6 +100,9 @@ export class DiskStorage implements PartitionStorage {
   /** Groups that were found at the start and have written nothing since. */
   readonly #found: Map<bigint, RecoveredGroup>
   readonly #checkpoints = new Map<bigint, GroupCheckpoint>()
+  /** Groups whose removal has begun and not succeeded yet. */
+  readonly #removing = new Set<bigint>()
+  readonly #aside = new Set<bigint>()
 
   private constructor(
     { fileSystem, directory }: PartitionStorageOptions,
@@ -115,11 +125,12 @@ export class DiskStorage implements PartitionStorage {
     })
     const storage = new DiskStorage(options, log, groups)
     for (const id of removed) if (!groups.has(id)) await storage.#removeRecords(id)
+    await storage.#findAside()
     return storage
   }
 
   get groupIds(): readonly bigint[] {
-    return [...this.#checkpoints.keys()]
+    return [...this.#checkpoints.keys(), ...this.#removing].filter((id) => !this.#aside.has(id))
   }
 
   attach(find: FindOwner): void {
@@ -135,6 +146,11 @@ export class DiskStorage implements PartitionStorage {
   }
 
   async open(group: FoundingGroup): Promise<StoredReplica> {
+    if (this.#aside.has(group.id)) {
+      const message = `the data of another group with the id ${toHexId(group.id)} is put aside here`
+      throw new MetastoreError('partition-failed', message)
+    }
+    if (this.#removing.has(group.id)) await this.remove(group.id)
     const store = new RecordFiles(this.#fileSystem, this.#recordsOf(group.id))
     const found = this.#found.get(group.id)
     if (found === undefined) return this.#create(group, store)
@@ -153,12 +169,26 @@ export class DiskStorage implements PartitionStorage {
   async remove(id: bigint): Promise<void> {
     this.#found.delete(id)
     this.#checkpoints.delete(id)
+    this.#removing.add(id)
     await this.#log.remove(id)
     await this.#removeRecords(id)
+    this.#removing.delete(id)
+  }
+
+  async putAside(id: bigint): Promise<void> {
+    this.#aside.add(id)
+    await makeDurableDirectory(this.#fileSystem, join(this.#directory, asideFolder, toHexId(id)))
   }
 
   close(): Promise<void> {
     return this.#log.close()
+  }
+
+  async #findAside(): Promise<void> {
+    const folder = join(this.#directory, asideFolder)
+    if (!(await this.#fileSystem.exists(folder))) return
+    const names = new Set(await this.#fileSystem.list(folder))
+    for (const id of this.#found.keys()) if (names.has(toHexId(id))) this.#aside.add(id)
   }
 
   async #create(group: FoundingGroup, store: RecordStore): Promise<StoredReplica> {

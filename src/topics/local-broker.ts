@@ -2,6 +2,7 @@ import type { BackgroundTask } from '../base/background-task.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
+import type { Logger } from '../base/logger.js'
 import type { Transport } from '../node/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import type { Store } from '../store/index.js'
@@ -40,6 +41,7 @@ export interface LocalBrokerOptions {
   readonly network: BrokerNetwork
   readonly groups: PartitionGroups
   readonly clock: Clock
+  readonly logger: Logger
   readonly counts: TopicCounts
   /** A broker without a heartbeat for so long is offline. */
   readonly brokerTimeoutSeconds: number
@@ -70,6 +72,7 @@ export class LocalBroker {
       ...shared,
       groups,
       counts: options.counts,
+      logger: options.logger,
       ask: (...request) => this.ask(...request),
     })
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })

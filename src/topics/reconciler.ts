@@ -3,6 +3,7 @@ import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import { pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import type { Logger } from '../base/logger.js'
 import { Mover, type MoverOptions } from './mover.js'
 import {
   encodeLeader,
@@ -22,6 +23,7 @@ const pauseMs = 5
 
 export interface ReconcilerOptions extends MoverOptions {
   readonly counts: TopicCounts
+  readonly logger: Logger
 }
 
 /** A partition with a replica on this member. */
@@ -183,19 +185,23 @@ export class Reconciler {
     }
   }
 
-  /** What the records cannot know of is no deleted topic, and stays where it is. */
+  /** What the records cannot know of is no deleted topic. Later they could, so it is put aside for good. */
   async #remove(id: bigint): Promise<void> {
-    const { groups, metadata, onError, counts } = this.#options
-    const isRunning = groups.has(id)
-    if (topicIdOf(id) > metadata.revision) {
-      onError('a partition belongs to no known topic', `group ${toHexId(id)} is left alone`)
-      return
-    }
+    const { groups, metadata, logger, counts } = this.#options
+    if (groups.has(id)) counts.groupsRunning--
     try {
+      if (topicIdOf(id) > metadata.revision) {
+        logger
+          .with({ caller: 'topics/reconciler.ts' })
+          .warn('a partition belongs to no known topic, and its data is put aside', {
+            group: toHexId(id),
+          })
+        await groups.putAside(id)
+        return
+      }
       await groups.remove(id)
       this.#leading.delete(id)
       counts.groupsStopped++
-      if (isRunning) counts.groupsRunning--
     } catch (error) {
       this.#failed('removing a partition', error)
     }

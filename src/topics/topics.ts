@@ -175,6 +175,7 @@ export class Topics {
     const { store, network, clock, counts, brokerTimeoutSeconds, openGroups } = this.#options
     const broker = new LocalBroker({
       ...{ store, network, clock, counts, brokerTimeoutSeconds, groups: await openGroups() },
+      logger: this.#options.logger,
       memberId: store.getRaftStatus().nodeId,
       onError: (what, error) => this.#warn(what, error),
     })

@@ -1,7 +1,10 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { toHexId } from '../../src/base/ids.js'
+import { DiskStorage } from '../../src/partitions/storage.js'
 import { groupIdOf } from '../../src/topics/records.js'
 import { AppendRequest, CreateTopicRequest, DeleteTopicRequest } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
+import { SimulatedTopic } from './simulated-topic.js'
 
 test('R21: nothing is left of a deleted topic', async () => {
   const brokers = new SimulatedBrokers(1)
@@ -28,4 +31,48 @@ test('R21: nothing is left of a deleted topic', async () => {
   }
   const timers = await createAndDelete('first', 1)
   expect(await createAndDelete('second', 20)).toBe(timers)
+})
+
+test('R20: a group whose files cannot be removed does not count as stopped, and goes later', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  const disk = topic.disk(1n)
+  await topic.clock.complete(disk.makeDirectory(`/partitions/records/${toHexId(topic.groupId)}`))
+  const removal = vi.spyOn(disk, 'remove').mockRejectedValue(new Error('busy'))
+  expect((await topic.delete()).raftGroupsStopped).toBe(0)
+  removal.mockRestore()
+  await topic.clock.advance(1_000)
+  expect(await topic.remainsOf([topic.groupId])).toEqual([])
+  expect(topic.at(1n).counts).toMatchObject({ groupsRunning: 0, groupsStopped: 1 })
+})
+
+test('the data of a group that no topic can have had is put aside', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  const { clock, random } = topic
+  const id = groupIdOf(topic.at(1n).store.header().revision + 8, 0)
+  const fileSystem = topic.disk(1n)
+  const openStorage = () => {
+    topic.crash(1n, false)
+    fileSystem.handTo(clock)
+    return clock.complete(
+      DiskStorage.open({ fileSystem, directory: '/partitions', memberId: 1n, random, clock }),
+    )
+  }
+  const storage = await openStorage()
+  const entries = [{ index: 2, term: 1, kind: 'normal', data: Buffer.from('kept') }] as const
+  await clock.complete(storage.open({ id, replicas: [1n] }))
+  await clock.complete(
+    storage.append(id, { checkpoint: undefined, entries, hardState: undefined, mustSync: true }),
+  )
+  await clock.complete(storage.close())
+  await topic.startAll()
+  await topic.read()
+  await topic.delete()
+  await topic.create(1, 8)
+  // By now the id could be that of a deleted topic.
+  topic.crash(1n, true)
+  await topic.startAll()
+  await topic.read()
+  await clock.complete(fileSystem.remove(`/partitions/unknown/${toHexId(id)}`))
+  const found = await clock.complete((await openStorage()).open({ id, replicas: [1n] }))
+  expect(found.entries).toMatchObject(entries)
 })

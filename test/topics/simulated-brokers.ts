@@ -206,6 +206,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
   return {
     start: (...args) => groups.start(...args),
     remove: (...args) => groups.remove(...args),
+    putAside: (...args) => groups.putAside(...args),
     list: () => groups.list(),
     has: (...args) => groups.has(...args),
     status: (...args) => groups.status(...args),
