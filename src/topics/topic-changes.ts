@@ -39,9 +39,11 @@ import { readConfig } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
 import { within } from './within.js'
 
-/** How long the creation of a topic may take until all partitions have leaders. */
-const createTimeoutMs = 30_000
-/** How long it may take after that until the preferred leaders lead. */
+/** How long a call may wait for brokers and leaders, in all. */
+const callTimeoutMs = 30_000
+/** A partition takes no records while its leadership moves, so only so many move at a time. */
+const leadersPerBatch = 32
+/** How long one batch may take. */
 const moveTimeoutMs = 5_000
 const moveRetryMs = 50
 /** How long a deletion waits until the partitions have stopped everywhere. */
@@ -71,24 +73,28 @@ export class TopicChanges {
    * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`; or why a partition cannot start: then
    *   nothing is left of the topic
    */
-  async create(request: CreateTopicRequest, options: CallOptions): Promise<CreateTopicResponse> {
+  async create(
+    request: CreateTopicRequest,
+    options: CallOptions,
+    deadlineMs = this.#deadlineMs(),
+  ): Promise<CreateTopicResponse> {
     const { catalog } = this.#parts
     checkTopic(request)
     catalog.require('write', request.name, options)
     const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
     if (existing !== undefined) {
       requireSame(existing.record, request)
-      await this.#untilLed(existing.record, options)
+      await this.#untilLed(existing.record, deadlineMs, options)
       return this.#describe(existing.record, options)
     }
     const planned = await this.#plan(request, options)
     if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
     const record = await this.#addRecord(planned, options)
     // Somebody else has created the topic meanwhile, or a broker is none any more.
-    if (record === undefined) return this.create(request, options)
+    if (record === undefined) return this.create(request, options, deadlineMs)
     this.#parts.counts.created++
     try {
-      await this.#untilLed(record, options)
+      await this.#untilLed(record, deadlineMs, options)
     } catch (error) {
       if (hasCode(error, 'partition-failed')) await this.#delete(record, new Map(), options)
       throw error
@@ -110,12 +116,14 @@ export class TopicChanges {
   }
 
   /**
-   * Adds partitions, and resolves as {@link create} does.
+   * Adds partitions, and resolves as {@link create} does. One that cannot start is a warning, and stays: the others may
+   * have records already, and the ids of their groups must never be used again.
    * @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-few-brokers`
    */
   async createPartitions(
     request: CreatePartitionsRequest,
     options: CallOptions,
+    deadlineMs = this.#deadlineMs(),
   ): Promise<CreatePartitionsResponse> {
     const { name, partitions: wanted } = request
     const record = await this.#get(name, options)
@@ -130,9 +138,16 @@ export class TopicChanges {
     const { partitions } = await this.#plan(added, options)
     const larger = { ...record, partitions: [...record.partitions, ...partitions] }
     const modRevision = await this.#replace(larger, options)
-    if (modRevision === undefined) return this.createPartitions(request, options)
-    await this.#untilLed({ ...larger, modRevision }, options)
-    return CreatePartitionsResponse.create(await this.#describe(larger, options))
+    if (modRevision === undefined) return this.createPartitions(request, options, deadlineMs)
+    const failures: string[] = []
+    try {
+      await this.#untilLed({ ...larger, modRevision }, deadlineMs, options)
+    } catch (error) {
+      if (!hasCode(error, 'partition-failed')) throw error
+      failures.push(error.message)
+    }
+    const { header, topic, warnings } = await this.#describe(larger, options)
+    return CreatePartitionsResponse.create({ header, topic, warnings: [...failures, ...warnings] })
   }
 
   /** @throws MetastoreError `topic-not-found`, `invalid-topic` */
@@ -179,7 +194,7 @@ export class TopicChanges {
     options: CallOptions,
   ): Promise<ElectPreferredLeadersResponse> {
     const record = await this.#get(name, options)
-    await this.#untilPreferred(record, options)
+    await this.#untilPreferred(record, this.#deadlineMs(), options)
     return ElectPreferredLeadersResponse.create(await this.#describe(record, options))
   }
 
@@ -259,7 +274,7 @@ export class TopicChanges {
    * Waits until every partition has a leader, if possible the preferred one.
    * @throws MetastoreError `partition-failed`
    */
-  async #untilLed(record: TopicRecord, options: CallOptions): Promise<void> {
+  async #untilLed(record: TopicRecord, deadlineMs: number, options: CallOptions): Promise<void> {
     const { broker, clock } = this.#parts
     const { metadata } = broker
     const { name, partitions, id, modRevision } = record
@@ -267,7 +282,7 @@ export class TopicChanges {
     const isLed = (_: unknown, partition: number) =>
       metadata.leaderOf(name, partition) !== undefined
     const startedMs = clock.nowMs()
-    await within(clock, createTimeoutMs, options.signal, async (signal) => {
+    await within(clock, Math.max(0, deadlineMs - startedMs), options.signal, async (signal) => {
       await withLinkedSource(signal, async (source) => {
         const areLed = metadata.until(() => isGone() || partitions.every(isLed), source)
         await Promise.race([areLed, this.#startFailure(record, source)])
@@ -275,14 +290,30 @@ export class TopicChanges {
       })
     })
     this.#parts.counts.leaderWaits.add((clock.nowMs() - startedMs) / 1000)
-    await this.#untilPreferred(record, options)
+    await this.#untilPreferred(record, deadlineMs, options)
   }
 
-  async #untilPreferred(record: TopicRecord, { signal: given }: CallOptions): Promise<void> {
-    await within(this.#parts.clock, moveTimeoutMs, given, async (signal) => {
-      const partitions = [...record.partitions.keys()]
-      await Promise.all(partitions.map((each) => this.#moveToPreferred(record, each, signal)))
-    })
+  async #untilPreferred(
+    record: TopicRecord,
+    deadlineMs: number,
+    options: CallOptions,
+  ): Promise<void> {
+    const { broker, clock } = this.#parts
+    const { name, partitions } = record
+    const misplaced = [...partitions.keys()].filter(
+      (each) => broker.metadata.leaderOf(name, each)?.leaderId !== partitions[each]?.[0],
+    )
+    while (misplaced.length > 0 && clock.nowMs() < deadlineMs) {
+      const batch = misplaced.splice(0, leadersPerBatch)
+      const timeoutMs = Math.min(moveTimeoutMs, deadlineMs - clock.nowMs())
+      await within(clock, timeoutMs, options.signal, async (signal) => {
+        await Promise.all(batch.map((each) => this.#moveToPreferred(record, each, signal)))
+      })
+    }
+  }
+
+  #deadlineMs(): number {
+    return this.#parts.clock.nowMs() + callTimeoutMs
   }
 
   /** Rejects when a broker cannot start its partitions. One that does not answer may do it later. */
