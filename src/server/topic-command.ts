@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { TopicsService } from '../api/index.js'
 import { toHexId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
@@ -254,18 +255,12 @@ class TopicCommand {
   }
 
   async #appendLines(): Promise<void> {
-    let lines: string[] = []
-    let bytes = 0
-    for await (const line of createInterface({ input: this.#process.stdin })) {
-      if (lines.length === maxBatchRecords || bytes + line.length > maxBatchBytes) {
-        await this.#append(lines)
-        lines = []
-        bytes = 0
-      }
-      lines.push(line)
-      bytes += line.length
+    const lines = createInterface({ input: this.#process.stdin })
+    try {
+      for await (const batch of batchesOf(lines[Symbol.asyncIterator]())) await this.#append(batch)
+    } finally {
+      lines.close()
     }
-    if (lines.length > 0) await this.#append(lines)
   }
 
   async #read(): Promise<void> {
@@ -319,6 +314,25 @@ class TopicCommand {
     const progress = new ProgressLine(this.#process.stderr)
     progress.show(text)
     return work().finally(() => progress.clear())
+  }
+}
+
+/** A batch has the lines that are there, and waits for no more: the next one may take hours. */
+async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
+  let next = lines.next()
+  while ((await next).done !== true) {
+    const turn = nextTurn(undefined)
+    const batch: string[] = []
+    let sizeBytes = 0
+    while (batch.length < maxBatchRecords) {
+      const line = await Promise.race([next, turn])
+      if (line === undefined || line.done === true) break
+      sizeBytes += Buffer.byteLength(line.value)
+      if (batch.length > 0 && sizeBytes > maxBatchBytes) break
+      batch.push(line.value)
+      next = lines.next()
+    }
+    yield batch
   }
 }
 

@@ -1,16 +1,29 @@
-import { Readable } from 'node:stream'
+import { EventEmitter } from 'node:events'
+import { PassThrough, Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { runCommand } from '../../src/server/command.js'
 import { createMetastore } from '../support/embedded-server.js'
+import { waitFor } from '../support/wait-for.js'
 
-/** Runs `metastore topic …` against a server. Answers the exit code and what was printed. */
-async function topic(endpoints: readonly string[], words: string, input = '') {
+/** Starts `metastore topic …` against a server. */
+function start(endpoints: readonly string[], words: string, stdin = Readable.from([])) {
   let printed = ''
   const stream = { write: (text: string | Buffer) => (printed += text) }
   const argv = ['node', 'metastore', 'topic', ...words.split(' '), '--endpoints', endpoints.join()]
-  const process = { argv, env: {}, on: () => {}, stdin: Readable.from([input]) }
-  const code = await runCommand({ ...process, stdout: stream, stderr: stream } as never)
-  return [code, printed]
+  const process = Object.assign(new EventEmitter(), {
+    argv,
+    env: {},
+    stdin,
+    stdout: stream,
+    stderr: stream,
+  })
+  return { process, printed: () => printed, code: runCommand(process as never) }
+}
+
+/** Answers the exit code and what was printed. */
+async function topic(endpoints: readonly string[], words: string, input = '') {
+  const { code, printed } = start(endpoints, words, Readable.from([input]))
+  return [await code, printed()]
 }
 
 test('a topic is made, filled, read and deleted on the command line', async () => {
@@ -37,6 +50,36 @@ test('a topic is made, filled, read and deleted on the command line', async () =
   const deleted = 'deleted topic orders with 3 partitions; 3 of their Raft groups have stopped\n'
   expect(await run('delete orders')).toEqual([0, deleted])
   expect(await run('delete orders')).toEqual([1, 'metastore: topic orders does not exist\n'])
+})
+
+test('a dry run creates nothing', async () => {
+  await using server = await createMetastore({ name: 'a' })
+  const planned = expect.stringContaining('orders: 1 partitions, 1 replicas of each, not created')
+  expect(await topic(server.endpoints, 'create orders --dry-run')).toEqual([0, planned])
+  expect(await topic(server.endpoints, 'list')).toEqual([0, ''])
+})
+
+test('lines are appended and followed as they come', async () => {
+  await using server = await createMetastore()
+  await topic(server.endpoints, 'create orders')
+  const input = new PassThrough()
+  const writer = start(server.endpoints, 'append orders', input)
+  const reader = start(server.endpoints, 'read orders --follow')
+  for (const line of ['one\n', 'two\n']) {
+    input.write(line)
+    await waitFor('the line is read', () => reader.printed().endsWith(line))
+  }
+  input.end()
+  reader.process.emit('SIGINT')
+  expect([await writer.code, await reader.code, reader.printed()]).toEqual([0, 0, 'one\ntwo\n'])
+})
+
+test('lines are appended in batches, and one that is larger than a batch goes alone', async () => {
+  await using server = await createMetastore()
+  await topic(server.endpoints, 'create orders')
+  const input = `${'x'.repeat(1_100_000)}\n${'short\n'.repeat(1002)}`
+  const printed = ['0', '1 to 1000', '1001 to 1002'].map((each) => `partition 0, offset ${each}\n`)
+  expect(await topic(server.endpoints, 'append orders', input)).toEqual([0, printed.join('')])
 })
 
 test.each([
