@@ -5,7 +5,7 @@ import { MetastoreError } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
 import type { Transport } from '../node/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
-import type { Store } from '../store/index.js'
+import type { ReplicatedStore } from '../store/index.js'
 import {
   AppendResponse,
   BrokerDone,
@@ -37,7 +37,7 @@ export interface BrokerNetwork {
 
 export interface LocalBrokerOptions {
   readonly memberId: bigint
-  readonly store: Store
+  readonly store: ReplicatedStore
   readonly network: BrokerNetwork
   readonly groups: PartitionGroups
   readonly clock: Clock

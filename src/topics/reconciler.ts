@@ -4,6 +4,7 @@ import { pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
+import type { ReplicatedStore } from '../store/index.js'
 import { Mover, type MoverOptions } from './mover.js'
 import {
   encodeLeader,
@@ -22,6 +23,7 @@ const retryDelayMs = 200
 const pauseMs = 5
 
 export interface ReconcilerOptions extends MoverOptions {
+  readonly store: ReplicatedStore
   readonly counts: TopicCounts
   readonly logger: Logger
 }
@@ -50,6 +52,7 @@ export class Reconciler {
   /** Why groups could not be started. */
   readonly #failures = new Map<bigint, unknown>()
   #isDue = false
+  #isRetryDue = false
   #running: Promise<void> | undefined
 
   constructor(options: ReconcilerOptions) {
@@ -148,13 +151,13 @@ export class Reconciler {
     for (const id of this.#failures.keys()) if (!assignments.has(id)) this.#failures.delete(id)
     const work: Promise<void>[] = []
     for (const id of groups.list()) if (!assignments.has(id)) work.push(this.#remove(id))
-    for (const [id, assignment] of assignments) {
-      if (!groups.has(id)) work.push(this.#start(id, assignment))
-    }
+    const missing = [...assignments].filter(([id]) => !groups.has(id))
+    if (missing.length > 0) work.push(this.#startAll(missing))
     await Promise.all(work)
     for (const [id, term] of this.#leading) {
       const assignment = assignments.get(id)
-      if (assignment !== undefined) this.#recordLeader(id, term, assignment)
+      if (assignment !== undefined && groups.status(id)?.isRetired === false)
+        this.#recordLeader(id, term, assignment)
     }
     this.#mover.compare()
   }
@@ -170,6 +173,19 @@ export class Reconciler {
       }
     }
     return assignments
+  }
+
+  /** A restored partition that names brokers of another cluster waits until it is given others: they would never vote. */
+  async #startAll(missing: readonly (readonly [bigint, Assignment])[]): Promise<void> {
+    const { store } = this.#options
+    const members = new Set((await store.members()).map(({ id }) => id))
+    const isOurs = (id: bigint) => members.has(id) || store.wasRemoved(id)
+    const ready = missing.filter(([, { topic, partition }]) =>
+      hostsOf(topic, partition).every(isOurs),
+    )
+    if (ready.length < missing.length)
+      this.#failed('starting a partition', 'one of its brokers is no member')
+    await Promise.all(ready.map(([id, assignment]) => this.#start(id, assignment)))
   }
 
   async #start(id: bigint, { replicas }: Assignment): Promise<void> {
@@ -208,9 +224,9 @@ export class Reconciler {
   }
 
   #recordLeader(id: bigint, term: number, { topic, partition }: Assignment): void {
-    const { metadata, memberId, store } = this.#options
+    const { metadata, memberId, store, groups } = this.#options
     const known = metadata.leaderOf(topic.name, partition)
-    if ((known !== undefined && known.term >= term) || this.#recording.has(id)) return
+    if ((known?.term === term && known.leaderId === memberId) || this.#recording.has(id)) return
     this.#recording.add(id)
     const key = leaderKey(topic.name, partition)
     // Where somebody else has written meanwhile, the records have changed, and are looked at again.
@@ -219,8 +235,12 @@ export class Reconciler {
       modifiedAt(key, known?.modRevision ?? 0),
     ]
     const request = txn(conditions, [put(key, encodeLeader({ leaderId: memberId, term }))])
-    store
-      .txn(request, { caller: topicKeeper, signal: this.#closing })
+    const signal = this.#closing
+    // Either this member leads no longer, or the record is from before a restore, after which terms begin anew.
+    const isInDoubt = known !== undefined && known.term >= term
+    const confirmed = isInDoubt ? groups.confirmLeadership(id, { signal }) : Promise.resolve()
+    confirmed
+      .then(() => store.txn(request, { caller: topicKeeper, signal }))
       .finally(() => this.#recording.delete(id))
       .then(
         () => this.#wake(),
@@ -233,6 +253,11 @@ export class Reconciler {
     if (this.#closing.aborted) return
     const { clock, onError } = this.#options
     onError(what, error)
-    void pause(clock, retryDelayMs, this.#closing).then(() => this.#wake())
+    if (this.#isRetryDue) return
+    this.#isRetryDue = true
+    void pause(clock, retryDelayMs, this.#closing).then(() => {
+      this.#isRetryDue = false
+      this.#wake()
+    })
   }
 }

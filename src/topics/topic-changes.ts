@@ -236,7 +236,7 @@ export class TopicChanges {
     { replicationFactor, dryRun }: Pick<TopicSpec, 'replicationFactor'> & { dryRun: boolean },
     options: CallOptions,
   ): Promise<bigint[]> {
-    const { broker, brokers, clock } = this.#parts
+    const { broker, brokers, clock, store } = this.#parts
     const { metadata } = broker
     await metadata.until(() => true, options.signal)
     let needed = replicationFactor
@@ -246,7 +246,9 @@ export class TopicChanges {
       await brokers.registerAll(options)
       needed = voters.length
     }
-    const online = () => [...metadata.brokers].filter((id) => metadata.online.has(id))
+    // A broker that is no member any more seems online until its lease ends.
+    const members = (await store.members()).map(({ id }) => id)
+    const online = () => members.filter((id) => metadata.brokers.has(id) && metadata.online.has(id))
     if (metadata.brokers.size >= needed) {
       const areEnough = () => online().length >= needed
       const wait = (signal: CancelSignal) => metadata.until(areEnough, signal)

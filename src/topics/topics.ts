@@ -23,6 +23,7 @@ import type {
 } from '../wire/index.js'
 import { Brokers } from './brokers.js'
 import { Catalog } from './catalog.js'
+import { startHealer } from './healer.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata-backup.js'
 import { PartitionCalls } from './partition-calls.js'
@@ -48,6 +49,7 @@ export interface TopicsOptions {
 interface Work {
   readonly broker: LocalBroker
   readonly backup: BackgroundTask | undefined
+  readonly healer: BackgroundTask
   readonly changes: TopicChanges
   readonly partitions: PartitionCalls
 }
@@ -140,6 +142,7 @@ export class Topics {
   async close(): Promise<void> {
     this.#isClosed = true
     const work = await this.#work?.catch(() => undefined)
+    await work?.healer.close()
     await work?.backup?.close()
     await work?.broker.close()
   }
@@ -190,6 +193,7 @@ export class Topics {
     return {
       broker,
       backup: open && startMetadataBackup({ store, clock, counts, open, onError }),
+      healer: startHealer({ store, clock, brokers, metadata: broker.metadata, onError }),
       changes: new TopicChanges({ store, clock, broker, brokers, catalog, counts }),
       partitions: new PartitionCalls({ broker, clock, refresh }),
     }

@@ -24,6 +24,10 @@ export class TopicsClient {
     this.raw = new RawClient(endpoint)
   }
 
+  [Symbol.dispose](): void {
+    this.raw.close()
+  }
+
   async register(): Promise<void> {
     await this.raw.call(TopicsService.registerBroker, RegisterBrokerRequest.create())
   }

@@ -1,0 +1,152 @@
+import { BackgroundTask } from '../base/background-task.js'
+import { topicKeeper } from '../base/caller.js'
+import { type Clock, pause } from '../base/clock.js'
+import type { CallOptions, MemberInfo, ReplicatedStore } from '../store/index.js'
+import type { Broker } from '../wire/index.js'
+import type { Brokers } from './brokers.js'
+import type { Metadata } from './metadata.js'
+import { allHostsOf, hostsOf, type TopicRecord, withMoves, withReplicas } from './records.js'
+import { putTopic } from './requests.js'
+
+const intervalMs = 1_000
+
+export interface HealerOptions {
+  readonly store: ReplicatedStore
+  readonly metadata: Metadata
+  readonly brokers: Brokers
+  readonly clock: Clock
+  readonly onError: (what: string, error: unknown) => void
+}
+
+/** A broker that is no member. */
+interface LostBroker {
+  /** It never was one: the records were restored from the snapshot of another cluster. */
+  readonly isForeign: boolean
+  /** The member that has its name now. */
+  readonly successor: bigint | undefined
+}
+
+type LostBrokers = ReadonlyMap<bigint, LostBroker>
+
+/** On the leader of the cluster: gives the partitions of brokers that are no members to others. */
+export function startHealer(options: HealerOptions): BackgroundTask {
+  const { store, clock, onError } = options
+  return new BackgroundTask(async (signal) => {
+    while (!signal.aborted) {
+      await pause(clock, intervalMs, signal)
+      if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
+      await heal(options, { signal, caller: topicKeeper }).catch((error: unknown) => {
+        if (!signal.aborted) onError('replacing a broker', error)
+      })
+    }
+  })
+}
+
+async function heal(
+  { store, metadata, brokers, onError }: HealerOptions,
+  options: CallOptions,
+): Promise<void> {
+  const known = [...metadata.brokers]
+  const members = await store.members()
+  const lostIds = known.filter((id) => !members.some((member) => member.id === id))
+  if (lostIds.length === 0) return
+  // A member leaves the list a moment before it counts as removed. After a linearizable read it does.
+  const listed = await brokers.list({ linearizable: true }, options)
+  // A member without a name has never started.
+  const voters = members.filter(({ isLearner, name }) => !isLearner && name !== '')
+  const lost = describeLost(
+    listed.brokers.filter(({ brokerId }) => lostIds.includes(brokerId)),
+    voters,
+    store,
+  )
+  const topics = [...metadata.topics.values()].filter((topic) =>
+    allHostsOf(topic).some((id) => lost.has(id)),
+  )
+  const living = brokersAfter(
+    lost,
+    known.filter((id) => !lostIds.includes(id)),
+    voters,
+    topics,
+  )
+  for (const brokerId of living)
+    if (!known.includes(brokerId)) await brokers.register({ brokerId }, options)
+  for (const topic of topics) {
+    const healed = healTopic(topic, lost, living)
+    if (healed !== undefined) await store.txn(putTopic(healed), options)
+    else if (topic.moves.size === 0) {
+      onError(
+        'replacing a broker',
+        `topic ${topic.name} has lost replicas, and too few replicas or brokers are left to replace them`,
+      )
+    }
+  }
+  const used = new Set(topics.flatMap(allHostsOf))
+  for (const brokerId of lost.keys())
+    if (!used.has(brokerId)) await brokers.unregister({ brokerId }, options)
+}
+
+function describeLost(
+  lost: readonly Broker[],
+  voters: readonly MemberInfo[],
+  store: ReplicatedStore,
+): LostBrokers {
+  return new Map(
+    lost.map(({ brokerId, name }) => {
+      const successor = voters.find((voter) => voter.name === name)?.id
+      return [brokerId, { isForeign: !store.wasRemoved(brokerId), successor }]
+    }),
+  )
+}
+
+/** The brokers that are left and the successors; all voters, if those are too few for the topics. */
+function brokersAfter(
+  lost: LostBrokers,
+  left: readonly bigint[],
+  voters: readonly MemberInfo[],
+  topics: readonly TopicRecord[],
+): bigint[] {
+  const ids = new Set([...left, ...[...lost.values()].flatMap(({ successor }) => successor ?? [])])
+  if (ids.size === 0 || topics.some(({ replicationFactor }) => replicationFactor > ids.size)) {
+    for (const { id } of voters) ids.add(id)
+  }
+  return [...ids]
+}
+
+/** Undefined: nothing can be done now. */
+function healTopic(
+  topic: TopicRecord,
+  lost: LostBrokers,
+  living: readonly bigint[],
+): TopicRecord | undefined {
+  const placed = new Map<number, readonly bigint[]>()
+  const targets = new Map<number, readonly bigint[]>()
+  for (const [partition, replicas] of topic.partitions.entries()) {
+    const before = topic.moves.get(partition) ?? replicas
+    const after = substitute(before, lost, living, topic.id + partition)
+    if (hostsOf(topic, partition).some((id) => lost.get(id)?.isForeign)) {
+      // No broker has started such a partition, so it can begin anywhere.
+      if (after.length > 0) placed.set(partition, after)
+    } else if (after.length === before.length && before.some((id) => lost.has(id))) {
+      const hasMajority = replicas.filter((id) => !lost.has(id)).length * 2 > replicas.length
+      if (hasMajority || topic.moves.has(partition)) targets.set(partition, after)
+    }
+  }
+  if (placed.size === 0 && targets.size === 0) return undefined
+  return withMoves(withReplicas(topic, placed), targets)
+}
+
+/** Puts other brokers in the places of the lost ones, as far as there are any. `turn` spreads the partitions over them. */
+function substitute(
+  replicas: readonly bigint[],
+  lost: LostBrokers,
+  living: readonly bigint[],
+  turn: number,
+): bigint[] {
+  const free = living.filter((id) => !replicas.includes(id))
+  return replicas.flatMap((id) => {
+    if (!lost.has(id)) return [id]
+    if (free.length === 0) return []
+    const at = free.indexOf(lost.get(id)?.successor ?? 0n)
+    return free.splice(at < 0 ? turn % free.length : at, 1)
+  })
+}
