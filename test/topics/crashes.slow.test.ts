@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import type { LeaderListener } from '../../src/partitions/index.js'
 import { cases } from '../support/effort.js'
 import type { AlterGroups } from './simulated-brokers.js'
 import { TopicsRun } from './topics-run.js'
@@ -22,27 +23,50 @@ const plantedBugs: Record<string, AlterGroups> = {
         listener(id, leader === memberId ? 0n : memberId, term)
       }),
   }),
-  'a topic gets the groups of an earlier one': (groups) => {
-    const reused = (id: bigint): bigint => BigInt.asUintN(16, id) + 0x10000n
-    const running = new Set<bigint>()
-    return {
-      ...groups,
-      start: async (group) => {
-        await groups.start({ ...group, id: reused(group.id) })
-        running.add(group.id)
-      },
-      remove: async (id) => void running.delete(id),
-      list: () => [...running],
-      has: (id) => running.has(id),
-      status: (id) => (running.has(id) ? groups.status(reused(id)) : undefined),
-      append: (id, ...rest) => groups.append(reused(id), ...rest),
-      read: (id, ...rest) => groups.read(reused(id), ...rest),
-    }
-  },
 }
 
 test.each(Object.entries(plantedBugs))('it would be found that %s', async (_bug, alter) => {
   const play = fc.asyncProperty(fc.nat(), (seed) => new TopicsRun(seed, alter).play())
   const report = await fc.check(play, { numRuns: 5, endOnFailure: true })
   expect(report.failed).toBe(true)
+})
+
+/** As if the id of a group came from the name of its topic, of which there is only one. All else goes on working. */
+const reusingIds: AlterGroups = (groups) => {
+  const reused = (id: bigint): bigint => BigInt.asUintN(16, id) + 0x10000n
+  const running = new Set<bigint>()
+  let listener: LeaderListener = () => {}
+  return {
+    ...groups,
+    start: async (group) => {
+      await groups.start({ ...group, id: reused(group.id) })
+      running.add(group.id)
+      const { leaderId = 0n, term = 0 } = groups.status(reused(group.id)) ?? {}
+      listener(group.id, leaderId, term)
+    },
+    onLeaderChange: (given) => {
+      listener = given
+      return groups.onLeaderChange((changed, ...leader) => {
+        for (const id of running) if (reused(id) === changed) listener(id, ...leader)
+      })
+    },
+    remove: async (id) => void running.delete(id),
+    list: () => [...running],
+    has: (id) => running.has(id),
+    status: (id) => (running.has(id) ? groups.status(reused(id)) : undefined),
+    append: (id, ...rest) => groups.append(reused(id), ...rest),
+    read: (id, ...rest) => groups.read(reused(id), ...rest),
+    confirmLeadership: (id, ...rest) => groups.confirmLeadership(reused(id), ...rest),
+    transferLeadership: (id, ...rest) => groups.transferLeadership(reused(id), ...rest),
+    changeReplicas: (id, ...rest) => groups.changeReplicas(reused(id), ...rest),
+  }
+}
+
+test('it would be found by its records that a topic gets the groups of an earlier one', async () => {
+  const play = async () => {
+    for (let seed = 1; seed <= 20; seed++)
+      await new TopicsRun(seed, reusingIds, { names: ['a'], replicas: [3] }).play()
+  }
+  const { actual, expected } = await play().catch((error) => error)
+  expect(actual.records).toBeGreaterThan(expected.records)
 })

@@ -16,7 +16,13 @@ import { type AlterGroups, type RunningBroker, SimulatedBrokers } from './simula
 /** Works outside of Vitest too. */
 const expectEqual: (actual: unknown, expected: unknown) => void = deepStrictEqual
 
-const names = ['a', 'b', 'c', 'd']
+/** What clients choose from when they create a topic. */
+interface TopicChoices {
+  readonly names: readonly string[]
+  readonly replicas: readonly number[]
+}
+
+const allChoices: TopicChoices = { names: ['a', 'b', 'c', 'd'], replicas: [1, 2, 3] }
 
 /** A topic that was answered, and that nobody has tried to delete since. */
 interface KnownTopic {
@@ -37,9 +43,11 @@ const maxAttempts = 100
 export class TopicsRun {
   readonly #brokers: SimulatedBrokers
   readonly #known = new Map<string, KnownTopic>()
+  readonly #choices: TopicChoices
   #texts = 0
 
-  constructor(seed: number, alter?: AlterGroups) {
+  constructor(seed: number, alter?: AlterGroups, choices = allChoices) {
+    this.#choices = choices
     this.#brokers = new SimulatedBrokers(seed, alter)
   }
 
@@ -72,11 +80,11 @@ export class TopicsRun {
 
   #call({ topics }: RunningBroker, what: number): void {
     const { random } = this.#brokers
-    const name = this.#any(names)
+    const name = this.#any(this.#choices.names)
     const known = this.#known.get(name)
     if (what <= 8) {
       const partitions = known?.partitions ?? 1 + random.below(3)
-      const request = { name, partitions, replicationFactor: 1 + random.below(3) }
+      const request = { name, partitions, replicationFactor: this.#any(this.#choices.replicas) }
       topics.create(CreateTopicRequest.create(request), {}).then(({ topic }) => {
         const id = topic?.topicId ?? 0
         const isKnown = this.#known.get(name)?.id === id || this.#deleting.has(name)
@@ -192,7 +200,7 @@ export class TopicsRun {
       const { records } = await this.#brokers.clock.complete(topics.read(request, {}))
       const texts = records.map(String)
       // A client numbers its records, and each of its appends is done, in order and once.
-      expectEqual([name, texts.length], [name, known.appended[partition]])
+      expectEqual({ name, records: texts.length }, { name, records: known.appended[partition] })
       expectEqual(
         texts,
         [...new Set(texts)].sort((one, other) => Number(one) - Number(other)),

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { TopicsService } from '../../src/api/generated/services.js'
-import { ReadRequest } from '../../src/wire/index.js'
+import { TopicsService, WatchService } from '../../src/api/generated/services.js'
+import { prefixRange } from '../../src/base/bytes.js'
+import { EventType, ReadRequest, WatchCreateRequest, WatchRequest } from '../../src/wire/index.js'
 import { TopicsCluster } from './topics-cluster.js'
 
 let cluster: TopicsCluster
@@ -85,6 +86,35 @@ test('R20, R27: a deleted topic is gone everywhere, and its successor begins ane
   expect(second.topic?.topicId).toBeGreaterThan(first.topic?.topicId ?? 0)
   expect(await c.read('again', 1)).toEqual([])
   expect(await c.append('again', 1, 'new')).toBe(0)
+})
+
+test('R22: a watch brings the changes of a topic in order, and can be resumed on another member', async () => {
+  const watch = (member: string, startRevision: number) => {
+    const stream = cluster.at(member).raw.open(WatchService.watch)
+    const createRequest = WatchCreateRequest.create({
+      ...prefixRange('__metastore/'),
+      startRevision,
+    })
+    stream.send(WatchRequest.create({ createRequest }))
+    const seen = () =>
+      stream.received
+        .flatMap(({ events }) => events)
+        .map(({ type, kv }) => `${type === EventType.PUT ? 'put' : 'delete'} ${kv?.key}`)
+        .filter((change) => change.includes('/pushed'))
+    return { stream, seen }
+  }
+  const live = watch('b', 0)
+  await live.stream.at(0)
+  const { topic } = await cluster.at('a').create('pushed', 1, 1)
+  await cluster.at('a').delete('pushed')
+  const keys = ['__metastore/topics/pushed', '__metastore/leaders/pushed/0']
+  const changes = ['put', 'delete'].flatMap((type) => keys.map((key) => `${type} ${key}`))
+  const resumed = watch('c', (topic?.topicId ?? 0) + 1)
+  for (const { stream, seen } of [live, resumed]) {
+    await stream.until(() => seen().at(-1) === changes.at(-1))
+    stream.cancel()
+  }
+  expect([live.seen(), resumed.seen()]).toEqual([changes, changes.slice(1)])
 })
 
 test('R23: every member answers what topics there are', async () => {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
 
 const projectRoot = join(import.meta.dirname, '..', '..', '..')
 const readme = await readFile(join(projectRoot, 'README.md'), 'utf8')
@@ -118,12 +119,32 @@ describe('the commands of the README', () => {
     await Promise.all(started.map((member) => member.stop()))
   })
 
-  test('npm run cluster starts three members', async () => {
+  test('npm run cluster starts three members, whose topic outlives one of them', async () => {
     expect(commands).toContain('npm run cluster')
     await using cluster = await StartedProcess.start({
       ...{ command: 'npm', args: ['run', 'cluster'], cwd: projectRoot, stdin: 'pipe' },
       readyText: 'etcdctl --endpoints=',
     })
+    const env = { ETCDCTL_ENDPOINTS: /--endpoints=(\S+)/.exec(cluster.output)?.[1] ?? '' }
+    const run = async (verb: string) => {
+      const command =
+        commands.find((each) => each.startsWith(`npx metastore topic ${verb} `)) ?? 'false'
+      const args = ['-c', command.replace('npx metastore', 'dist/main.js')]
+      const { code, output } = await StartedProcess.run({
+        command: 'sh',
+        args,
+        env,
+        cwd: projectRoot,
+      })
+      expect(code, output).toBe(0)
+      return output
+    }
+    expect(await run('create')).toContain('orders: 3 partitions, 3 replicas of each')
+    expect(await run('append')).toBe('partition 0, offset 0 to 1\n')
+    cluster.write('k\n')
+    await waitFor('a member is killed', () => cluster.output.includes('ended: SIGKILL'))
+    expect(await run('read')).toBe('first record\nsecond record\n')
+    expect(await run('delete')).toContain('deleted topic orders with 3 partitions')
     cluster.write('q\n')
     expect(await cluster.ended).toMatchObject({ code: 0 })
   })
