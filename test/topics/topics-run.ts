@@ -87,7 +87,7 @@ export class TopicsRun {
       const request = { name, partitions, replicationFactor: this.#any(this.#choices.replicas) }
       topics.create(CreateTopicRequest.create(request), {}).then(({ topic }) => {
         const id = topic?.topicId ?? 0
-        const isKnown = this.#known.get(name)?.id === id || this.#deleting.has(name)
+        const isKnown = this.#known.get(name)?.id === id || this.#deleting.includes(name)
         if (!isKnown) {
           const replicas = topic?.partitions[0]?.replicas ?? []
           this.#known.set(name, {
@@ -98,8 +98,8 @@ export class TopicsRun {
       }, ignore)
     } else if (what === 9) {
       this.#known.delete(name)
-      this.#deleting.add(name)
-      const done = () => this.#deleting.delete(name)
+      this.#deleting.push(name)
+      const done = () => this.#deleting.splice(this.#deleting.indexOf(name), 1)
       topics.delete(DeleteTopicRequest.create({ name }), {}).then(done, ignore)
     } else if (what === 10) {
       topics
@@ -158,8 +158,8 @@ export class TopicsRun {
     return new Promise((resolve) => void clock.schedule(durationMs, () => resolve(undefined)))
   }
 
-  /** Names whose deletion may still take place at any time. */
-  readonly #deleting = new Set<string>()
+  /** Names whose deletion may still take place at any time, once for each such call. */
+  readonly #deleting: string[] = []
 
   async #check(): Promise<void> {
     const { clock, running } = this.#brokers
