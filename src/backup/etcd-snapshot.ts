@@ -47,7 +47,9 @@ export interface SnapshotOrigin {
  * Numbers are big-endian here.
  */
 export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigin): BoltFile {
-  const { alarms, auth } = contents
+  const { auth } = contents
+  // The file cannot say that an alarm concerns a stopped member alone, so it would forbid all writes after a restore.
+  const alarms = contents.alarms.filter(({ memberStops }) => !memberStops)
   return encodeBoltFile([
     bucket('alarm', alarms.map(rowOfAlarm)),
     bucket('auth', [

@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
-import { alarmText } from '../api/index.js'
 import { type Clock, systemClock } from '../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem } from '../base/file-system.js'
@@ -21,6 +20,7 @@ import {
 import { checkAddresses } from './addresses.js'
 import { Bootstrap } from './bootstrap.js'
 import { ClientHost } from './client-host.js'
+import { ClusterLog } from './cluster-log.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck, corruptError } from './corruption-check.js'
 import type { ClusterMember, DataDirectory, MemberIdentity } from './data-directory.js'
@@ -355,13 +355,9 @@ async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedS
     forceNewCluster: configuration.forceNewCluster,
     node: nodeOptions(options),
     nextTurn,
-    onAlarms: (alarms) => {
-      if (alarms.length === 0) logger.info('the last alarm has ended')
-      else logger.warn('alarms stand, which forbid writes', { alarms: alarms.map(alarmText) })
-    },
     onCorrupt: () => options.onFatal(corruptError(identity.memberId)),
     indexSaving: identity.engine === 'level' ? options.directory?.indexFolder : undefined,
-    ...membersListeners(options),
+    ...clusterListeners(options),
     onBackgroundError: (what, error) => logger.warn('a background task failed', { what, error }),
   })
 }
@@ -394,12 +390,14 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
   }
 }
 
-function membersListeners(
+function clusterListeners(
   options: MemberStoreOptions,
-): Pick<OpenStoreOptions, 'onHealed' | 'openToPeers' | 'onMembers'> {
+): Pick<OpenStoreOptions, 'onAlarms' | 'onHealed' | 'openToPeers' | 'onMembers'> {
   const { peers, onFatal } = options
+  const log = new ClusterLog(options.logger)
   return {
-    onHealed: healingListener(options),
+    onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
+    onHealed: (learner, replaced) => log.healed(learner, replaced),
     openToPeers: () => peers.listen().catch(refuseAddition),
     onMembers: (members) => {
       peers.follow(members)
@@ -413,14 +411,6 @@ function refuseAddition(error: unknown): never {
   throw new MetastoreError('address-unusable', message, { cause: error })
 }
 
-function healingListener({ logger }: MemberStoreOptions): OpenStoreOptions['onHealed'] {
-  return ({ id, name }, replaced) => {
-    const replacedId = replaced && toHexId(replaced.id)
-    const fields = { memberId: toHexId(id), name, ...(replacedId && { replacedId }) }
-    logger.info('a learner has caught up, and has a vote now', fields)
-  }
-}
-
 function leaderListener({ peers, work, logger }: MemberStoreOptions) {
   return (leaderId: bigint, term: number): void => {
     if (leaderId === 0n) {
@@ -432,6 +422,7 @@ function leaderListener({ peers, work, logger }: MemberStoreOptions) {
     logger.info('elected leader', { leaderId: toHexId(leaderId), leaderName: leader?.name, term })
   }
 }
+
 async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngine> {
   const { directory, identity, logger, onFatal, work } = options
   if (directory === undefined || identity.engine === 'memory') return new MemoryEngine()

@@ -103,9 +103,10 @@ export interface OpenStoreOptions {
   /** Lets other work of the process go on. */
   readonly nextTurn: () => Promise<void>
   /**
-   * Called with the active alarms at the start, if there are any, and whenever they have changed.
+   * Called with the active alarms at the start, if there are any, and whenever they have changed. Those that only
+   * name a stopped member forbid no writes.
    */
-  readonly onAlarms?: ((alarms: readonly AlarmMember[]) => void) | undefined
+  readonly onAlarms?: ((alarms: readonly AlarmMember[], forbidWrites: boolean) => void) | undefined
   /** Called when this member has to stop, because its data differs from that of the others; at the start too. */
   readonly onCorrupt?: (() => void) | undefined
   /** Called when the leader, this member, has given a learner its vote by itself, maybe in the place of another member. */
@@ -178,7 +179,7 @@ function connect(
   state.onEvents((batch) => hub.publish(batch))
   state.onRestored(() => hub.restored())
   state.onAlarms((alarms) => {
-    options.onAlarms?.(alarms)
+    options.onAlarms?.(alarms, state.keyValues.alarms.concerningAll.length > 0)
     if (state.keyValues.alarms.stop(options.node.memberId)) options.onCorrupt?.()
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node

@@ -146,7 +146,7 @@ export interface StorageStatus {
    */
   readonly quotaUsedBytes: number
   readonly leases: number
-  /** Those that stand, as applied here. */
+  /** Those that stand, as applied here, but for those that only name a member that was stopped as corrupt. */
   readonly alarms: readonly AlarmMember[]
   /** The earlier level of etcd's API that the cluster is to go down to, such as 3.6.0; undefined: it is not. */
   readonly downgradeTarget: string | undefined
