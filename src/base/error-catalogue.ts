@@ -44,6 +44,7 @@ export const errorCatalogue = {
     'FailedPrecondition',
     'the member has been permanently removed from the cluster',
   ),
+  'member-name-exists': row('FailedPrecondition', 'another member has this name'),
   'member-runs': row('FailedPrecondition', 'a member that runs cannot be replaced'),
   'lease-exists': row('FailedPrecondition', 'etcdserver: lease already exists'),
   'bad-leader-transferee': row('FailedPrecondition', 'etcdserver: bad leader transferee'),

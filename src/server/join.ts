@@ -37,22 +37,26 @@ export async function findCluster(
   const { initialAdvertisePeerUrls: ownUrls } = configuration
   const others = initialCluster.filter((member) => member.name !== name)
   const endMs = clock.nowMs() + timeoutMs
-  let problem = '--initial-cluster names no other member'
   while (true) {
+    // All are told, or a member that is down could hide why the others refuse.
+    const problems = new Set(others.length === 0 ? ['--initial-cluster names no other member'] : [])
     for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
       signal?.throwIfAborted()
       try {
-        const request = { peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
+        const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
         const cluster = await describeCluster(url, request, { clock, tls })
         if (cluster.joiningId !== 0n) return foundCluster(cluster, { name, engine })
         const flag = `--peer-urls=${ownUrls.join(',')}`
-        problem = `the cluster has no member with these URLs: etcdctl member add ${name} ${flag}`
+        problems.add(
+          `the cluster has no member with these URLs: etcdctl member add ${name} ${flag}`,
+        )
       } catch (error) {
-        problem = messageOf(error)
+        problems.add(messageOf(error))
       }
     }
     if (others.length === 0 || clock.nowMs() >= endMs) {
-      throw new MetastoreError('data-directory-unusable', `cannot join a cluster: ${problem}`)
+      const message = `cannot join a cluster: ${[...problems].join('; ')}`
+      throw new MetastoreError('data-directory-unusable', message)
     }
     await pause(clock, retryIntervalMs, signal ?? new CancelSource())
   }

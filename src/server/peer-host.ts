@@ -9,7 +9,7 @@ import type { Transport } from '../node/index.js'
 import { isPeerUrl, PeerNetwork, type PeerUrls } from '../peers/index.js'
 import type { Host } from '../rpc/host.js'
 import { Http2Host } from '../rpc/http2-host.js'
-import type { ReplicatedStore } from '../store/index.js'
+import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { connectionOptions, type TlsServerOptions } from '../tls/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
 import { addressOf } from './addresses.js'
@@ -217,13 +217,11 @@ class KnownMembers {
    * Tells a member that joins of the cluster; adds it first if it is to replace another one. Undefined while the store is
    * not open.
    */
-  async describe({
-    peerUrls,
-    replaces,
-    silentMs,
-  }: PeerClusterRequest): Promise<PeerCluster | undefined> {
+  async describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
     const { history } = this
     if (history === undefined) return undefined
+    requireFreeName(await history.members(), request)
+    const { peerUrls, replaces, silentMs } = request
     const { clusterId, founders } = this.#options.identity
     const joiningId =
       replaces === ''

@@ -110,7 +110,7 @@ export class ClusterService implements Cluster {
    * Adds a learner that takes the place of a member that is down, as soon as it has caught up: in one step, so that the
    * cluster never depends on more members than before. It may have the URLs of the other one. The leader must not have
    * heard of the other one for `silentMs`.
-   * @throws MetastoreError `member-not-found`, `member-runs`, and as {@link addMember}
+   * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and as {@link addMember}
    */
   async replaceMember(
     replaces: string,

@@ -1,4 +1,5 @@
 import { MetastoreError } from '../base/errors.js'
+import { toHexId } from '../base/ids.js'
 import type { MemberInfo } from './members.js'
 
 /** What the leader knows of the members when it is asked to change them. */
@@ -40,20 +41,50 @@ export function requireAddable(
 
 /**
  * The member that is to be replaced.
- * @throws MetastoreError `member-not-found`, `member-runs`
+ * @throws MetastoreError `member-not-found`, `member-runs`; `member-name-exists` when several have the name
  */
 export function requireReplaceable(
   { members, active }: Pick<ClusterCondition, 'members' | 'active'>,
   name: string,
 ): MemberInfo {
-  const replaced = members.find((member) => member.name === name && member.replaces === undefined)
+  const [replaced, other] = members.filter(
+    (member) => member.name === name && member.replaces === undefined,
+  )
   if (replaced === undefined) {
     throw new MetastoreError('member-not-found', `no member is called ${JSON.stringify(name)}`)
+  }
+  if (other !== undefined) {
+    const both = `members ${toHexId(replaced.id)} and ${toHexId(other.id)}`
+    const message = `${both} are called ${JSON.stringify(name)}: remove the lost one by its id, and add a new member`
+    throw new MetastoreError('member-name-exists', message)
   }
   if (active.has(replaced.id)) {
     throw new MetastoreError('member-runs', `member ${name} still runs, so it is not replaced`)
   }
   return replaced
+}
+
+/**
+ * A member that joins may share its name only with those whose place it takes: the one at its URLs, the one that it
+ * replaces, and whoever was to replace that one before.
+ * @throws MetastoreError `member-name-exists`
+ */
+export function requireFreeName(
+  members: readonly MemberInfo[],
+  {
+    name,
+    peerUrls,
+    replaces,
+  }: Pick<MemberInfo, 'name' | 'peerUrls'> & { readonly replaces: string },
+): void {
+  if (name === '' || name === replaces) return
+  const replaced = members.filter((member) => member.name === replaces)
+  for (const member of members.filter((each) => each.name === name)) {
+    if (member.peerUrls.some((url) => peerUrls.includes(url))) continue
+    if (replaced.some(({ id }) => id === member.replaces)) continue
+    const message = `member ${toHexId(member.id)} is called ${JSON.stringify(name)} already: give this one another --name`
+    throw new MetastoreError('member-name-exists', message)
+  }
 }
 
 /** @throws MetastoreError as {@link Cluster.removeMember} */

@@ -3,6 +3,7 @@ import {
   checkedPeerUrls,
   planHealing,
   requireAddable,
+  requireFreeName,
   requireMovable,
   requirePromotable,
   requireRemovable,
@@ -109,6 +110,33 @@ test.each([
 ])('of %s, %s is replaced: %s', (word, name, expected) => {
   expect(outcome(() => requireReplaceable(cluster(word), name))).toBe(expected)
 })
+
+test('of two members with one name, neither is replaced', () => {
+  const { members, active } = cluster('vvvdd')
+  const named = members.map((member) => (member.id === 5n ? { ...member, name: 'm4' } : member))
+  expect(() => requireReplaceable({ members: named, active }, 'm4')).toThrow(
+    'members 0000000000000004 and 0000000000000005 are called "m4"',
+  )
+})
+
+test.each([
+  ['new', 'new', '', 'ok'],
+  ['m1', 'new', '', 'member-name-exists'],
+  ['m1', 'new', 'm3', 'member-name-exists'],
+  ['m4', 'new', '', 'member-name-exists'],
+  ['m3', 'm3', '', 'ok'],
+  ['m3', 'new', 'm3', 'ok'],
+  ['m4', 'new', 'm3', 'ok'],
+])(
+  'while m4 is to replace m3, %s joins at host %s to replace "%s": %s',
+  (name, host, replaces, expected) => {
+    const members = cluster('vvdb').members.map((each) =>
+      each.isLearner ? { ...each, replaces: 3n } : each,
+    )
+    const joining = { name, peerUrls: [`http://${host}:1`], replaces }
+    expect(outcome(() => requireFreeName(members, joining))).toBe(expected)
+  },
+)
 
 describe('the leader gives a vote by itself', () => {
   const plan = (word: string, autoPromote: boolean, replaces?: bigint) => {

@@ -19,6 +19,7 @@ export interface PeerClusterRequest {
   peerUrls: readonly string[]
   replaces: string
   silentMs: number
+  name: string
 }
 
 export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
@@ -27,6 +28,7 @@ export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
     peerUrls: init.peerUrls ?? [],
     replaces: init.replaces ?? '',
     silentMs: init.silentMs ?? 0,
+    name: init.name ?? '',
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -42,6 +44,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   const peerUrls: string[] = []
   let replaces = ''
   let silentMs = 0
+  let name = ''
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -54,6 +57,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 24:
         silentMs = reader.uint64()
         break
+      case 34:
+        name = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -62,10 +68,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     peerUrls,
     replaces,
     silentMs,
+    name,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.name !== '') writer.string(34, message.name)
   if (message.silentMs !== 0) writer.uint64(24, message.silentMs)
   if (message.replaces !== '') writer.string(18, message.replaces)
   for (let index = message.peerUrls.length - 1; index >= 0; index--) {
