@@ -200,10 +200,7 @@ export class ClusterService implements Cluster {
     const healing = planHealing(this.#condition(), nodeId, limits)
     if (healing === undefined) return
     const { learner, replaced } = healing
-    const { id: memberId, peerUrls } = learner
-    const changes = [addition({ memberId, peerUrls: [...peerUrls], isLearner: false })]
-    if (replaced !== undefined) changes.push(removal(replaced.id))
-    const { raft, record } = together(changes)
+    const { raft, record } = promotion(learner, replaced)
     await proposer.changeMembers(raft, { members: [...record] }, { onlyInTerm: term })
     onHealed(learner, replaced)
   }
@@ -271,8 +268,9 @@ export class ClusterService implements Cluster {
     }
     if (promote !== undefined) {
       requirePromotable(condition, promote.id, limits)
-      const { peerUrls } = requireMember(members, promote.id)
-      return addition({ memberId: promote.id, peerUrls: [...peerUrls], isLearner: false })
+      const learner = requireMember(members, promote.id)
+      const replaced = members.find(({ id }) => id === learner.replaces)
+      return promotion(learner, replaced)
     }
     throw new MetastoreError('unimplemented', 'a member asks for an unknown change of the members')
   }
@@ -321,6 +319,12 @@ function addition(
     raft: [{ kind: isLearner ? 'add-learner' : 'add-voter', id: memberId }],
     record: [MemberRecord.create({ memberId, peerUrls, replacedId: replaces })],
   }
+}
+
+/** A lost voter that stayed beside its replacement would make the majority larger. */
+function promotion({ id, peerUrls }: MemberInfo, replaced: MemberInfo | undefined): PlannedChange {
+  const voter = addition({ memberId: id, peerUrls: [...peerUrls], isLearner: false })
+  return replaced === undefined ? voter : together([voter, removal(replaced.id)])
 }
 
 function together(changes: readonly PlannedChange[]): PlannedChange {

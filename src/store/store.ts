@@ -125,7 +125,7 @@ export interface Cluster {
     options?: CallOptions,
   ): Promise<MemberUpdateResponse>
   /**
-   * Gives a learner its vote.
+   * Gives a learner its vote. If it joined to replace a member, that one is removed in the same step.
    * @throws MetastoreError `member-not-found`, `not-a-learner`, `learner-not-ready`, `too-few-started-members`
    */
   promoteMember(

@@ -72,6 +72,23 @@ test('a member whose data is lost is replaced by one with the same URL, in one s
   expect(members).toHaveLength(3)
 })
 
+test('a replacement that is promoted by hand takes the place of the lost member too', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const [lost = 0n, other = 0n] = cluster.others(leader)
+  await cluster.wait(cluster.store(lost).close())
+  cluster.stores.delete(lost)
+  await cluster.clock.advance(3 * electionTimeoutMs)
+  const added = await cluster.wait(leader.cluster.replaceMember(about(lost).name, peerUrls))
+  const id = added.member?.id ?? 0n
+  // It does not tell its name, so the leader does not promote it by itself.
+  await cluster.open(id)
+  await cluster.clock.advance(electionTimeoutMs)
+  const { members } = await cluster.wait(leader.cluster.promoteMember({ id }))
+  expect(new Set(members.map((member) => member.id))).toEqual(new Set([idOf(leader), other, id]))
+  expect(members.filter(({ isLearner }) => isLearner)).toEqual([])
+})
+
 test('a learner gets its vote by itself where that is wanted', async () => {
   await using cluster = await startCluster({ memberLimits: { autoPromote: true } })
   const learner = await join(cluster, await cluster.leader(), true)
