@@ -1,12 +1,13 @@
 import { alarmText } from '../api/index.js'
 import { toHexId } from '../base/ids.js'
-import type { Logger } from '../base/logger.js'
+import type { LogFields, Logger } from '../base/logger.js'
 import type { MemberInfo } from '../store/index.js'
 import type { AlarmMember } from '../wire/index.js'
 
 /** Writes to the log what this member learns of alarms and of the members. */
 export class ClusterLog {
   readonly #logger: Logger
+  #members: readonly MemberInfo[] | undefined
 
   constructor(logger: Logger) {
     this.#logger = logger.with({ caller: 'server/cluster-log.ts' })
@@ -19,9 +20,38 @@ export class ClusterLog {
     else this.#logger.warn('members with damaged data are stopped; writes go on', fields)
   }
 
+  /** Says how the members differ from those of the last call, so that changes within a snapshot are told too. */
+  members(members: readonly MemberInfo[]): void {
+    const before = this.#members ?? members
+    this.#members = members
+    for (const member of members) {
+      const earlier = before.find(({ id }) => id === member.id)
+      if (earlier === undefined) this.#added(member, members)
+      else this.#changed(member, earlier)
+    }
+    for (const member of before) {
+      if (members.every(({ id }) => id !== member.id)) this.#tell('removed member', member)
+    }
+  }
+
   healed({ id, name }: MemberInfo, replaced: MemberInfo | undefined): void {
     const replacedId = replaced && toHexId(replaced.id)
     const fields = { memberId: toHexId(id), name, ...(replacedId && { replacedId }) }
     this.#logger.info('a learner has caught up, and has a vote now', fields)
+  }
+
+  #added(member: MemberInfo, members: readonly MemberInfo[]): void {
+    const replaced = members.find(({ id }) => id === member.replaces)
+    const fields = replaced && { replacedId: toHexId(replaced.id), replacedName: replaced.name }
+    this.#tell(replaced ? 'added member to replace another' : 'added member', member, fields)
+  }
+
+  #changed(member: MemberInfo, earlier: MemberInfo): void {
+    if (earlier.peerUrls.join() !== member.peerUrls.join()) this.#tell('updated member', member)
+    if (earlier.isLearner && !member.isLearner) this.#tell('promoted member', member)
+  }
+
+  #tell(message: string, { id, name, peerUrls, isLearner }: MemberInfo, more?: LogFields): void {
+    this.#logger.info(message, { memberId: toHexId(id), name, peerUrls, isLearner, ...more })
   }
 }

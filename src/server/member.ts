@@ -400,6 +400,7 @@ function clusterListeners(
     onHealed: (learner, replaced) => log.healed(learner, replaced),
     openToPeers: () => peers.listen().catch(refuseAddition),
     onMembers: (members) => {
+      log.members(members)
       peers.follow(members)
       if (members.length > 1) peers.listen().catch(onFatal)
     },
