@@ -1,4 +1,6 @@
-import type { Clock, Timer } from '../base/clock.js'
+import { BackgroundTask } from '../base/background-task.js'
+import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
+import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
@@ -13,13 +15,18 @@ export interface CorruptionCheckOptions {
   /** The other members. */
   readonly peerIds: () => readonly bigint[]
   /** Asks another member for its hash. */
-  readonly hashOf: (id: bigint, revision: number, signal: AbortSignal) => Promise<HashKVResponse>
+  readonly hashOf: (id: bigint, revision: number, signal: CancelSignal) => Promise<HashKVResponse>
   readonly clock: Clock
   readonly logger: Logger
 }
 
 /** A member that takes longer for its hash is not compared. */
 const answerTimeoutMs = 600_000
+
+/** A member that has just started has to catch up and to take its clients back first. */
+const afterStartMs = 5000
+
+type Check = (signal: CancelSignal) => Promise<unknown>
 
 /** What two members must have the same of; undefined where a member did not say, or has compacted meanwhile. */
 type Comparable = string | undefined
@@ -49,16 +56,13 @@ export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
 }
 
 /**
- * Compares the data of the members by their hashes, while this member leads: after each compaction, with the hashes that
- * all of them have made for it anyway, and from time to time of all data. A member that differs from a majority is
- * stopped. Where no majority agrees, an alarm forbids all writes, as in etcd.
+ * Compares the data of the members by their hashes: after this member has started, and while it leads after each
+ * compaction, with the hashes that all have made for it anyway, and from time to time of all data. A member that differs
+ * from a majority is stopped. Where no majority agrees, an alarm forbids all writes, as in etcd.
  */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions
-  readonly #closing = new AbortController()
-  readonly #timers = new Map<string, Timer>()
-  /** Ends when no check is under way. */
-  #checking: Promise<void> = Promise.resolve()
+  readonly #tasks: BackgroundTask[] = []
   /** Of the last compaction for which all members had the same hash. */
   #checkedCompaction = -1
 
@@ -66,53 +70,74 @@ export class CorruptionCheck {
     const logger = options.logger.with({ caller: 'server/corruption-check.ts' })
     this.#options = { ...options, logger }
     const { compactionMs, everythingMs } = options.configuration
-    if (compactionMs > 0) this.#repeat('compaction', compactionMs, () => this.#checkCompaction())
-    if (everythingMs > 0) this.#repeat('everything', everythingMs, () => this.#checkEverything())
+    if (compactionMs > 0) this.#repeat(compactionMs, (signal) => this.#checkCompaction(signal))
+    if (everythingMs > 0) this.#repeat(everythingMs, (signal) => this.#compare(0, signal))
   }
 
-  /** Gives up the check under way. Idempotent. */
+  /** Gives up the checks under way. Idempotent. */
   async close(): Promise<void> {
-    this.#closing.abort(new MetastoreError('server-stopped'))
-    for (const timer of this.#timers.values()) timer.cancel()
-    await this.#checking
+    await Promise.all(this.#tasks.map((task) => task.close()))
   }
 
   /**
    * Compares this member with the others.
    * @throws MetastoreError `data-corrupt` when a majority has other data
    */
-  async checkThisMember(): Promise<void> {
+  async checkThisMember(signal?: CancelSignal): Promise<void> {
     const { memberId } = this.#options
-    const { corrupt } = judge(await this.#hashes(0))
+    const { corrupt } = judge(await this.#hashes(0, signal))
     if (corrupt.includes(memberId)) throw corruptError(memberId)
   }
 
-  #repeat(name: string, intervalMs: number, check: () => Promise<void>): void {
-    const { clock, store, peerIds, logger } = this.#options
-    const timer = clock.schedule(intervalMs, () => {
-      this.#repeat(name, intervalMs, check)
-      if (store.getRaftStatus().state !== 'leader' || peerIds().length === 0) return
-      this.#checking = this.#checking.then(check).catch((error: unknown) => {
-        if (!this.#closing.signal.aborted) logger.warn('cannot compare the members', { error })
-      })
+  /** Compares what this member has by now with the others, a little later and in the background. To be called once. */
+  checkAfterStart(): void {
+    const { configuration, store, clock } = this.#options
+    if (configuration.everythingMs === 0) return
+    // What is written later has not lain on the disk, and the others may not have applied it when they are asked.
+    const { revision } = store.header()
+    const check: Check = (signal) =>
+      this.#compare(revision > store.compactedRevision ? revision : 0, signal)
+    const task = new BackgroundTask(async (closing) => {
+      await pause(clock, afterStartMs, closing)
+      await this.#attempt(check, closing)
     })
-    this.#timers.set(name, timer)
+    this.#tasks.push(task)
   }
 
-  async #checkCompaction(): Promise<void> {
+  /** The interval begins when a check has ended, so that slow ones do not pile up. */
+  #repeat(intervalMs: number, check: Check): void {
+    const { clock, store } = this.#options
+    const task = new BackgroundTask(async (closing) => {
+      while (!closing.aborted) {
+        await pause(clock, intervalMs, closing)
+        if (store.getRaftStatus().state === 'leader') await this.#attempt(check, closing)
+      }
+    })
+    this.#tasks.push(task)
+  }
+
+  async #attempt(check: Check, closing: CancelSignal): Promise<void> {
+    const { peerIds, logger } = this.#options
+    if (closing.aborted || peerIds().length === 0) return
+    await check(closing).catch((error: unknown) => {
+      if (!closing.aborted) logger.warn('cannot compare the members', { error })
+    })
+  }
+
+  async #checkCompaction(signal: CancelSignal): Promise<void> {
     const { compactedRevision } = this.#options.store
     if (compactedRevision <= this.#checkedCompaction) return
-    const { isSame } = await this.#compare(compactedRevision)
+    const { isSame } = await this.#compare(compactedRevision, signal)
     if (isSame) this.#checkedCompaction = compactedRevision
   }
 
-  async #checkEverything(): Promise<void> {
-    await this.#compare(0)
-  }
-
-  async #compare(revision: number): Promise<Verdict> {
-    const { store, logger } = this.#options
-    const hashes = await this.#hashes(revision)
+  async #compare(revision: number, signal: CancelSignal): Promise<Verdict> {
+    const { store, memberId, logger } = this.#options
+    const hashes = await this.#hashes(revision, signal).catch(async (error: unknown) => {
+      // A wrong checksum of its own rows needs no majority.
+      if (hasCode(error, 'data-corrupt')) await store.stopCorruptMember(memberId)
+      throw error
+    })
     const verdict = judge(hashes)
     if (verdict.corrupt.length > 0 || verdict.isUndecided) {
       const members = [...hashes].map(([id, hash]) => `${toHexId(id)}: ${hash}`)
@@ -126,9 +151,16 @@ export class CorruptionCheck {
   }
 
   /** The hashes of all members at a revision; 0: at the present one. */
-  async #hashes(revision: number): Promise<ReadonlyMap<bigint, Comparable>> {
+  #hashes(revision: number, signal?: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
+    return withLinkedSource(signal, (source) => {
+      const giveUp = () => source.abort(new MetastoreError('request-timed-out'))
+      const timer = this.#options.clock.schedule(answerTimeoutMs, giveUp)
+      return this.#askAll(revision, source).finally(() => timer.cancel())
+    })
+  }
+
+  async #askAll(revision: number, signal: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
     const { store, memberId, peerIds, hashOf } = this.#options
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(answerTimeoutMs)])
     const own = await store.hashKv({ revision }, { signal })
     const hashes = new Map<bigint, Comparable>([[memberId, String(own.hash)]])
     const asked = peerIds().map(async (id) => {

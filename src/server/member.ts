@@ -102,8 +102,10 @@ export class Member {
     try {
       const data = await openData(options, cleanup, fatalErrors)
       const check = startCorruptionCheck(options, data, cleanup)
-      if (options.configuration.corruptionChecks.atStart) await check.checkThisMember()
+      const { beforeServing } = options.configuration.corruptionChecks
+      if (beforeServing) await check.checkThisMember(options.signal)
       const host = await serveClients({ ...options, onFatal: fatalErrors.report }, data, cleanup)
+      if (data.hasData) check.checkAfterStart()
       startBackups(options, data, cleanup)
       fatalErrors.startEnded()
       return new Member(data, host, cleanup)
@@ -139,6 +141,8 @@ export class Member {
 interface OpenedData {
   readonly store: ReplicatedStore
   readonly identity: MemberIdentity
+  /** Whether there was data of an earlier run. */
+  readonly hasData: boolean
   readonly peers: PeerHost
   readonly tls: MemberTls
   readonly work: WorkCounts
@@ -204,7 +208,7 @@ async function openData(
   const statuses = new ProcessStatuses({ store, tls, peers: peers.bootstrapCheck })
   peers.answerFrom(store, statuses)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
-  return { store, identity, peers, tls, work, statuses, storage }
+  return { store, identity, hasData, peers, tls, work, statuses, storage }
 }
 
 /** A member without data that is to join a cluster asks that cluster who it is. */

@@ -5,7 +5,7 @@ import { ClusterService, MaintenanceService } from '../../src/api/generated/serv
 import { ReplaceableLevelEngine } from '../../src/engine/index.js'
 import { changeRows } from '../../src/mvcc/rows/rows.js'
 import { AlarmRequest, AlarmType } from '../../src/wire/index.js'
-import { ClusterProcesses, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, clusterFlags, type Seat } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -62,16 +62,21 @@ async function membersInAlarm(clients: ClusterClients, seat: Seat): Promise<read
   return alarms.filter(({ alarm }) => alarm === AlarmType.CORRUPT).map(({ memberId }) => memberId)
 }
 
-test('a member with other data than the rest is found, named and stopped, and the rest goes on', {
+test('a member with other data than the rest is found at its start, named and stopped, and the rest goes on', {
   timeout: 90_000,
 }, async () => {
   await using folder = await temporaryFolder('healing')
-  const { cluster, clients, leader, stopped } = await startWithStopped(folder.path, [
-    ...['--corrupt-check-time', '1s'],
-  ])
+  const { cluster, clients, leader, stopped } = await startWithStopped(folder.path, [])
   await using _cluster = cluster
   using _clients = clients
   await changeStoredValue(stopped)
+  const flags = [
+    ...clusterFlags(stopped, cluster.seats),
+    '--feature-gates=InitialCorruptCheck=true',
+  ]
+  await expect(cluster.start(stopped, { flags })).rejects.toThrow(
+    'differs from that of the other members',
+  )
   const member = await cluster.start(stopped)
   const { code } = await member.process.ended
   expect(code).toBe(1)

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { judge } from '../../src/server/corruption-check.js'
+import { MetastoreError } from '../../src/base/errors.js'
+import { silentLogger } from '../../src/base/logger.js'
+import { CorruptionCheck, judge } from '../../src/server/corruption-check.js'
+import { AlarmAction, AlarmType } from '../../src/wire/index.js'
+import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'
+import { bytes, refusal } from '../support/requests.js'
 
 /** The verdict on members 1, 2, … with these hashes; `?`: it did not answer. */
 function verdict(hashes: string) {
@@ -21,4 +26,101 @@ test.each([
   ['a b c', { corrupt: [], isUndecided: true, isSame: false }],
 ])('members with the hashes %s', (hashes, expected) => {
   expect(verdict(hashes)).toEqual(expected)
+})
+
+const compactionMs = 2000
+const key = bytes('k')
+
+/** Three members at revision 4 that check each other. */
+async function startChecked(everythingMs = 3_600_000) {
+  const stopped: bigint[] = []
+  const askedRevisions: number[] = []
+  const cluster = await StoreCluster.start((id) => ({ onCorrupt: () => stopped.push(id) }))
+  const [leader, follower] = [await cluster.leader(), await cluster.follower()]
+  for (let count = 0; count < 3; count++) await cluster.wait(leader.put({ key }))
+  await cluster.settled()
+  const checkOf = (store: Store) =>
+    new CorruptionCheck({
+      ...{ store, memberId: idOf(store), clock: cluster.clock, logger: silentLogger },
+      configuration: { beforeServing: false, compactionMs, everythingMs },
+      peerIds: () => cluster.others(store),
+      hashOf: (id, revision) => {
+        askedRevisions.push(revision)
+        return cluster.store(id).hashKv({ revision })
+      },
+    })
+  const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]
+  return {
+    ...{ cluster, leader, follower, followerCheck, stopped, askedRevisions },
+    async [Symbol.asyncDispose]() {
+      await cluster.wait(Promise.all([leaderCheck.close(), followerCheck.close()]))
+      await cluster[Symbol.asyncDispose]()
+    },
+  }
+}
+
+/** From now on it has hashes that no other member has. */
+function damage(store: Store): void {
+  const hashKv = store.hashKv.bind(store)
+  store.hashKv = async (...asked) => ({ ...(await hashKv(...asked)), hash: Number(idOf(store)) })
+}
+
+test('the leader compares each compaction once, and stops a member that differs', async () => {
+  await using checked = await startChecked()
+  const { cluster, leader, follower, stopped, askedRevisions } = checked
+  await cluster.clock.advance(2 * compactionMs)
+  await cluster.wait(leader.compact({ revision: 2 }))
+  await cluster.clock.advance(3 * compactionMs)
+  expect([askedRevisions, stopped]).toEqual([[2, 2], []])
+  damage(follower)
+  await cluster.wait(leader.compact({ revision: 3 }))
+  await cluster.clock.until(() => stopped.length > 0, 2 * compactionMs)
+  expect(stopped).toEqual([idOf(follower)])
+  await cluster.wait(leader.put({ key }))
+})
+
+test('where no majority agrees nobody is stopped, and writes are refused until the alarm is disarmed', async () => {
+  await using checked = await startChecked(3000)
+  const { cluster, leader, follower, stopped } = checked
+  damage(leader)
+  damage(follower)
+  await cluster.clock.advance(4000)
+  const alarm = { memberId: 0n, alarm: AlarmType.CORRUPT }
+  expect([follower.storageStatus().alarms, stopped]).toEqual([[alarm], []])
+  expect(await cluster.wait(refusal(leader.put({ key })))).toBe('cluster-corrupt')
+  await cluster.wait(leader.alarm({ action: AlarmAction.DEACTIVATE, ...alarm }))
+  await cluster.wait(leader.put({ key }))
+})
+
+test.each([
+  [3_600_000, [4, 4]],
+  [0, []],
+])(
+  'with checks every %i ms, a member that has started asks for the hashes at %j',
+  async (everythingMs, expected) => {
+    await using checked = await startChecked(everythingMs)
+    const { cluster, leader, followerCheck, stopped, askedRevisions } = checked
+    followerCheck.checkAfterStart()
+    await cluster.wait(leader.put({ key }))
+    expect(askedRevisions).toEqual([])
+    await cluster.clock.advance(12_000)
+    expect([askedRevisions, stopped]).toEqual([expected, []])
+  },
+)
+
+function breakChecksum(store: Store): void {
+  store.hashKv = () => Promise.reject(new MetastoreError('data-corrupt'))
+}
+
+test.each([
+  ['other data', damage],
+  ['a wrong checksum', breakChecksum],
+])('a follower that starts with %s stops itself', async (_, harm) => {
+  await using checked = await startChecked()
+  const { cluster, follower, followerCheck, stopped } = checked
+  harm(follower)
+  expect(await cluster.wait(refusal(followerCheck.checkThisMember()))).toBe('data-corrupt')
+  followerCheck.checkAfterStart()
+  await cluster.clock.advance(6000)
+  expect(stopped).toEqual([idOf(follower)])
 })

@@ -108,11 +108,11 @@ export interface Configuration {
 
 /** When the data of the members is compared. */
 export interface CorruptionCheckConfiguration {
-  /** Before a member serves, with the others. */
-  readonly atStart: boolean
+  /** Whether a member that starts waits for a comparison with the others. */
+  readonly beforeServing: boolean
   /** How often the leader looks whether there was a compaction; 0: never. */
   readonly compactionMs: number
-  /** How often the leader compares all data; 0: never. */
+  /** How often the leader compares all data; 0: never, nor does a member after its start. */
   readonly everythingMs: number
 }
 
@@ -195,7 +195,7 @@ export function resolveConfiguration(
 function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
   const gates = values['feature-gates']
   return {
-    atStart: gates.has('InitialCorruptCheck'),
+    beforeServing: gates.has('InitialCorruptCheck'),
     compactionMs: gates.has('CompactHashCheck') ? values['compact-hash-check-time'] : 0,
     everythingMs: values['corrupt-check-time'],
   }

@@ -215,7 +215,8 @@ export const settings = {
   'corrupt-check-time': setting<number>({
     group: cluster,
     placeholder: '<duration>',
-    description: 'how often the leader compares all data of the members; 0: never',
+    description:
+      'how often the leader compares all data of the members; 0: never, nor does a member after its start',
     defaultText: '4h',
     schema: durationOrZero('must be a duration, such as 4h or 30m, or 0s for never'),
     fileNumberUnit: 'ns',
