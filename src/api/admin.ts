@@ -32,7 +32,8 @@ export function adminRoutes(options: AdminOptions): Route[] {
   ]
 }
 
-async function clusterStatus(
+/** Asks all members how they are. One that does not answer in time has no `status`. */
+export async function clusterStatus(
   { store, clock, statuses }: AdminOptions,
   { signal, ...call }: CallOptions,
 ): Promise<GetClusterStatusResponse> {

@@ -15,7 +15,7 @@ import { reflectionRoutes } from './reflection.js'
 import { topicsRoutes } from './topics.js'
 import { watchRoutes } from './watch.js'
 
-export type { MemberStatuses } from './admin.js'
+export { clusterStatus, type MemberStatuses } from './admin.js'
 export { callCosts } from './call-costs.js'
 export { errorMapping, statusNumbers } from './error-mapping.js'
 export { TopicsService } from './generated/services.js'

@@ -16,6 +16,8 @@ export class WorkCounts {
   leaderChanges = 0
   /** When the newest good backup was made, in milliseconds since 1970. Undefined: there is none that is known here. */
   lastBackupMs: number | undefined
+  /** Whether a backup is due, and the last attempt has failed. */
+  isBackupFailing = false
   /** How often `/health` said yes, and no. */
   healthy = 0
   unhealthy = 0

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import { clusterStatus } from '../api/index.js'
 import { type Clock, systemClock } from '../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem } from '../base/file-system.js'
@@ -205,7 +206,8 @@ async function openData(
     onFatal: fatalErrors.report,
   })
   cleanup.defer(() => store.close())
-  const statuses = new ProcessStatuses({ store, tls, peers: peers.bootstrapCheck })
+  const backups = configuration.backups && work
+  const statuses = new ProcessStatuses({ store, tls, backups, peers: peers.bootstrapCheck })
   peers.answerFrom(store, statuses)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   return { store, identity, hasData, peers, tls, work, statuses, storage }
@@ -289,13 +291,14 @@ function startCorruptionCheck(
 
 function startBackups(
   { configuration, logger }: MemberOptions,
-  { store, work }: OpenedData,
+  { store, work, statuses }: OpenedData,
   cleanup: CleanupStack,
 ): void {
   if (configuration.backups === undefined) return
   const backups = new ScheduledBackups({
     ...{ configuration: configuration.backups, store, work, logger },
     ...{ files: systemFileSystem, clock: systemClock, dateMs: Date.now },
+    clusterStatus: (signal) => clusterStatus({ store, statuses, clock: systemClock }, { signal }),
   })
   cleanup.defer(() => backups.close())
 }

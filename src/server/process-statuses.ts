@@ -1,18 +1,21 @@
 import { type MemberStatuses, statusOf } from '../api/index.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import type { ReplicatedStore } from '../store/index.js'
-import { CertificateStatus, MemberStatus } from '../wire/index.js'
+import { type BackupStatus, CertificateStatus, MemberStatus } from '../wire/index.js'
 import type { BootstrapCheck } from './bootstrap.js'
 import { versions } from './client-host.js'
+import type { BackupCounts } from './scheduled-backups.js'
 import type { MemberTls } from './tls.js'
 
 export interface ProcessStatusesOptions {
   readonly store: ReplicatedStore
   readonly tls: MemberTls
   readonly peers: Pick<BootstrapCheck, 'statusOf'>
+  /** Undefined: this member writes no backups by schedule. */
+  readonly backups: BackupCounts | undefined
 }
 
-/** How this member and its certificates are, and how the others say that they are. */
+/** How this member, its certificates and its backups are, and how the others say that they are. */
 export class ProcessStatuses implements MemberStatuses {
   readonly #options: ProcessStatusesOptions
 
@@ -21,17 +24,28 @@ export class ProcessStatuses implements MemberStatuses {
   }
 
   own(): MemberStatus {
-    const { store, tls } = this.#options
+    const { store, tls, backups } = this.#options
     const certificates = Object.entries(tls).flatMap(([shownTo, options]) => {
       const validUntilMs = options?.credentials.current.validUntilMs
       if (validUntilMs === undefined) return []
       return CertificateStatus.create({ shownTo, validUntil: Math.floor(validUntilMs / 1000) })
     })
     const memberId = store.getRaftStatus().nodeId
-    return MemberStatus.create({ memberId, status: statusOf(store, versions), certificates })
+    return MemberStatus.create({
+      memberId,
+      status: statusOf(store, versions),
+      certificates,
+      backups: backups && backupStatus(backups),
+    })
   }
 
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus> {
     return this.#options.peers.statusOf(memberId, signal)
   }
+}
+
+function backupStatus({ lastBackupMs, isBackupFailing: failing }: BackupCounts): BackupStatus {
+  if (lastBackupMs === undefined) return { ageSeconds: -1, failing }
+  // The member that wrote it may have a clock that is ahead.
+  return { ageSeconds: Math.max(0, Math.floor((Date.now() - lastBackupMs) / 1000)), failing }
 }

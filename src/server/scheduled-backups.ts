@@ -6,17 +6,21 @@ import type { FileSystem } from '../base/file-system.js'
 import type { Logger } from '../base/logger.js'
 import type { WorkCounts } from '../http/index.js'
 import type { ReplicatedStore } from '../store/index.js'
+import type { GetClusterStatusResponse, MemberStatus } from '../wire/index.js'
 import type { BackupConfiguration } from './configuration/index.js'
+
+export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
 
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
-  readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus'>
+  readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
+  readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
   readonly files: FileSystem
   readonly clock: Clock
   /** The time of day, in milliseconds since 1970. */
   readonly dateMs: () => number
-  /** Is told when the last good backup was made. */
-  readonly work: Pick<WorkCounts, 'lastBackupMs'>
+  /** Is told when the last good backup was made, and whether the next one fails. */
+  readonly work: BackupCounts
   readonly logger: Logger
 }
 
@@ -33,8 +37,21 @@ interface Backup {
 }
 
 /**
- * Writes a backup whenever the newest one in the directory is old enough. Of a cluster's members only the leader does. A
- * restart therefore changes nothing, and a new leader goes on where the last one was, if they share the directory.
+ * Whether it is this member's turn. Followers come first, by id, because all writes wait for the leader. A member is
+ * passed over while it is down or its backups fail; in the second case it goes on trying, for the others may fail too.
+ */
+export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): boolean {
+  const able = members.filter(({ memberId, status, backups }) => {
+    if (status === undefined || status.leader === 0n || status.isLearner) return false
+    return memberId === ownId || backups?.failing === false
+  })
+  const writer = able.find(({ memberId, status }) => status?.leader !== memberId) ?? able[0]
+  return writer?.memberId === ownId
+}
+
+/**
+ * Writes a backup whenever the newest one in the directory is old enough. Of a cluster's members one does. A restart
+ * therefore changes nothing, and another member goes on where the last one was, if they share the directory.
  */
 export class ScheduledBackups {
   readonly #options: ScheduledBackupsOptions
@@ -62,8 +79,10 @@ export class ScheduledBackups {
     const { configuration, clock, logger, work } = this.#options
     try {
       await this.#saveIfDue()
+      work.isBackupFailing = false
     } catch (error) {
       if (this.#closing.signal.aborted) return
+      work.isBackupFailing = true
       const lastBackup = work.lastBackupMs && new Date(work.lastBackupMs).toISOString()
       logger.error('a backup failed', { error, lastBackup: lastBackup ?? 'none' })
     }
@@ -74,16 +93,21 @@ export class ScheduledBackups {
   }
 
   async #saveIfDue(): Promise<void> {
-    const { configuration, store, files, dateMs, work, logger } = this.#options
+    const { configuration, store, files, dateMs, work, logger, clusterStatus } = this.#options
     const { directory, everyMs } = configuration
     await files.makeDirectory(directory)
     work.lastBackupMs = (await this.#list()).findLast(({ isPart }) => !isPart)?.dateMs
     const startMs = dateMs()
     const isDue = work.lastBackupMs === undefined || startMs - work.lastBackupMs >= everyMs
-    if (!isDue || store.getRaftStatus().state !== 'leader') return
+    if (!isDue) return
+    const { signal } = this.#closing
+    const { members } = await clusterStatus(signal)
+    if (!writesBackup(store.getRaftStatus().nodeId, members)) return
+    // After a linearizable read, a follower has all that was acknowledged before the time in the file's name.
+    await store.range({ key: Buffer.of(0) }, { signal })
     const name = `metastore-${new Date(startMs).toISOString().replaceAll(':', '-')}.db`
     const path = join(directory, name)
-    const responses = store.snapshot({ signal: this.#closing.signal })
+    const responses = store.snapshot({ signal })
     const { revision, sizeBytes } = await writeSnapshotFile({ files, path, responses })
     const lastAgeSeconds = work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000)
     work.lastBackupMs = startMs

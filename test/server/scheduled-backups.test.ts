@@ -1,7 +1,9 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { systemFileSystem as files } from '../../src/base/file-system.js'
-import { ScheduledBackups } from '../../src/server/scheduled-backups.js'
+import { WorkCounts } from '../../src/http/index.js'
+import { ScheduledBackups, writesBackup } from '../../src/server/scheduled-backups.js'
+import { MemberStatus, StatusResponse } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
@@ -12,28 +14,69 @@ import { waitFor } from '../support/wait-for.js'
 const minuteMs = 60_000
 const nameAt = (minute: number) => `metastore-1970-01-01T00-0${minute}-00.000Z.db`
 
-test('the leader writes a backup when the last one is old enough, and keeps the newest', async () => {
+/**
+ * Members 1, 2, … in a word: `L` the leader, `f` a follower, `l` a learner, `d` one that is down, `c` one that is cut off
+ * from the leader, `x` one whose backups fail, `n` one without a backup directory.
+ */
+function statuses(word: string): MemberStatus[] {
+  return [...word].map((letter, at) => {
+    const memberId = BigInt(at + 1)
+    if (letter === 'd') return MemberStatus.create({ memberId })
+    const leader = letter === 'c' ? 0n : BigInt(word.indexOf('L') + 1)
+    const status = StatusResponse.create({ leader, isLearner: letter === 'l' })
+    const backups = letter === 'n' ? undefined : { ageSeconds: -1, failing: letter === 'x' }
+    return MemberStatus.create({ memberId, status, backups })
+  })
+}
+
+test.each([
+  ['L', [1]],
+  ['Lff', [2]],
+  ['fLf', [1]],
+  ['Ldf', [3]],
+  ['Lcf', [3]],
+  ['Ll', [1]],
+  ['Lnn', [1]],
+  ['Lxf', [2, 3]],
+  ['Lxd', [1, 2]],
+  ['cdd', []],
+])('of the members %s, %j try to write the backup', (word, expected) => {
+  const members = statuses(word)
+  const writers = members.filter(
+    ({ memberId, backups }) => backups && writesBackup(memberId, members),
+  )
+  expect(writers.map(({ memberId }) => Number(memberId))).toEqual(expected)
+})
+
+test('a member writes a backup when the last one is old enough, and keeps the newest', async () => {
   await using folder = await temporaryFolder('backups')
   await using server = await createMetastore()
   const directory = `${folder.path}/backups`
   const configuration = { directory, everyMs: 2 * minuteMs, keep: 2 }
   const clock = new FakeClock()
   const lines: Line[] = []
-  const member: { state: 'leader' | 'follower'; isBroken: boolean } = {
-    state: 'leader',
-    isBroken: false,
-  }
+  const member = { cluster: 'L', isBroken: false }
+  const clusterStatus = async () => ({ members: statuses(member.cluster) })
   const start = () => {
-    const work: { lastBackupMs: number | undefined } = { lastBackupMs: undefined }
+    const work = new WorkCounts()
     const store = {
-      getRaftStatus: () => ({ ...server.store.getRaftStatus(), state: member.state }),
+      getRaftStatus: () => ({ ...server.store.getRaftStatus(), nodeId: 1n }),
+      range: () => server.store.range({ key: 'k' }),
       snapshot: () => {
         if (member.isBroken) throw new Error('no view of the engine')
         return server.store.snapshot()
       },
     }
     const backups = new ScheduledBackups({
-      ...{ configuration, store, files, clock, work, logger: recordingLogger(lines) },
+      ...{
+        configuration,
+        store,
+        files,
+        clock,
+        work,
+        clusterStatus,
+        logger: recordingLogger(lines),
+      },
       dateMs: () => clock.nowMs(),
     })
     return { backups, work }
@@ -67,12 +110,14 @@ test('the leader writes a backup when the last one is old enough, and keeps the 
     ...{ level: 'error', message: 'a backup failed' },
     fields: { lastBackup: '1970-01-01T00:02:00.000Z' },
   })
+  expect(second.work.isBackupFailing).toBe(true)
   member.isBroken = false
   await passMinute()
   expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt'])
   expect(lines.at(-1)).toMatchObject({ message: 'saved a backup', fields: { lastAgeSeconds: 180 } })
 
-  member.state = 'follower'
+  expect(second.work.isBackupFailing).toBe(false)
+  member.cluster = 'Lf'
   await passMinute()
   await passMinute()
   await passMinute()

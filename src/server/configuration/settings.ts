@@ -262,7 +262,7 @@ export const settings = {
   'backup-directory': setting<string | undefined>({
     group: backups,
     placeholder: '<path>',
-    description: 'where the leader writes backups by itself; the same for all members',
+    description: 'where one of the members writes backups by itself; the same for all members',
     defaultText: '',
     defaultNote: 'no backups',
     schema: emptyOr(anyText()),

@@ -72,6 +72,7 @@ export interface MemberStatus {
   memberId: bigint
   status: StatusResponse | undefined
   certificates: readonly CertificateStatus[]
+  backups: BackupStatus | undefined
 }
 
 export const MemberStatus: MessageCodec<MemberStatus> = {
@@ -80,6 +81,7 @@ export const MemberStatus: MessageCodec<MemberStatus> = {
     memberId: init.memberId ?? 0n,
     status: init.status,
     certificates: init.certificates ?? [],
+    backups: init.backups,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -95,6 +97,7 @@ function readMemberStatus(reader: Reader): MemberStatus {
   let memberId = 0n
   let status: StatusResponse | undefined
   const certificates: CertificateStatus[] = []
+  let backups: BackupStatus | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -114,6 +117,13 @@ function readMemberStatus(reader: Reader): MemberStatus {
         reader.leave(outer)
         break
       }
+      case 34: {
+        const outer = reader.enter()
+        reader.once(backups)
+        backups = readBackupStatus(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -122,10 +132,16 @@ function readMemberStatus(reader: Reader): MemberStatus {
     memberId,
     status,
     certificates,
+    backups,
   }
 }
 
 function writeMemberStatus(message: MemberStatus, writer: Writer): void {
+  if (message.backups !== undefined) {
+    const mark = writer.mark()
+    writeBackupStatus(message.backups, writer)
+    writer.message(34, mark)
+  }
   for (let index = message.certificates.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeCertificateStatus(message.certificates[index] as CertificateStatus, writer)
@@ -137,6 +153,54 @@ function writeMemberStatus(message: MemberStatus, writer: Writer): void {
     writer.message(18, mark)
   }
   if (message.memberId !== 0n) writer.id(8, message.memberId)
+}
+
+export interface BackupStatus {
+  ageSeconds: number
+  failing: boolean
+}
+
+export const BackupStatus: MessageCodec<BackupStatus> = {
+  name: 'metastore.v1.BackupStatus',
+  create: (init = {}) => ({
+    ageSeconds: init.ageSeconds ?? 0,
+    failing: init.failing ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeBackupStatus(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readBackupStatus(new Reader(bytes)),
+  read: readBackupStatus,
+  write: writeBackupStatus,
+}
+
+function readBackupStatus(reader: Reader): BackupStatus {
+  let ageSeconds = 0
+  let failing = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        ageSeconds = reader.int64()
+        break
+      case 16:
+        failing = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    ageSeconds,
+    failing,
+  }
+}
+
+function writeBackupStatus(message: BackupStatus, writer: Writer): void {
+  if (message.failing) writer.bool(16, message.failing)
+  if (message.ageSeconds !== 0) writer.int64(8, message.ageSeconds)
 }
 
 export interface CertificateStatus {

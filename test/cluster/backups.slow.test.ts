@@ -1,0 +1,35 @@
+import { readdir } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { AdminService } from '../../src/api/generated/services.js'
+import { ClusterProcesses, type Seat } from '../support/cluster-processes.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+import { ClusterClients } from './cluster-clients.js'
+
+test('a follower writes the backups, the other one when it is killed, and the leader tells their age', async () => {
+  await using folder = await temporaryFolder('backups')
+  const directory = `${folder.path}/backups`
+  const flags = ['--backup-directory', directory, '--backup-every', '1s']
+  await using cluster = await ClusterProcesses.start({
+    engine: 'memory',
+    folder: folder.path,
+    flags,
+  })
+  using clients = new ClusterClients(cluster.seats)
+  const leader = await clients.agreedLeader(cluster.seats)
+  const savedBy = (seat: Seat) => cluster.member(seat).process.output.split('saved a backup').length
+  const nextWriter = async () => {
+    const followers = cluster.running.filter((seat) => seat !== leader)
+    const before = followers.map(savedBy)
+    const writer = () => followers.find((seat, at) => savedBy(seat) !== before[at])
+    await waitFor('a follower saves a backup', () => writer() !== undefined)
+    return writer() as Seat
+  }
+  await cluster.kill(await nextWriter())
+  await nextWriter()
+  expect((await readdir(directory)).length).toBeGreaterThan(1)
+  await waitFor('both members that run know an age', async () => {
+    const { members } = await clients.of(leader).call(AdminService.getClusterStatus, {})
+    return members.filter(({ backups }) => backups && backups.ageSeconds >= 0).length === 2
+  })
+})
