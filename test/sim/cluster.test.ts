@@ -37,3 +37,11 @@ test(`clusters of one, three and five members keep their promises over ${seeds} 
   expect(seen.leases).toBeGreaterThan(seeds)
   expect(seen.denied).toBeGreaterThan(seeds * 5)
 }, 120_000)
+
+test('a member that loses its disk is replaced under faults, and the corruption check raises no false alarm', async () => {
+  const scenario = { losesDisk: true, changesMembers: false, checksCorruption: true }
+  const { failure, counts } = await runSeed(firstSeed, { members: 3, scenario })
+  expect(failure).toBeUndefined()
+  expect(counts.membersChanged).toBe(1)
+  expect(counts.hashesCompared).toBeGreaterThan(0)
+})

@@ -24,6 +24,7 @@ const soonFound = [
   'a learner votes',
   'a removed member goes on',
   'promoted without data',
+  'unknown entry skipped',
 ]
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 

@@ -14,6 +14,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...memberBugs,
 ]
 
+/** Unless a bug asks for more: calls that are denied or refused show nothing of it. */
+const plainScenario = {
+  auth: false,
+  changesMembers: false,
+  mixedVersions: false,
+  checksCorruption: false,
+  losesDisk: false,
+}
+
 interface Found {
   /** The first seed that showed the bug; undefined: none did. */
   readonly seed: number | undefined
@@ -26,10 +35,9 @@ export async function findPlantedBug(bug: PlantedBug, seeds: readonly number[]):
   const undo = bug.inject()
   try {
     for (const seed of seeds) {
-      // Calls that are denied show nothing of other bugs.
       const { failure } = await runSeed(seed, {
         members,
-        scenario: { auth: false, changesMembers: false, mixedVersions: false, ...scenario },
+        scenario: { ...plainScenario, ...scenario },
       })
       if (failure !== undefined) return { seed, failure }
     }

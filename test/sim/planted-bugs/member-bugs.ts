@@ -1,3 +1,5 @@
+import { hasCode } from '../../../src/base/errors.js'
+import { type ApplyOutcome, KeyValueState, Refusal } from '../../../src/mvcc/index.js'
 import { RaftNode } from '../../../src/node/index.js'
 import {
   type ChangeResult,
@@ -13,6 +15,7 @@ import type { PlantedBug } from './planted-bug.js'
 
 type Propose = (this: Raft, change: ConfigurationChange, attachment?: unknown) => ChangeResult
 type SetConfiguration = (this: Member, configuration: Configuration, index: number) => void
+type Apply = (this: KeyValueState, ...entry: Parameters<KeyValueState['apply']>) => unknown
 
 const scenario = { changesMembers: true }
 
@@ -71,6 +74,37 @@ export const memberBugs: readonly PlantedBug[] = [
         return function () {
           const match = coreOf(this).log.lastIndex
           return progress.call(this).map((each) => ({ ...each, match, state: 'replicate' }))
+        }
+      }),
+  },
+  {
+    name: 'unknown entry skipped',
+    effect: 'an older program answers an entry that it does not know with a refusal, and goes on',
+    members: 3,
+    // All have to be upgraded before one goes back, and that one has to find the entries in its log.
+    scenario: {
+      ...{
+        mixedVersions: true,
+        checksCorruption: true,
+        faults: ['crash'],
+        faultIntervalMs: 1200,
+        faultPhaseMs: 30_000,
+      },
+      ...{ engines: ['memory', 'memory', 'memory'], snapshotThresholdBytes: 1024 ** 3 },
+    },
+    inject: () =>
+      patch<Apply>(KeyValueState.prototype, 'apply', (apply) => {
+        return function (index, term, command) {
+          try {
+            return apply.call(this, index, term, command)
+          } catch (error) {
+            if (!hasCode(error, 'program-too-old')) throw error
+            apply.call(this, index, term, undefined)
+            return {
+              response: new Refusal('unimplemented'),
+              eventCount: 0,
+            } satisfies Partial<ApplyOutcome>
+          }
         }
       }),
   },

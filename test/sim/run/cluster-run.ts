@@ -11,7 +11,9 @@ import { SimulatedNetwork } from '../world/network.js'
 import { Administrator } from './administrator.js'
 import { Client } from './client.js'
 import { ClientWorld } from './client-world.js'
-import { SimulatedMember } from './member.js'
+import { CorruptionChecks } from './corruption-checks.js'
+import { DiskLoss } from './disk-loss.js'
+import { type Serving, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
 import { RecoveryCheck } from './recovery-check.js'
@@ -41,6 +43,7 @@ export interface RunCounts {
   /** Calls of users who had no right to what they asked. */
   readonly denied: number
   readonly membersChanged: number
+  readonly hashesCompared: number
   readonly simulatedMs: number
 }
 
@@ -60,6 +63,7 @@ export class ClusterRun {
   private readonly watchers: Watcher[] = []
   private readonly world: ClientWorld
   private readonly nemesis: Nemesis
+  private readonly corruptionChecks: CorruptionChecks
   private failure: unknown
   private snapshots = 0
   /** Those that are still at something. */
@@ -88,10 +92,13 @@ export class ClusterRun {
       network.processEnded(member)
     }
     const anyDiskFaulty = () => this.members.some(({ diskFaulty }) => diskFaulty)
+    const serves = (member: bigint, serving: Serving) => {
+      if (scenario.checksCorruption) this.corruptionChecks.start(member, serving)
+    }
     const shared = { scenario, clock, random, network, note, broken }
     const newMember = (id: bigint) => {
       const engine = scenario.engines[scenario.members.indexOf(id)] ?? 'own'
-      return new SimulatedMember(id, engine, { ...shared, processEnded, anyDiskFaulty })
+      return new SimulatedMember(id, engine, { ...shared, serves, processEnded, anyDiskFaulty })
     }
     this.members = scenario.members.map(newMember)
     this.roster = new Roster({ members: this.members, newMember, broken })
@@ -100,6 +107,7 @@ export class ClusterRun {
       ...([clock, random, scenario, members, history, appliedLog, leases, note] as const),
       (life) => this.begin(life),
     )
+    this.corruptionChecks = new CorruptionChecks(this.world, broken)
     this.nemesis = new Nemesis({ ...shared, members })
     network.onSent = (message) => {
       this.guard(() => this.raft.sent(message))
@@ -135,6 +143,7 @@ export class ClusterRun {
       leasesExpired: this.leases.expired,
       denied: operations.filter(({ error }) => hasCode(error, 'permission-denied')).length,
       membersChanged: this.world.membersChanged,
+      hashesCompared: this.corruptionChecks.answered,
       simulatedMs: Math.round(this.clock.nowMs()),
     }
   }
@@ -145,6 +154,7 @@ export class ClusterRun {
     for (let at = 1; at <= scenario.clients; at++) this.beginAsking(new Client(world, `c${at}`))
     if (scenario.auth) this.beginAsking(new Administrator(world))
     if (scenario.changesMembers) this.beginAsking(new Operator(world, this.roster))
+    else if (scenario.losesDisk) this.beginAsking(new DiskLoss(world, this.roster))
     for (let at = 1; at <= scenario.watchers; at++) {
       const watcher = new Watcher(world, `w${at}`, (error) => this.break(error))
       this.watchers.push(watcher)
@@ -168,7 +178,7 @@ export class ClusterRun {
     await healing.check()
   }
 
-  private beginAsking(client: Client | Administrator | Operator): void {
+  private beginAsking(client: Client | Administrator | Operator | DiskLoss): void {
     this.clients++
     const live = async () => {
       await client.live()

@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../../src/base/errors.js'
+import { hasCode, MetastoreError } from '../../../src/base/errors.js'
 import type { Random } from '../../../src/base/random.js'
 import { MemoryEngine } from '../../../src/engine/index.js'
 import type { Release } from '../../../src/mvcc/index.js'
@@ -27,6 +27,7 @@ export interface MemberContext {
   /** Ends the run. */
   readonly broken: (error: unknown) => void
   readonly anyDiskFaulty: () => boolean
+  readonly serves: (member: bigint, serving: Serving) => void
   readonly processEnded: (member: bigint) => void
 }
 
@@ -49,6 +50,9 @@ export class SimulatedMember {
   /** Set when the node opens, before the store is made. */
   node: RaftNode | undefined
   lives = 0
+  /** Set while it is started with the older program again, which has to stop at what it does not know. */
+  isRolledBack = false
+  private hasDisk = true
   private process: SimulatedProcess | undefined
   private listeners = new Set<() => void>()
 
@@ -74,7 +78,7 @@ export class SimulatedMember {
   }
 
   start(): void {
-    if (this.process !== undefined) return
+    if (this.process !== undefined || !this.hasDisk) return
     const { clock, note } = this.world
     this.lives++
     const process = new SimulatedProcess(clock, this.lives * 10 + Number(this.id), this.clockRate)
@@ -94,9 +98,20 @@ export class SimulatedMember {
     const named = error instanceof MetastoreError && error.message.includes('/data/member')
     this.end('process')
     if (named && this.disk.undoBitFlips()) this.start()
-    else if (!this.diskFaulty) {
+    else if (!this.mayFailWith(error)) {
       this.world.broken(new Violation(`${this.id} does not start: ${describe(error)}`))
     }
+  }
+
+  private mayFailWith(error: unknown): boolean {
+    return this.diskFaulty || (this.isRolledBack && hasCode(error, 'program-too-old'))
+  }
+
+  /** It never starts again. */
+  loseDisk(): void {
+    this.world.note(`${this.id} loses its disk`)
+    this.hasDisk = false
+    this.end('power')
   }
 
   /** The process is gone at once; with the power, also what was not synced. */
@@ -126,7 +141,7 @@ export class SimulatedMember {
     try {
       await serving.store.close()
     } catch (error) {
-      if (!this.diskFaulty) throw error
+      if (!this.mayFailWith(error)) throw error
     }
     if (this.process === serving.process) this.end('process')
   }
@@ -146,6 +161,7 @@ export class SimulatedMember {
     this.disk.acceptBitFlips()
     if (!this.isFounder || this.release !== undefined) this.publish(store)
     this.serving = { store, node, process, shownRevision: 0 }
+    this.world.serves(this.id, this.serving)
   }
 
   /** The clocks of the first members differ most. */
@@ -154,9 +170,9 @@ export class SimulatedMember {
     return 1 + (sign * this.world.scenario.driftPerThousand) / 1000
   }
 
-  /** Whoever has had the newer program keeps it. */
   private get release(): Release | undefined {
     if (!this.world.scenario.mixedVersions) return undefined
+    if (this.isRolledBack) return oldRelease
     return this.isFounder && this.lives <= Number(this.id) ? oldRelease : newRelease
   }
 
@@ -220,6 +236,8 @@ export class SimulatedMember {
         if (isExpected(error) || this.diskFaulty) return
         // A snapshot fails here when the disk of the one who takes it does.
         if (isOfDisk(error) && this.world.anyDiskFaulty()) return
+        // Or when that one was rolled back.
+        if (scenario.mixedVersions && hasCode(error, 'program-too-old')) return
         broken(new Violation(`${this.id} has trouble ${what}: ${describe(error)}`))
       },
     })
@@ -235,7 +253,7 @@ export class SimulatedMember {
 
   /** The server ends its process when the node cannot go on. */
   private failed(process: SimulatedProcess, error: Error): void {
-    if (!this.diskFaulty) {
+    if (!this.mayFailWith(error)) {
       this.world.broken(new Violation(`${this.id} gives up: ${describe(error)}`))
     }
     this.world.clock.schedule(0, () => {

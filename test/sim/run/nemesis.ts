@@ -43,7 +43,8 @@ export class Nemesis {
       member.disk.failure = () => undefined
       member.disk.capacityBytes = Number.POSITIVE_INFINITY
       member.resume()
-      if (member.diskFaulty) member.end('process')
+      if (member.diskFaulty || member.isRolledBack) member.end('process')
+      member.isRolledBack = false
       member.diskFaulty = false
       member.start()
     }
@@ -111,8 +112,22 @@ export class Nemesis {
   }
 
   private stop(member: SimulatedMember, how: 'process' | 'power'): void {
+    const { scenario, random } = this.world
     member.end(how)
-    this.startLater(member)
+    if (scenario.mixedVersions && random.below(3) === 0) this.rollBack(member)
+    else this.startLater(member)
+  }
+
+  /** Only so does an older program meet newer entries: they are not proposed while it is known to run. */
+  private rollBack(member: SimulatedMember): void {
+    this.world.note(`${member.id} is rolled back`)
+    member.isRolledBack = true
+    member.start()
+    this.afterFault(() => {
+      member.end('process')
+      member.isRolledBack = false
+      member.start()
+    })
   }
 
   private cut(separates: (from: bigint, to: bigint) => boolean): void {

@@ -94,7 +94,7 @@ export class RecoveryCheck {
   /** The last changes of the members may be committed only now. */
   private followMembers(): void {
     const { scenario, roster } = this.world
-    if (scenario.changesMembers) roster.follow()
+    if (scenario.changesMembers || scenario.losesDisk) roster.follow()
   }
 
   private async ask(member: SimulatedMember): Promise<void> {

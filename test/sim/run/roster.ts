@@ -23,6 +23,14 @@ export class Roster {
     return nodes[0]?.configuration
   }
 
+  /** The member never runs again, though the cluster still counts it. */
+  lose(member: SimulatedMember): void {
+    const { members } = this.world
+    this.gone.add(member.id)
+    members.splice(members.indexOf(member), 1)
+    member.loseDisk()
+  }
+
   follow(): void {
     const { members, newMember } = this.world
     const { configuration } = this

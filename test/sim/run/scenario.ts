@@ -71,8 +71,12 @@ export interface Scenario {
   readonly autoPromote: boolean
   /** How much faster or slower than time the clocks of members go at most. */
   readonly driftPerThousand: number
-  /** Whether the founders begin with an older program, and get the newer one at a later start. */
+  /** Whether the founders begin with an older program, and get the newer one at a later start. Some go back for a while. */
   readonly mixedVersions: boolean
+  /** Whether the members compare their hashes. */
+  readonly checksCorruption: boolean
+  /** Whether one member loses its disk and is replaced. Not beside other changes of members: they may leave it no majority. */
+  readonly losesDisk: boolean
 }
 
 export const electionTimeoutMs = 1000
@@ -119,6 +123,8 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     autoPromote: random.below(2) === 0,
     driftPerThousand: either(random, 0, random.below(50)),
     mixedVersions: random.below(4) === 0,
+    checksCorruption: random.below(2) === 0,
+    losesDisk: count >= 3 && random.below(4) === 0,
   }
 }
 

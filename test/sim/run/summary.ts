@@ -42,7 +42,7 @@ export class Summary {
       [
         `${this.done} seeds, ${this.failed} failed; ${seconds.toFixed(0)} s, ${perMinute} runs a minute`,
         `${simulated} minutes simulated, ${sum('operations')} calls, ${sum('answered')} answered`,
-        `${sum('revisions')} revisions, ${sum('watchEvents')} events watched`,
+        `${sum('revisions')} revisions, ${sum('watchEvents')} events watched, ${sum('hashesCompared')} hashes compared`,
         `${sum('elections')} elections, ${sum('lives')} lives of members, ${sum('snapshots')} snapshots sent`,
         `${sum('leasesExpired')} leases run out, ${sum('denied')} calls denied, ${sum('membersChanged')} changes of members`,
         '',
