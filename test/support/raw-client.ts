@@ -1,4 +1,4 @@
-import { Client, type ClientDuplexStream, credentials, type Metadata, status } from '@grpc/grpc-js'
+import { Client, type ClientDuplexStream, credentials, Metadata, status } from '@grpc/grpc-js'
 import type { Codec } from '../../src/base/bytes.js'
 import type { MethodDescriptor } from '../../src/rpc/method.js'
 
@@ -15,6 +15,8 @@ export type Answer<Response> = { readonly response: Response } | { readonly fail
 
 /** A gRPC client with nothing of its own: the methods and messages come from the generated code. */
 export class RawClient {
+  /** Sent with each unary call. */
+  readonly metadata = new Metadata()
   readonly #client: Client
 
   /** `endpoint`: host and port. Each client has a connection of its own. */
@@ -38,6 +40,7 @@ export class RawClient {
         (message: Request) => method.request.encode(message),
         (bytes: Buffer) => method.response.decode(bytes),
         request,
+        this.metadata,
         { deadline: Date.now() + timeoutMs },
         (error, response) => {
           if (error) resolve({ failure: failureOf(error.code, error.details) })

@@ -14,80 +14,122 @@ import {
   HashKVRequest,
   LeaseGrantRequest,
   LeaseTimeToLiveRequest,
+  PermissionType,
   PutRequest,
   RangeRequest,
   RequestOp,
   TxnRequest,
 } from '../../../src/wire/index.js'
-import { engineNames, entryPoint, startEtcd, startMember } from '../../support/member-process.js'
+import {
+  type EngineName,
+  engineNames,
+  entryPoint,
+  type ServerProcess,
+  startEtcd,
+  startMember,
+} from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { startSubject } from '../subject.js'
 
 const keyCount = 5000
-const compacted = 40
+const compacted = 120
+const password = 'secret'
 
-test.each(engineNames)('a real etcd goes on from a snapshot of engine %s', async (engine) => {
+test.each(engineNames)('from engine %s to a real etcd and back', async (engine) => {
   await using folder = await temporaryFolder('backup')
-  const file = `${folder.path}/snapshot.db`
-  const etcdData = `${folder.path}/etcd`
-  await using subject = await startSubject(engine, `${folder.path}/subject`)
-  const before = new RawClient(subject.endpoint)
-  await fill(before)
-  run('etcdctl', ['--endpoints', subject.endpoint, 'snapshot', 'save', file])
+  await using first = await startSubject(engine, `${folder.path}/first`)
+  await callAs(undefined, first, fill)
+  const filled = await callAs('root', first, contentsOf)
+  await using etcd = await restoreEtcd(save(first, `${folder.path}/there.db`))
+  const changed = await expectAndChange(etcd, filled)
+  await using last = await restoreMember(save(etcd, `${folder.path}/back.db`), engine)
+  await expectAndChange(last, changed)
+})
 
+test.each(['a snapshot', 'the database'])(
+  'from %s of a real etcd to a member and back',
+  async (what) => {
+    await using folder = await temporaryFolder('backup')
+    const dataDirectory = `${folder.path}/first`
+    await using first = await startEtcd({ dataDirectory })
+    await callAs(undefined, first, fill)
+    const filled = await callAs('root', first, contentsOf)
+    const file =
+      what === 'a snapshot'
+        ? save(first, `${folder.path}/there.db`)
+        : `${dataDirectory}/member/snap/db`
+    await first.process.stop()
+    await using member = await restoreMember(file, 'level')
+    const changed = await expectAndChange(member, filled)
+    await using last = await restoreEtcd(save(member, `${folder.path}/back.db`))
+    await expectAndChange(last, changed)
+  },
+)
+
+type Server = Pick<ServerProcess, 'endpoint'>
+type Contents = Awaited<ReturnType<typeof contentsOf>>
+
+function save({ endpoint }: Server, file: string): string {
+  run('etcdctl', ['--endpoints', endpoint, '--user', `root:${password}`, 'snapshot', 'save', file])
+  return file
+}
+
+async function restoreEtcd(file: string): Promise<ServerProcess> {
+  const dataDirectory = `${file}.etcd`
   const seat = {
     name: 'default',
     endpoint: `127.0.0.1:${await freePort()}`,
     peerUrl: `http://127.0.0.1:${await freePort()}`,
   }
   run(hasEtcdutl() ? 'etcdutl' : 'etcdctl', [
-    ...['snapshot', 'restore', file, '--data-dir', etcdData, '--name', seat.name],
+    ...['snapshot', 'restore', file, '--data-dir', dataDirectory, '--name', seat.name],
     ...['--initial-cluster', `${seat.name}=${seat.peerUrl}`],
     ...['--initial-advertise-peer-urls', seat.peerUrl],
   ])
-  await using etcd = await startEtcd({ dataDirectory: etcdData, seat })
-  const after = new RawClient(etcd.endpoint)
+  return startEtcd({ dataDirectory, seat })
+}
+
+function restoreMember(file: string, engine: EngineName): Promise<ServerProcess> {
+  const dataDirectory = `${file}.metastore`
+  const flags = ['--data-dir', dataDirectory, '--engine', engine, '--bump-revision', '0']
+  run(process.execPath, [entryPoint, 'snapshot', 'restore', file, ...flags])
+  return startMember({ engine, dataDirectory })
+}
+
+/** Without a user: before authentication is on. */
+async function callAs<T>(
+  name: string | undefined,
+  { endpoint }: Server,
+  use: (client: RawClient) => Promise<T>,
+): Promise<T> {
+  const client = new RawClient(endpoint)
   try {
-    expect(await contentsOf(after)).toEqual(await contentsOf(before))
-    const put = PutRequest.create({ key: bytes('key0'), value: bytes('next'), prevKv: true })
-    const [left, right] = [
-      await before.call(KvService.put, put),
-      await after.call(KvService.put, put),
-    ]
-    expect([right.header?.revision, right.prevKv]).toEqual([left.header?.revision, left.prevKv])
-  } finally {
-    before.close()
-    after.close()
-  }
-})
-
-test.each(['a snapshot', 'the database'])(
-  'a member goes on from %s of a real etcd',
-  async (what) => {
-    await using folder = await temporaryFolder('backup')
-    const [etcdData, data] = [`${folder.path}/etcd`, `${folder.path}/data`]
-    let file = `${etcdData}/member/snap/db`
-    const etcd = await startEtcd({ dataDirectory: etcdData })
-    const before = new RawClient(etcd.endpoint)
-    await fill(before)
-    const expected = await contentsOf(before)
-    before.close()
-    if (what === 'a snapshot') {
-      file = `${folder.path}/snapshot.db`
-      run('etcdctl', ['--endpoints', etcd.endpoint, 'snapshot', 'save', file])
+    if (name !== undefined) {
+      const { token } = await client.call(AuthService.authenticate, { name, password })
+      client.metadata.set('token', token)
     }
-    await etcd.process.stop()
+    return await use(client)
+  } finally {
+    client.close()
+  }
+}
 
-    const flags = ['--data-dir', data, '--bump-revision', '0']
-    run(process.execPath, [entryPoint, 'snapshot', 'restore', file, ...flags])
-    await using member = await startMember({ engine: 'level', dataDirectory: data })
-    const after = new RawClient(member.endpoint)
-    expect(await contentsOf(after)).toEqual(expected)
-    after.close()
-  },
-)
+/** The server has these contents, and a user writes what her role allows and nothing else. Answers what it has then. */
+async function expectAndChange(server: Server, expected: Contents): Promise<Contents> {
+  expect(await callAs('root', server, contentsOf)).toEqual(expected)
+  await callAs('ann', server, async (client) => {
+    const put = (key: string) => client.unary(KvService.put, PutRequest.create({ key: bytes(key) }))
+    expect(await put('key1')).toMatchObject({
+      response: { header: { revision: expected.revision + 1 } },
+    })
+    expect(await put('key2')).toMatchObject({ failure: { code: 'PERMISSION_DENIED' } })
+    const wrong = await client.unary(AuthService.authenticate, { name: 'ann', password: 'other' })
+    expect(wrong).toMatchObject({ failure: { code: 'INVALID_ARGUMENT' } })
+  })
+  return callAs('root', server, contentsOf)
+}
 
 /** Enough for branches of branches. Some keys are changed or deleted again, before and after a compaction. */
 async function fill(client: RawClient): Promise<void> {
@@ -99,8 +141,24 @@ async function fill(client: RawClient): Promise<void> {
     await client.call(KvService.deleteRange, DeleteRangeRequest.create(range))
     await client.call(KvService.put, PutRequest.create({ key: bytes(`key${from / 2}`) }))
   }
-  await client.call(KvService.compact, CompactionRequest.create({ revision: compacted }))
-  await client.call(AuthService.userAdd, AuthUserAddRequest.create({ name: 'ann', password: 'x' }))
+  const compaction = CompactionRequest.create({ revision: compacted, physical: true })
+  await client.call(KvService.compact, compaction)
+  await enableAuth(client)
+}
+
+async function enableAuth(client: RawClient): Promise<void> {
+  for (const [user, role] of Object.entries({ root: 'root', ann: 'app' })) {
+    await client.call(AuthService.userAdd, AuthUserAddRequest.create({ name: user, password }))
+    await client.call(AuthService.roleAdd, { name: role })
+    await client.call(AuthService.userGrantRole, { user, role })
+  }
+  for (const perm of [
+    { permType: PermissionType.READ, key: bytes('key'), rangeEnd: bytes('kez') },
+    { permType: PermissionType.WRITE, key: bytes('key1'), rangeEnd: bytes('') },
+  ]) {
+    await client.call(AuthService.roleGrantPermission, { name: 'app', perm })
+  }
+  await client.call(AuthService.authEnable, {})
 }
 
 function putOf(index: number): RequestOp {
@@ -117,7 +175,7 @@ async function contentsOf(client: RawClient) {
   const { header, kvs, count } = await client.call(KvService.range, everything)
   const revision = header?.revision ?? 0
   const hashes: unknown[] = []
-  for (const asked of [compacted + 1, compacted + 50, revision - 1, revision]) {
+  for (let asked = compacted + 1; asked <= revision; asked++) {
     const request = HashKVRequest.create({ revision: asked })
     const { hash, compactRevision } = await client.call(MaintenanceService.hashKv, request)
     hashes.push([asked, hash, compactRevision])
@@ -127,14 +185,18 @@ async function contentsOf(client: RawClient) {
   // etcd lists them in any order.
   const leased = keys.map(String).sort()
   const { users } = await client.call(AuthService.userList, {})
+  const { roles } = await client.call(AuthService.roleList, {})
+  const { perm: permissions } = await client.call(AuthService.roleGet, { role: 'app' })
   return {
     revision,
     count,
-    kvs: kvs.map(({ encoded }) => encoded),
+    kvs: kvs.map(({ encoded }) => encoded.toString('base64')),
     hashes,
     grantedTtl,
     leased,
     users,
+    roles,
+    permissions,
   }
 }
 
