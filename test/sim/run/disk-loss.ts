@@ -18,7 +18,7 @@ export class DiskLoss {
     roster.lose(lost)
     let isAdded = false
     while (!world.members.some(({ serving }) => serving?.store.wasRemoved(lost.id))) {
-      isAdded ||= await this.ask(`m${lost.id}`)
+      if (!isAdded) isAdded = await this.ask(`m${lost.id}`)
       await world.wait(lookIntervalMs)
       roster.follow()
     }
