@@ -4,6 +4,7 @@ import { access, readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
+import { ClusterService } from '../../src/api/generated/services.js'
 import type { Seat } from '../support/cluster-processes.js'
 import { testHost } from '../support/hosts.js'
 import { StartedProcess } from '../support/started-process.js'
@@ -61,6 +62,26 @@ test('the cluster goes on without a killed leader, and says who leads', {
   started.write(`s ${second}\nk ${first}\n`)
   await said.next(new RegExp(`^${second} \\| stopped`, 'm'))
   await said.next(/^1 of 3 members run, 2 are needed/m)
+  started.write('q\n')
+  expect(await started.ended).toEqual({ code: 0, signal: null })
+})
+
+test('letters add a member, remove one, and let one lose its data', async () => {
+  await using started = await startScript()
+  const said = new Said(started)
+  const { folder, endpoints } = describe(started.output)
+  const seatOfC = seatAt(endpoints[2] ?? '')
+  using clients = new ClusterClients([seatOfC])
+  expect(await clients.put(seatOfC, 'key', 'value')).toHaveProperty('response')
+  started.write('a\nx b\nl c\n')
+  await said.next(/^d has caught up and votes/m)
+  await said.next(/^b is no member any more/m)
+  await said.next(/^a new c has all data and votes/m)
+  expect((await readdir(folder)).sort()).toEqual(['a', 'c', 'd'])
+  using anew = new ClusterClients([seatOfC])
+  expect(await anew.read(seatOfC, 'key')).toBe('value')
+  const { members } = await anew.of(seatOfC).call(ClusterService.memberList, { linearizable: true })
+  expect(members.map(({ name }) => name).sort()).toEqual(['a', 'c', 'd'])
   started.write('q\n')
   expect(await started.ended).toEqual({ code: 0, signal: null })
 })
