@@ -31,10 +31,12 @@ else await run(Number(values.minutes))
 async function run(minutes: number): Promise<void> {
   const only = values.only.split(',')
   const failoversMs: number[] = []
-  const rounds = Math.ceil(minutes / mostMinutesEach)
+  const sizes = values.members === undefined ? [3, 5] : [Number(values.members)]
+  const rounds = Math.max(sizes.length, Math.ceil(minutes / mostMinutesEach))
+  let kills = 0
   for (let round = 0; round < rounds; round++) {
     const seed = Number(values.seed ?? Math.floor(Math.random() * 1_000_000)) + round
-    const members = Number(values.members ?? (round % 2 === 0 ? 3 : 5))
+    const members = sizes[round % sizes.length] as number
     const startedMs = performance.now()
     const log = (text: string) => {
       process.stderr.write(`${((performance.now() - startedMs) / 1000).toFixed(1)} s: ${text}\n`)
@@ -43,6 +45,7 @@ async function run(minutes: number): Promise<void> {
     const durationMs = (minutes / rounds) * 60_000
     const result = await runFaults({ members, durationMs, seed, only, log })
     failoversMs.push(...result.failoversMs)
+    kills += result.kills
     const faults = [...result.faults].map(([name, count]) => `${name} ${count}`).join(', ')
     process.stdout.write(
       `${result.operations} calls answered, ${result.revisions} revisions; ${faults}\n`,
@@ -51,6 +54,6 @@ async function run(minutes: number): Promise<void> {
   failoversMs.sort((left, right) => left - right)
   const median = failoversMs[Math.floor(failoversMs.length / 2)]?.toFixed(0) ?? '-'
   process.stdout.write(
-    `first answer after the death of a leader: median ${median} ms of ${failoversMs.length}\n`,
+    `${kills} kills in all; first answer after the death of a leader: median ${median} ms of ${failoversMs.length}\n`,
   )
 }

@@ -1,10 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { AdminService } from '../../../src/api/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { waitFor } from '../../support/wait-for.js'
 import type { Histories } from './histories.js'
 import type { Member, Roster } from './roster.js'
 
 const mostFaultMs = 3000
+const failoverTimeoutMs = 60_000
 
 export interface NemesisOptions {
   /** Parts of the names of faults: there are no others. An empty text is part of all. */
@@ -41,7 +43,12 @@ export class Nemesis {
       const leader = await this.leader()
       const killedMs = performance.now()
       await this.roster.kill(leader)
-      while (this.histories.lastAnsweredCallMs <= killedMs) await pause(5)
+      const isAnswered = () => this.histories.lastAnsweredCallMs > killedMs
+      await waitFor(
+        'a call is answered after the death of the leader',
+        isAnswered,
+        failoverTimeoutMs,
+      )
       this.failoversMs.push(performance.now() - killedMs)
       await this.roster.start(leader)
     },

@@ -40,6 +40,8 @@ export class Roster implements AsyncDisposable {
   readonly links = new Links()
   /** In the order in which they came. */
   readonly members: Member[] = []
+  /** Processes that were ended by {@link kill}. */
+  kills = 0
   readonly #running = new Map<Member, ServerProcess>()
   readonly #disks: SmallDisk[] = []
   /** How often each member was upgraded. */
@@ -94,6 +96,7 @@ export class Roster implements AsyncDisposable {
 
   /** kill -9. */
   async kill(member: Member): Promise<void> {
+    if (this.isRunning(member)) this.kills++
     await this.#running.get(member)?.process.kill()
   }
 

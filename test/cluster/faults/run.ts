@@ -19,6 +19,7 @@ export interface FaultRunOptions extends NemesisOptions {
 export interface FaultRunResult {
   /** How often each fault was caused. */
   readonly faults: ReadonlyMap<string, number>
+  readonly kills: number
   readonly failoversMs: readonly number[]
   readonly operations: number
   readonly revisions: number
@@ -46,6 +47,8 @@ export async function runFaults(options: FaultRunOptions): Promise<FaultRunResul
   } catch (error) {
     options.log(roster.lastLines)
     throw error
+  } finally {
+    run.end()
   }
 }
 
@@ -83,13 +86,22 @@ class FaultRun {
     this.#histories.check()
     const { counts: faults, failoversMs } = this.#nemesis
     const { operations, lastRevision: revisions } = this.#histories
-    return { faults, failoversMs, operations, revisions }
+    return { faults, kills: this.#roster.kills, failoversMs, operations, revisions }
+  }
+
+  /** Clients and watchers would otherwise go on after a fault that has failed. */
+  end(): void {
+    this.#clientsOver = true
+    this.#watchersOver = true
   }
 
   async #suffer(): Promise<void> {
     const endMs = performance.now() + this.#options.durationMs
     while (performance.now() < endMs && this.#failure === undefined) {
-      await this.#nemesis.harm()
+      await this.#nemesis.harm().catch((error: unknown) => {
+        // Clients that have found something stop calling, and a fault may have waited for them.
+        throw this.#failure ?? error
+      })
       await this.#recovered()
     }
     this.#throwFailure()
