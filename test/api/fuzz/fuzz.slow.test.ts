@@ -21,7 +21,7 @@ interface Call {
   readonly message: Buffer
 }
 
-// Reflection reads files, which takes real time. Topics take brokers, and have a test of their own.
+// Reflection reads files, which takes real time. Topics take brokers; they and Peer have tests of their own.
 const methods = services
   .filter((service) => !/^metastore.v1.(Peer|Topics)|^grpc.reflection/.test(nameOf(service)))
   .flatMap((service) =>
