@@ -69,6 +69,7 @@ function lost(seed: number): SeedResult {
     leasesExpired: 0,
     denied: 0,
     membersChanged: 0,
+    hashesCompared: 0,
     simulatedMs: 0,
   }
   const failure = 'the run does not come to an end'
