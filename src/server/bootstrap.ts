@@ -7,13 +7,7 @@ import { clusterIdOf, foundingMemberId, toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import type { NodeStorage, PeerReceiver, Transport } from '../node/index.js'
 import type { CallOptions } from '../store/index.js'
-import {
-  type HashKVRequest,
-  HashKVResponse,
-  MemberStatus,
-  ProcessRequest,
-  TakenPartResponse,
-} from '../wire/index.js'
+import { HashKVResponse, MemberStatus, ProcessRequest, TakenPartResponse } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import {
   type ConfiguredIdentity,
@@ -182,7 +176,7 @@ export interface BootstrapCheckOptions {
 export interface MemberHistory {
   /** Whether the member has run in this cluster before. */
   hasTakenPart(memberId: bigint): boolean
-  hashKv(request: HashKVRequest, options: CallOptions): Promise<HashKVResponse>
+  comparableHash(revision: number, options: CallOptions): Promise<HashKVResponse>
 }
 
 /** A peer by its id, and the URLs at which it is reached. */
@@ -278,7 +272,7 @@ export class BootstrapCheck implements PeerReceiver {
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
     const { takenPart, hashKv, memberStatus } = ProcessRequest.decode(request)
     if (hashKv !== undefined && this.#history !== undefined) {
-      return HashKVResponse.encode(await this.#history.hashKv(hashKv, { signal }))
+      return HashKVResponse.encode(await this.#history.comparableHash(hashKv.revision, { signal }))
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {
       return MemberStatus.encode(this.#statuses.own())

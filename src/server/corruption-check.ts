@@ -161,7 +161,7 @@ export class CorruptionCheck {
 
   async #askAll(revision: number, signal: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
     const { store, memberId, peerIds, hashOf } = this.#options
-    const own = await store.hashKv({ revision }, { signal })
+    const own = await store.comparableHash(revision, { signal })
     const hashes = new Map<bigint, Comparable>([[memberId, String(own.hash)]])
     const asked = peerIds().map(async (id) => {
       hashes.set(id, undefined)

@@ -174,11 +174,37 @@ export class Hashes {
 
   async hashKv(init: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
     const { revision } = HashKVRequest.create(init)
+    const { state } = this.#parts
+    return this.#hashAt(revision, options, (pause) =>
+      state.keyValues.hashKeyValues(revision, pause),
+    )
+  }
+
+  /**
+   * The hash that a compaction at this revision has made, or would make. That of HashKV is no good for comparing members:
+   * where no key lives, it changes when the compaction is applied, and nothing in the response tells.
+   */
+  comparableHash(asked: number, options?: CallOptions): Promise<HashKVResponse> {
+    return this.#hashAt(asked, options, (pause) => {
+      const { keyValues } = this.#parts.state
+      const previousRevision = keyValues.compactedRevision
+      const revision = asked > 0 ? asked : keyValues.revision
+      if (revision > keyValues.revision) throw new MetastoreError('future-revision')
+      if (revision < previousRevision) throw new MetastoreError('compacted')
+      return keyValues.hashCompaction({ revision, previousRevision }, pause)
+    })
+  }
+
+  /** Answers the hash of a compaction at this revision where one is kept. */
+  async #hashAt(
+    revision: number,
+    options: CallOptions | undefined,
+    compute: (pause: Pause) => Promise<StateHash>,
+  ): Promise<HashKVResponse> {
     const compacted = this.#compactions.get(revision)
     const known = compacted && (await abortable(compacted, options?.signal))
     const { keyValues } = this.#parts.state
-    const found =
-      known ?? (await this.#run(options, (pause) => keyValues.hashKeyValues(revision, pause)))
+    const found = known ?? (await this.#run(options, compute))
     return HashKVResponse.create({
       header: this.#parts.headers.at(known === undefined ? found.revision : keyValues.revision),
       hash: found.hash,

@@ -328,6 +328,11 @@ export class ReplicatedStore implements Store {
     }
   }
 
+  /** As {@link hashKv}, but equal on all members with the same history that answer the same `compactRevision`. */
+  comparableHash(revision: number, options?: CallOptions): Promise<HashKVResponse> {
+    return this.#hashes.comparableHash(revision, options)
+  }
+
   /**
    * Stops a member whose data differs from that of the others, and raises an alarm that names it.
    * @throws MetastoreError as other writes

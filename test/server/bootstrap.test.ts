@@ -32,7 +32,7 @@ class KnownMembers implements MemberHistory {
     return this.known.includes(id)
   }
 
-  hashKv(): Promise<never> {
+  comparableHash(): Promise<never> {
     return Promise.reject(new MetastoreError('unimplemented'))
   }
 }

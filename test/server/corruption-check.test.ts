@@ -46,7 +46,7 @@ async function startChecked(everythingMs = 3_600_000) {
       peerIds: () => cluster.others(store),
       hashOf: (id, revision) => {
         askedRevisions.push(revision)
-        return cluster.store(id).hashKv({ revision })
+        return cluster.store(id).comparableHash(revision)
       },
     })
   const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]
@@ -61,8 +61,11 @@ async function startChecked(everythingMs = 3_600_000) {
 
 /** From now on it has hashes that no other member has. */
 function damage(store: Store): void {
-  const hashKv = store.hashKv.bind(store)
-  store.hashKv = async (...asked) => ({ ...(await hashKv(...asked)), hash: Number(idOf(store)) })
+  const comparableHash = store.comparableHash.bind(store)
+  store.comparableHash = async (...asked) => ({
+    ...(await comparableHash(...asked)),
+    hash: Number(idOf(store)),
+  })
 }
 
 test('the leader compares each compaction once, and stops a member that differs', async () => {
@@ -77,6 +80,19 @@ test('the leader compares each compaction once, and stops a member that differs'
   await cluster.clock.until(() => stopped.length > 0, 2 * compactionMs)
   expect(stopped).toEqual([idOf(follower)])
   await cluster.wait(leader.put({ key }))
+})
+
+test('a member that has not applied a compaction yet does not differ, also when no key is left', async () => {
+  await using checked = await startChecked()
+  const { cluster, leader, follower, askedRevisions } = checked
+  await cluster.wait(leader.compact({ revision: 3 }))
+  await cluster.wait(leader.deleteRange({ key }))
+  await cluster.settled()
+  cluster.network.isolate(idOf(follower))
+  await cluster.wait(leader.compact({ revision: 5 }))
+  await cluster.clock.advance(2 * compactionMs)
+  expect(askedRevisions).toContain(5)
+  expect((await cluster.wait(leader.alarm({}))).alarms).toEqual([])
 })
 
 test('where no majority agrees nobody is stopped, and writes are refused until the alarm is disarmed', async () => {
@@ -109,7 +125,7 @@ test.each([
 )
 
 function breakChecksum(store: Store): void {
-  store.hashKv = () => Promise.reject(new MetastoreError('data-corrupt'))
+  store.comparableHash = () => Promise.reject(new MetastoreError('data-corrupt'))
 }
 
 test.each([

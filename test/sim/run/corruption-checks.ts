@@ -45,7 +45,7 @@ export class CorruptionChecks {
     const member = world.members.find((each) => each.id === id)
     if (member?.serving === undefined) throw new MetastoreError('server-stopped')
     const { outcome, error } = await world.call(member, member.serving, (store) =>
-      store.hashKv({ revision }),
+      store.comparableHash(revision),
     )
     if (outcome === undefined) throw error ?? new MetastoreError('server-stopped')
     this.answered++
