@@ -28,8 +28,11 @@ const afterStartMs = 5000
 
 type Check = (signal: CancelSignal) => Promise<unknown>
 
-/** What two members must have the same of; undefined where a member did not say, or has compacted meanwhile. */
+/** What two members must have the same of; undefined where a member did not say. */
 type Comparable = string | undefined
+
+/** The hash covers another part of the history: one of the two has compacted, or has restarted since the compaction. */
+const incomparable = 'incomparable'
 
 /** What a comparison has found. */
 interface Verdict {
@@ -37,22 +40,22 @@ interface Verdict {
   readonly corrupt: readonly bigint[]
   /** Whether the members differ, all of them have said how, and no majority agrees. */
   readonly isUndecided: boolean
-  /** Whether all members have the same data. */
-  readonly isSame: boolean
+  /** Whether all members have answered and none differs, so that asking again would only make them read their rows again. */
+  readonly isSettled: boolean
 }
 
 /** Whose data is wrong, by the hashes of all members: what a majority has is right. */
 export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
-  const known = [...hashes].filter(([, hash]) => hash !== undefined)
+  const known = [...hashes].filter(([, hash]) => hash !== undefined && hash !== incomparable)
   const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
   const right = known.find(([, hash]) => count(hash) * 2 > hashes.size)
-  const isSame = known.length === hashes.size && new Set(hashes.values()).size <= 1
+  const differ = new Set(known.map(([, hash]) => hash)).size > 1
+  const isSettled = !differ && ![...hashes.values()].includes(undefined)
   if (right === undefined) {
-    const differ = new Set(known.map(([, hash]) => hash)).size > 1
-    return { corrupt: [], isUndecided: differ && known.length === hashes.size, isSame }
+    return { corrupt: [], isUndecided: differ && known.length === hashes.size, isSettled }
   }
   const corrupt = known.filter(([, hash]) => hash !== right[1]).map(([id]) => id)
-  return { corrupt, isUndecided: false, isSame }
+  return { corrupt, isUndecided: false, isSettled }
 }
 
 /**
@@ -63,7 +66,7 @@ export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions
   readonly #tasks: BackgroundTask[] = []
-  /** Of the last compaction for which all members had the same hash. */
+  /** Of the last compaction whose comparison is settled. */
   #checkedCompaction = -1
 
   constructor(options: CorruptionCheckOptions) {
@@ -127,8 +130,8 @@ export class CorruptionCheck {
   async #checkCompaction(signal: CancelSignal): Promise<void> {
     const { compactedRevision } = this.#options.store
     if (compactedRevision <= this.#checkedCompaction) return
-    const { isSame } = await this.#compare(compactedRevision, signal)
-    if (isSame) this.#checkedCompaction = compactedRevision
+    const { isSettled } = await this.#compare(compactedRevision, signal)
+    if (isSettled) this.#checkedCompaction = compactedRevision
   }
 
   async #compare(revision: number, signal: CancelSignal): Promise<Verdict> {
@@ -167,7 +170,7 @@ export class CorruptionCheck {
       hashes.set(id, undefined)
       try {
         const { hash, compactRevision } = await hashOf(id, own.hashRevision, signal)
-        if (compactRevision === own.compactRevision) hashes.set(id, String(hash))
+        hashes.set(id, compactRevision === own.compactRevision ? String(hash) : incomparable)
       } catch (error) {
         if (hasCode(error, 'data-corrupt')) hashes.set(id, 'damaged')
       }

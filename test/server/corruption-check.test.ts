@@ -15,15 +15,17 @@ function verdict(hashes: string) {
 }
 
 test.each([
-  ['a a a', { corrupt: [], isUndecided: false, isSame: true }],
-  ['a a ?', { corrupt: [], isUndecided: false, isSame: false }],
-  ['a b a', { corrupt: [2n], isUndecided: false, isSame: false }],
-  ['b a a', { corrupt: [1n], isUndecided: false, isSame: false }],
-  ['a b c a a', { corrupt: [2n, 3n], isUndecided: false, isSame: false }],
+  ['a a a', { corrupt: [], isUndecided: false, isSettled: true }],
+  ['a a ?', { corrupt: [], isUndecided: false, isSettled: false }],
+  ['a a incomparable', { corrupt: [], isUndecided: false, isSettled: true }],
+  ['a incomparable incomparable', { corrupt: [], isUndecided: false, isSettled: true }],
+  ['a b a', { corrupt: [2n], isUndecided: false, isSettled: false }],
+  ['b a a', { corrupt: [1n], isUndecided: false, isSettled: false }],
+  ['a b c a a', { corrupt: [2n, 3n], isUndecided: false, isSettled: false }],
   // The third may yet say which of the two is right.
-  ['a b ?', { corrupt: [], isUndecided: false, isSame: false }],
-  ['a b', { corrupt: [], isUndecided: true, isSame: false }],
-  ['a b c', { corrupt: [], isUndecided: true, isSame: false }],
+  ['a b ?', { corrupt: [], isUndecided: false, isSettled: false }],
+  ['a b', { corrupt: [], isUndecided: true, isSettled: false }],
+  ['a b c', { corrupt: [], isUndecided: true, isSettled: false }],
 ])('members with the hashes %s', (hashes, expected) => {
   expect(verdict(hashes)).toEqual(expected)
 })
