@@ -31,7 +31,8 @@ export function jsonValues<Value>(): ValueCodec<Value> {
   return {
     encode: (value) => {
       const text: string | undefined = JSON.stringify(value)
-      if (text === undefined) throw new TypeError(`JSON has no way to write a ${typeof value}`)
+      if (text === undefined)
+        throw new TypeError(`JSON has no way to write a value of type ${typeof value}`)
       return Buffer.from(text)
     },
     decode: (bytes) => {

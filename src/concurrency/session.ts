@@ -1,6 +1,6 @@
 import { type CancelSignal, readCanceledError, withLinkedSource } from '../base/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../base/clock.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
 import { FilterType, type ResponseHeader } from '../wire/index.js'
 import { enqueue, proclaim, type QueueKey, waitUntilFirst } from './queue.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'
@@ -138,7 +138,7 @@ export class Ownership {
       return ownership
     } catch (error) {
       await session?.close()
-      throw signal?.aborted ? readCanceledError(signal.reason) : error
+      throw signal?.aborted ? gaveUpError(options.name, signal.reason) : error
     }
   }
 
@@ -164,7 +164,8 @@ export class Ownership {
     const request = { key, startRevision: createRevision + 1, filters: [FilterType.NOPUT] }
     try {
       this.#watch = new Watch(this.#calls, request, { signal: this.lost })
-      if ((await this.#watch.next()) !== undefined) this.#session.lose('its key was deleted')
+      if ((await this.#watch.next()) !== undefined)
+        this.#session.lose('its key was deleted, or its lease has expired')
     } catch {
       // Without the watch, the lease still tells.
     } finally {
@@ -183,4 +184,9 @@ function untilFirst(session: Session, options: OwnershipOptions): Promise<QueueK
     await waitUntilFirst(calls, own, { signal: source })
     return own
   })
+}
+
+function gaveUpError(name: Buffer, reason: unknown): MetastoreError {
+  const message = `gave up waiting for "${name}": ${messageOf(reason)}`
+  return new MetastoreError(readCanceledError(reason).code, message, { cause: reason })
 }

@@ -242,6 +242,8 @@ export class Metastore implements AsyncDisposable {
     seedData: SeedData,
     processRef: ProcessRef,
   ) {
+    // Plain JavaScript does not know that the constructor is private.
+    if (member === undefined) throw new TypeError('a server is made by await Metastore.create()')
     this.name = name
     this.#member = member
     this.#seedData = seedData

@@ -81,8 +81,11 @@ describe.each(ways)('a lock (%s)', (way) => {
     const control = new AbortController()
     const waiting = client.lock('jobs', { signal: control.signal }).catch((error: unknown) => error)
     await queueLength(client, 'jobs', 2)
-    control.abort()
-    expect(await waiting).toMatchObject({ code: 'context-canceled' })
+    control.abort(new Error('too late'))
+    expect(await waiting).toMatchObject({
+      code: 'context-canceled',
+      message: 'gave up waiting for "jobs": too late',
+    })
     expect(await keysOf(client, 'jobs')).toEqual([first.key])
   })
 })
