@@ -53,10 +53,7 @@ export class RecoveryCheck {
     const applied = (member: SimulatedMember) => member.node?.status().applied
     await this.reach(
       'all apply the same',
-      () => {
-        this.followMembers()
-        return members.every((member) => applied(member) === appliedLog.lastIndex)
-      },
+      () => members.every((member) => applied(member) === appliedLog.lastIndex),
       liveWithin * electionTimeoutMs,
     )
     const seeAll = () => watchers.every((watcher) => watcher.upToDate)
@@ -159,7 +156,10 @@ export class RecoveryCheck {
 
   private async reach(what: string, reached: () => boolean, limitMs: number): Promise<void> {
     try {
-      await this.world.wait(reached, limitMs)
+      await this.world.wait(() => {
+        this.followMembers()
+        return reached()
+      }, limitMs)
     } catch (error) {
       if (error instanceof Error && error.message === 'it did not come about in time') {
         throw new Violation(`${what}: not within ${limitMs} ms`)
