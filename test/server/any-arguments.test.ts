@@ -60,7 +60,7 @@ async function attempt(target: object, method: string, ...given: unknown[]): Pro
   const before = state()
   try {
     const answer = await Reflect.apply(Reflect.get(target, method), target, given)
-    if (answer?.[Symbol.asyncIterator] !== undefined) for await (const _ of answer) break
+    if (Symbol.asyncIterator in Object(answer)) for await (const _ of Object(answer)) break
     return undefined
   } catch (error) {
     if (error instanceof MetastoreError) expect(error.code).not.toBe('invariant-violated')
@@ -80,7 +80,7 @@ async function stored(key: string): Promise<Buffer | undefined> {
 }
 
 describe('whatever a program hands to the embedded store', () => {
-  test.each([
+  test.each<readonly [string, fc.Arbitrary<unknown>]>([
     ['range', requestOf(requests.rangeRequestFields)],
     ['rangeStream', requestOf(requests.rangeRequestFields)],
     ['changes', requestOf(requests.changesRequestFields)],
