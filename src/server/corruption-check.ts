@@ -33,6 +33,8 @@ type Comparable = string | undefined
 
 /** The hash covers another part of the history: one of the two has compacted, or has restarted since the compaction. */
 const incomparable = 'incomparable'
+/** The member cannot read its rows. Several such members are no majority: they do not have the same data. */
+const damaged = 'damaged'
 
 /** What a comparison has found. */
 interface Verdict {
@@ -48,7 +50,7 @@ interface Verdict {
 export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
   const known = [...hashes].filter(([, hash]) => hash !== undefined && hash !== incomparable)
   const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
-  const right = known.find(([, hash]) => count(hash) * 2 > hashes.size)
+  const right = known.find(([, hash]) => hash !== damaged && count(hash) * 2 > hashes.size)
   const differ = new Set(known.map(([, hash]) => hash)).size > 1
   const isSettled = !differ && ![...hashes.values()].includes(undefined)
   if (right === undefined) {
@@ -172,7 +174,7 @@ export class CorruptionCheck {
         const { hash, compactRevision } = await hashOf(id, own.hashRevision, signal)
         hashes.set(id, compactRevision === own.compactRevision ? String(hash) : incomparable)
       } catch (error) {
-        if (hasCode(error, 'data-corrupt')) hashes.set(id, 'damaged')
+        if (hasCode(error, 'data-corrupt')) hashes.set(id, damaged)
       }
     })
     await Promise.all(asked)

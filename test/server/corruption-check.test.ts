@@ -19,6 +19,7 @@ test.each([
   ['a a ?', { corrupt: [], isUndecided: false, isSettled: false }],
   ['a a incomparable', { corrupt: [], isUndecided: false, isSettled: true }],
   ['a incomparable incomparable', { corrupt: [], isUndecided: false, isSettled: true }],
+  ['a damaged damaged', { corrupt: [], isUndecided: true, isSettled: false }],
   ['a b a', { corrupt: [2n], isUndecided: false, isSettled: false }],
   ['b a a', { corrupt: [1n], isUndecided: false, isSettled: false }],
   ['a b c a a', { corrupt: [2n, 3n], isUndecided: false, isSettled: false }],
