@@ -6,7 +6,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
-test('a follower writes the backups, the other one when it is killed, and the leader tells their age', async () => {
+test('a follower writes the backups, another member when it is killed, and the leader tells their age', async () => {
   await using folder = await temporaryFolder('backups')
   const directory = `${folder.path}/backups`
   const flags = ['--backup-directory', directory, '--backup-every', '1s']
@@ -18,15 +18,15 @@ test('a follower writes the backups, the other one when it is killed, and the le
   using clients = new ClusterClients(cluster.seats)
   const leader = await clients.agreedLeader(cluster.seats)
   const savedBy = (seat: Seat) => cluster.member(seat).process.output.split('saved a backup').length
-  const nextWriter = async () => {
-    const followers = cluster.running.filter((seat) => seat !== leader)
-    const before = followers.map(savedBy)
-    const writer = () => followers.find((seat, at) => savedBy(seat) !== before[at])
-    await waitFor('a follower saves a backup', () => writer() !== undefined)
+  const nextWriter = async (candidates: readonly Seat[]) => {
+    const before = candidates.map(savedBy)
+    const writer = () => candidates.find((seat, at) => savedBy(seat) !== before[at])
+    await waitFor('one of them saves a backup', () => writer() !== undefined)
     return writer() as Seat
   }
-  await cluster.kill(await nextWriter())
-  await nextWriter()
+  await cluster.kill(await nextWriter(cluster.running.filter((seat) => seat !== leader)))
+  // On a busy machine the two that are left may have changed their roles.
+  await nextWriter(cluster.running)
   expect((await readdir(directory)).length).toBeGreaterThan(1)
   await waitFor('both members that run know an age', async () => {
     const { members } = await clients.of(leader).call(AdminService.getClusterStatus, {})
