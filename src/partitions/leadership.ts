@@ -69,8 +69,13 @@ export class Leadership {
     const unknown = added.filter((id) => !learners.includes(id))
     if (unknown.length > 0) await this.#commit(changesOf('add-learner', unknown), call)
     const { commit } = raft.status()
-    const haveCaughtUp = () =>
-      raft.progress().every(({ id, match }) => !added.includes(id) || match >= commit)
+    const haveCaughtUp = () => {
+      const lagging = raft
+        .progress()
+        .filter(({ id, match }) => wanted.includes(id) && match < commit)
+      // Without a majority of those that stay, the group could neither end the change nor take it back.
+      return lagging.length * 2 < wanted.length && !lagging.some(({ id }) => added.includes(id))
+    }
     await this.#until(haveCaughtUp, call)
     const removed = [...voters, ...learners].filter((id) => !wanted.includes(id))
     const changes = [...changesOf('add-voter', added), ...changesOf('remove', removed)]

@@ -71,7 +71,7 @@ async function heal(
   for (const brokerId of living)
     if (!known.includes(brokerId)) await brokers.register({ brokerId }, options)
   for (const topic of topics) {
-    const healed = healTopic(topic, lost, living)
+    const healed = healTopic(topic, lost, living, metadata.online)
     if (healed !== undefined) await store.txn(putTopic(healed), options)
     else if (topic.moves.size === 0) {
       onError(
@@ -117,12 +117,13 @@ function healTopic(
   topic: TopicRecord,
   lost: LostBrokers,
   living: readonly bigint[],
+  online: ReadonlySet<bigint>,
 ): TopicRecord | undefined {
   const placed = new Map<number, readonly bigint[]>()
   const targets = new Map<number, readonly bigint[]>()
   for (const [partition, replicas] of topic.partitions.entries()) {
     const before = topic.moves.get(partition) ?? replicas
-    const after = substitute(before, lost, living, topic.id + partition)
+    const after = substitute(before, lost, living, online, topic.id + partition)
     if (hostsOf(topic, partition).some((id) => lost.get(id)?.isForeign)) {
       // No broker has started such a partition, so it can begin anywhere.
       if (after.length > 0) placed.set(partition, after)
@@ -136,17 +137,20 @@ function healTopic(
 }
 
 /** Puts other brokers in the places of the lost ones, as far as there are any. `turn` spreads the partitions over them. */
-function substitute(
+export function substitute(
   replicas: readonly bigint[],
   lost: LostBrokers,
   living: readonly bigint[],
+  online: ReadonlySet<bigint>,
   turn: number,
 ): bigint[] {
   const free = living.filter((id) => !replicas.includes(id))
   return replicas.flatMap((id) => {
     if (!lost.has(id)) return [id]
     if (free.length === 0) return []
-    const at = free.indexOf(lost.get(id)?.successor ?? 0n)
-    return free.splice(at < 0 ? turn % free.length : at, 1)
+    const successors = free.filter((each) => each === lost.get(id)?.successor)
+    const running = free.filter((each) => online.has(each))
+    const best = [successors, running].find(({ length }) => length > 0) ?? free
+    return free.splice(free.indexOf(best[turn % best.length] as bigint), 1)
   })
 }

@@ -152,7 +152,13 @@ export class Reconciler {
     const work: Promise<void>[] = []
     for (const id of groups.list()) if (!assignments.has(id)) work.push(this.#remove(id))
     const missing = [...assignments].filter(([id]) => !groups.has(id))
-    if (missing.length > 0) work.push(this.#startAll(missing))
+    if (missing.length > 0) {
+      work.push(
+        this.#startAll(missing).catch((error: unknown) =>
+          this.#failed('starting a partition', error),
+        ),
+      )
+    }
     await Promise.all(work)
     for (const [id, term] of this.#leading) {
       const assignment = assignments.get(id)

@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Metastore } from '../../src/index.js'
+import { substitute } from '../../src/topics/healer.js'
 import { ClusterProcesses, clusterFlags } from '../support/cluster-processes.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
@@ -24,12 +25,16 @@ test('a member that takes the place of a broker gets its partitions', async () =
   await cluster.start(lost, {
     flags: [...clusterFlags(lost, cluster.seats), '--replace', lost.name],
   })
-  await waitFor('the replica has moved', async () => {
-    const { partitions } = await client.describe('orders')
-    return partitions
-      .flatMap(({ replicas }) => replicas)
-      .every(({ brokerId }) => brokerId !== lostId)
-  })
+  await waitFor(
+    'the replica has moved',
+    async () => {
+      const { partitions } = await client.describe('orders')
+      return partitions
+        .flatMap(({ replicas }) => replicas)
+        .every(({ brokerId }) => brokerId !== lostId)
+    },
+    60_000,
+  )
   await cluster.kill(third)
   expect(await client.read('orders', 0)).toEqual(['one'])
   expect(await client.append('orders', 0, 'two')).toBe(1)
@@ -51,6 +56,15 @@ test.each([
     expect([listed.brokers.map(({ name }) => name), topic.hosts]).toEqual([brokers, hosts])
   },
 )
+
+test('a lost broker without a successor is replaced by those that are online, in turn', () => {
+  const lost = new Map([[2n, { isForeign: false, successor: undefined }]])
+  const online = new Set([1n, 4n, 5n])
+  const chosen = [0, 1, 2].map(
+    (turn) => substitute([1n, 2n], lost, [1n, 3n, 4n, 5n], online, turn)[1],
+  )
+  expect(chosen).toEqual([4n, 5n, 4n])
+})
 
 async function restore({ store }: Metastore, folder: string): Promise<Metastore> {
   const pieces: Buffer[] = []

@@ -31,6 +31,16 @@ test('a new replica has no vote, and the old one stays, until it has the records
   expect([topic.status(3n)?.endOffset, await topic.moves()]).toEqual([1, []])
 })
 
+test('a replica stays as long as the others would have no majority without it', async () => {
+  const topic = await SimulatedTopic.withReplicas(2)
+  await topic.move([2n, 3n])
+  await topic.clock.until(() => topic.status(3n)?.replicas.includes(3n) === true)
+  await topic.clock.until(() => topic.status(1n)?.role !== 'leader')
+  topic.crash(2n, false)
+  await topic.clock.advance(30_000)
+  expect(await topic.append('one')).toBe(0)
+})
+
 test('a move to a broker that is down can be taken back', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   topic.crash(3n, false)
