@@ -38,7 +38,13 @@ export class Roster {
     const stores = members.flatMap(({ serving }) => (serving === undefined ? [] : [serving.store]))
     for (const member of [...members]) {
       const { id, serving } = member
-      if (serving?.store.wasRemoved(id) && serving.node.status().state !== 'unknown') {
+      // A member that is replaced still votes in the joint configuration, until the next entry ends that.
+      const isLeaving = serving?.node.configuration.votersOutgoing.includes(id)
+      if (
+        serving?.store.wasRemoved(id) &&
+        !isLeaving &&
+        serving.node.status().state !== 'unknown'
+      ) {
         this.world.broken(new Violation(`${id} goes on though it knows that it was removed`))
       }
       if (!stores.some((store) => store.wasRemoved(id))) continue
