@@ -24,6 +24,7 @@ import { followLeadership } from './leadership.js'
 import {
   type ClusterCondition,
   checkedPeerUrls,
+  isDispensable,
   type MemberLimits,
   planHealing,
   requireAddable,
@@ -270,6 +271,9 @@ export class ClusterService implements Cluster {
       requirePromotable(condition, promote.id, limits)
       const learner = requireMember(members, promote.id)
       const replaced = members.find(({ id }) => id === learner.replaces)
+      if (replaced !== undefined && !isDispensable(condition, replaced.id)) {
+        throw new MetastoreError('unhealthy-cluster')
+      }
       return promotion(learner, replaced)
     }
     throw new MetastoreError('unimplemented', 'a member asks for an unknown change of the members')

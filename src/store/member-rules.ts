@@ -140,11 +140,24 @@ export function planHealing(
   for (const learner of condition.members) {
     if (!learner.isLearner || !condition.inSync.has(learner.id) || !isStarted(learner)) continue
     const replaced = condition.members.find(({ id }) => id === learner.replaces)
-    if (replaced !== undefined && replaced.id !== leaderId) return { learner, replaced }
+    if (replaced !== undefined && replaced.id !== leaderId) {
+      if (isDispensable(condition, replaced.id)) return { learner, replaced }
+      continue
+    }
     if (learner.replaces === undefined && !limits.autoPromote) continue
     if (isPromotable(condition, learner.id, limits)) return { learner, replaced: undefined }
   }
   return undefined
+}
+
+/**
+ * Whether the voters have a majority without this one. Its replacement needs that: nobody listens to the old member once the
+ * joint configuration begins, and ending it takes a majority of the old voters.
+ */
+export function isDispensable({ members, active }: ClusterCondition, id: bigint): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner)
+  const others = voters.filter((voter) => voter.id !== id)
+  return countActive(others, active) >= quorumOf(voters.length)
 }
 
 function isPromotable(...check: Parameters<typeof requirePromotable>): boolean {

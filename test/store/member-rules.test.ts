@@ -153,6 +153,8 @@ describe('the leader gives a vote by itself', () => {
     ['vvl', false, undefined, undefined],
     ['vvb', true, undefined, undefined],
     ['vdvl', false, 2n, [4n, 2n]],
+    ['vvdl', false, 2n, undefined],
+    ['vvl', false, 2n, undefined],
     ['vdvb', true, 2n, undefined],
     // The other one was removed meanwhile.
     ['vvl', false, 9n, [3n, undefined]],
