@@ -157,6 +157,11 @@ export class SimulatedMember {
   private opened(process: SimulatedProcess, store: ReplicatedStore): void {
     const { node } = this
     if (this.process !== process || node === undefined) return
+    // The server does not start on a state that has its removal.
+    if (store.wasRemoved(this.id)) {
+      this.removed(process)
+      return
+    }
     this.world.note(`${this.id} serves`)
     this.disk.acceptBitFlips()
     if (!this.isFounder || this.release !== undefined) this.publish(store)
