@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClusterService, KvService } from '../../src/api/generated/services.js'
+import { ClusterService, KvService, MaintenanceService } from '../../src/api/generated/services.js'
 import { MemberAddRequest, PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { clusterFlags, type Seat, takeSeats } from '../support/cluster-processes.js'
 import { type ServerProcess, startMember } from '../support/member-process.js'
@@ -37,6 +37,9 @@ test('one member becomes three, and goes on when the first is removed', async ()
     await waitFor('the learner has caught up', async () => {
       const promoted = await first.unary(ClusterService.memberPromote, { id: learner?.id ?? 0n })
       return 'response' in promoted
+    })
+    await waitFor('the learner knows that it has a vote', async () => {
+      return !(await second.call(MaintenanceService.status, {})).isLearner
     })
     await add(second, three, false)
     members.push(await start(three, seats, 'existing'))

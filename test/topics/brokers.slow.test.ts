@@ -18,7 +18,7 @@ test('R15: a broker is online as long as it lives, whoever leads', async () => {
   if (other === undefined) throw new Error('there are three')
   expect(await cluster.at('a').brokers()).toEqual({})
   for (const member of members.members) await cluster.at(member.name).register()
-  const all = await cluster.at(other.name).brokers()
+  const all = await cluster.at(other.name).brokers({ linearizable: true })
   expect(Object.keys(all).sort()).toEqual(['a', 'b', 'c'])
   const names = Object.keys(all)
   await seen(cluster, other.name, Object.fromEntries(names.map((name) => [name, true])))

@@ -33,8 +33,11 @@ export class TopicsClient {
   }
 
   /** Whether each broker is online, as the member sees it by itself. */
-  async brokers(): Promise<Record<string, boolean>> {
-    const { brokers } = await this.raw.call(TopicsService.listBrokers, ListBrokersRequest.create())
+  async brokers(request?: Partial<ListBrokersRequest>): Promise<Record<string, boolean>> {
+    const { brokers } = await this.raw.call(
+      TopicsService.listBrokers,
+      ListBrokersRequest.create(request),
+    )
     return Object.fromEntries(brokers.map((broker) => [broker.name, broker.isOnline]))
   }
 
