@@ -301,7 +301,10 @@ export class Proposals {
   }
 }
 
-const changeRefusals: Readonly<Record<Exclude<ChangeResult['outcome'], 'accepted'>, ErrorCode>> = {
+/** The error for each reason why Raft does not take a change of the members. */
+export const changeRefusals: Readonly<
+  Record<Exclude<ChangeResult['outcome'], 'accepted'>, ErrorCode>
+> = {
   'not-leader': 'not-leader',
   transferring: 'not-leader',
   'too-much-uncommitted': 'too-many-requests',

@@ -3,6 +3,7 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { WaitOptions } from '../node/index.js'
 import { LeaderConditions, transferLeadership } from '../node/leadership.js'
+import { changeRefusals } from '../node/proposals.js'
 import type { ChangeResult, MemberChange, MemberId, Raft, ReadState } from '../raft/index.js'
 
 export const defaultTimeoutMs = 10_000
@@ -122,8 +123,5 @@ function changesOf(kind: MemberChange['kind'], ids: readonly MemberId[]): Member
 /** @throws MetastoreError why Raft has not taken the entry */
 function indexOf(result: ChangeResult): number {
   if (result.outcome === 'accepted') return result.firstIndex
-  if (result.outcome === 'change-pending') throw new MetastoreError('unhealthy-cluster')
-  if (result.outcome === 'change-invalid') throw new MetastoreError('too-few-started-members')
-  if (result.outcome === 'too-much-uncommitted') throw new MetastoreError('too-many-requests')
-  throw new MetastoreError('not-leader')
+  throw new MetastoreError(changeRefusals[result.outcome])
 }

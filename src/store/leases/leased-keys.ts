@@ -1,4 +1,4 @@
-import { toByteString } from '../../base/bytes.js'
+import { fromByteString, toByteString } from '../../base/bytes.js'
 import { type Caller, program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
 import { singleKey } from '../../mvcc/index.js'
@@ -52,10 +52,7 @@ export async function readLeased(
     header: headers.now(),
     leases,
     count,
-    queues: [...queues]
-      .slice(0, limit)
-      .sort()
-      .map((name) => Buffer.from(name, 'latin1')),
+    queues: [...queues].slice(0, limit).sort().map(fromByteString),
     moreQueues: queues.size > limit,
   })
 }
@@ -71,7 +68,7 @@ function visibleKeys(
   return keys.length === 0 ? undefined : keys
 }
 
-/** Who has or awaits a lock or a lead has a key under its name that ends with his lease. */
+/** Each holder or waiter of a lock or an election has the key `<name>/<its lease in hexadecimal>`. */
 function queuesOf(lease: bigint, keys: readonly Buffer[]): string[] {
   const end = `/${lease.toString(16)}`
   return keys

@@ -178,9 +178,7 @@ function compaction(keys: number): LongJob {
     run: (data) =>
       withClient(data, async (client) => {
         const revision = await revisionOf(client)
-        const started = performance.now()
-        await compactTo(client, revision)
-        return performance.now() - started
+        return durationMs(() => compactTo(client, revision))
       }),
   }
 }
