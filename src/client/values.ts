@@ -62,7 +62,7 @@ function isWhole(value: unknown, least: number): boolean {
 }
 
 /**
- * From JavaScript, an option with a wrong name or value would do what was not meant, and nobody would know.
+ * Plain JavaScript checks no types, so a wrong option would be ignored or misread without an error.
  * @throws TypeError that names an option which is not among `known`, or whose value is wrong
  */
 export function checkOptions(options: unknown, ...known: readonly string[]): void {

@@ -5,7 +5,7 @@ import { BrokerRequest } from '../wire/index.js'
 
 /** The group id under which brokers ask each other. No partition has it. */
 export const brokerCallsId = 2n
-/** Reads that wait have one of their own, because the requests of a group are limited and appends must get through. */
+/** Reads that wait have a group id of their own, because the requests of a group are limited and appends must get through. */
 export const waitingReadsId = 3n
 
 export type BrokerRequestHandler = (request: BrokerRequest, signal: CancelSignal) => Promise<Buffer>

@@ -125,7 +125,7 @@ function healTopic(
     const before = topic.moves.get(partition) ?? replicas
     const after = substitute(before, lost, living, online, topic.id + partition)
     if (hostsOf(topic, partition).some((id) => lost.get(id)?.isForeign)) {
-      // No broker has started such a partition, so it can begin anywhere.
+      // A partition that was restored from another cluster has no records here, so any broker can take it.
       if (after.length > 0) placed.set(partition, after)
     } else if (after.length === before.length && before.some((id) => lost.has(id))) {
       const hasMajority = replicas.filter((id) => !lost.has(id)).length * 2 > replicas.length

@@ -207,7 +207,7 @@ export class Reconciler {
     }
   }
 
-  /** What the records cannot know of is no deleted topic. Later they could, so it is put aside for good. */
+  /** A group that is newer than the known revision is not of a deleted topic. It is put aside, so that no later look deletes it. */
   async #remove(id: bigint): Promise<void> {
     const { groups, metadata, logger, counts } = this.#options
     if (groups.has(id)) counts.groupsRunning--

@@ -114,7 +114,7 @@ export class LevelView implements EngineView {
       }
       const stored = await this.#tasks.run(readChunk)
       if (this.#closed) throw closedError('view')
-      // Checked outside of the task, so that the next one reads meanwhile.
+      // Checksums are compared outside of the task, so that the next task can read meanwhile.
       for (const [at, value] of stored.entries()) {
         read.push(value && this.#checksum.decode(keys[at] as ByteString, value))
       }

@@ -172,7 +172,7 @@ export class AuthTable {
     for (const right of rights) this.#requireRight(caller.user, right)
   }
 
-  /** For who leaves out what is forbidden, and has {@link require}d a user before. */
+  /** Whether the caller may read these keys. It does not check the token: call {@link require} first. */
   mayRead({ user, hasAllRights }: Caller, keys: KeyRange): boolean {
     if (!this.#enabled || hasAllRights === true) return true
     const rights = user ? this.#rightsOf(user) : undefined

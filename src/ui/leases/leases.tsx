@@ -75,7 +75,7 @@ function Queues({ queues, hasMoreQueues }: Leases) {
   )
 }
 
-/** A candidate says who he is. Of who wants a lock, only the lease is known. */
+/** A candidate of an election is shown by its value. The key of a lock has no value, so its lease is shown. */
 function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst: boolean }) {
   const { key, value, lease } = place
   const role = value === '' ? 'holds' : 'leads'
