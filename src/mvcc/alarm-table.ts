@@ -37,9 +37,9 @@ export class AlarmTable {
     return this.#alarms.some((alarm) => alarm.kind === kind)
   }
 
-  /** Adds an alarm that was read from its row. To be called in the order of the rows. */
-  load(alarm: Alarm): void {
-    this.#alarms = [...this.#alarms, alarm]
+  /** Puts these alarms, which are in the order of their rows, in the place of all others. */
+  replace(alarms: readonly Alarm[]): void {
+    this.#alarms = alarms
   }
 
   /** Activates an alarm. It replaces one of the same kind and member. An alarm of the kind NONE is ignored. */

@@ -3,7 +3,7 @@ import { type Alarm, KeyValue } from '../wire/index.js'
 import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
-import { decodeLease, encodeLease, type Lease, type LeaseTable } from './lease-table.js'
+import { encodeLease, type Lease, type LeaseTable } from './lease-table.js'
 import { OpenReads } from './reads/open-reads.js'
 import { readRows } from './rows/row-reader.js'
 import {
@@ -17,12 +17,12 @@ import {
   type Meta,
   mainOf,
   metaRow,
-  readLeaseRow,
   rowsWithPrefix,
   subOf,
 } from './rows/rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
+import { indexChange, leaseOf } from './stored-state.js'
 import { Stage } from './writes/stage.js'
 
 /** One change of a key. `keyValue` of a deletion holds the key alone. */
@@ -94,10 +94,6 @@ export function captureContents(
   }
 }
 
-function leaseOf({ key, value }: Row): Lease {
-  return decodeLease(readLeaseRow(key), value)
-}
-
 function changeOf({ key, value }: Row): Change {
   const keyValue = KeyValue.fromEncoded(value)
   return { main: mainOf(key), sub: subOf(key), isDeletion: isTombstone(keyValue), keyValue }
@@ -113,16 +109,6 @@ async function* read<T>(
     yield rows.map(decode)
     await pause()
   }
-}
-
-/** Notes a change in the index of keys, where all earlier ones are. */
-export function indexChange(
-  index: KeyIndex,
-  { main, sub, keyValue }: Pick<Change, 'main' | 'sub' | 'keyValue'>,
-): void {
-  const { createRevision, version, lease } = keyValue
-  const valueBytes = keyValue.value.length
-  index.restore(keyValue.key, { main, sub, createRevision, version, lease, valueBytes })
 }
 
 /**
@@ -148,11 +134,10 @@ export async function restoreContents(
   for await (const changes of contents.changes()) {
     for (const { main, sub, isDeletion, keyValue } of changes) {
       revision = main
-      const row = isDeletion ? encodeTombstone(keyValue.key) : keyValue.encoded
-      stage.set(changeRow(main, sub), row)
-      if (keys !== undefined) {
-        indexChange(keys, { main, sub, keyValue: KeyValue.fromEncoded(row) })
-      }
+      const value = isDeletion ? encodeTombstone(keyValue.key) : keyValue.encoded
+      const key = changeRow(main, sub)
+      stage.set(key, value)
+      if (keys !== undefined) indexChange(keys, { key, value })
     }
     uncommitted += changes.length
     if (uncommitted < changesPerCommit) continue

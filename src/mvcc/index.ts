@@ -8,7 +8,7 @@ export {
   type StateContents,
 } from './contents.js'
 export type { StateHash } from './hash.js'
-export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
+export { KeyValueState, type KeyValueStateOptions, type ReceivedState } from './key-value-state.js'
 export type { Lease, LeaseListener } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'
 export type { History, HistoryChunk, HistoryReadOptions, RevisionEvents } from './reads/history.js'

@@ -1,11 +1,9 @@
 import type { ByteShare } from '../base/byte-budget.js'
-import { invariant, MetastoreError } from '../base/errors.js'
+import { invariant } from '../base/errors.js'
 import { isOlder } from '../base/version.js'
-import type { Engine, EngineView, ScanPriority } from '../engine/index.js'
+import type { Engine, EngineReplacement } from '../engine/index.js'
 import {
-  Alarm,
   type Command,
-  KeyValue,
   type RangeRequest,
   SetQuota,
   type TxnRequest,
@@ -13,10 +11,10 @@ import {
 } from '../wire/index.js'
 import { AlarmTable } from './alarm-table.js'
 import { AuthTable } from './auth/auth-table.js'
-import { type CapturedContents, captureContents, indexChange } from './contents.js'
+import { type CapturedContents, captureContents } from './contents.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
-import { attachedKeys, decodeLease, LeaseTable } from './lease-table.js'
+import { LeaseTable } from './lease-table.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
   type History,
@@ -35,28 +33,14 @@ import {
   rangeOfKey,
 } from './reads/range.js'
 import { Refusal } from './refusal.js'
-import { firstVersion, type Release, thisRelease } from './release.js'
+import { type Release, requireVersion, thisRelease } from './release.js'
 import { RowCache } from './rows/row-cache.js'
-import { readRows } from './rows/row-reader.js'
-import {
-  alarmPrefix,
-  changeRow,
-  changeRows,
-  decodeMeta,
-  encodeMeta,
-  leasePrefix,
-  type Meta,
-  mainOf,
-  metaRow,
-  quotaRow,
-  readLeaseRow,
-  requiredVersionRow,
-  rowsWithPrefix,
-  subOf,
-} from './rows/rows.js'
+import { changeRow, encodeMeta, metaRow, quotaRow, requiredVersionRow } from './rows/rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
+import { type ReceivedRows, restoreRows } from './snapshot.js'
 import { storedBytes } from './space.js'
 import { type Pause, runSteps, type Steps } from './steps.js'
+import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
 import type { SweepTarget } from './sweeper.js'
 import {
   type ApplyOutcome,
@@ -84,9 +68,9 @@ export interface KeyValueStateOptions {
   readonly release?: Release | undefined
 }
 
-/** All that is not in rows of its own, and changes with the entries. */
-interface Progress extends Meta {
-  readonly quota: SetQuota
+/** A snapshot whose rows are stored beside the present ones. */
+export interface ReceivedState extends StoredState {
+  readonly index: KeyIndex
 }
 
 const defaultRowCacheBytes = 64 * 1024 * 1024
@@ -102,76 +86,75 @@ export class KeyValueState implements History, SweepTarget {
   readonly alarms = new AlarmTable()
   readonly auth = new AuthTable()
   readonly #engine: Engine
-  readonly #index = new KeyIndex(this.leases)
   readonly #cache: RowCache
   readonly #reads = new OpenReads()
-  readonly #savedIndex: SavedIndex
   readonly #stage: Stage
-  readonly #writeParts: WriteParts
   readonly #pause: Pause | undefined
   readonly #release: Release
-  #requiredVersion: string
-  #staged: Progress
-  #committed: Progress
+  readonly #indexFolder: IndexFolder | undefined
+  // The constructor sets these through `install`.
+  #index!: KeyIndex
+  #savedIndex!: SavedIndex
+  #writeParts!: WriteParts
+  #requiredVersion!: string
+  #staged!: Progress
+  #committed!: Progress
 
-  private constructor(
-    engine: Engine,
-    progress: Progress,
-    requiredVersion: string,
-    options: KeyValueStateOptions,
-  ) {
+  private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {
     this.#engine = engine
-    this.#pause = options.pause
     this.#cache = new RowCache(options.rowCacheBytes ?? defaultRowCacheBytes)
     this.#stage = new Stage(engine)
-    this.#writeParts = {
-      index: this.#index,
-      cache: this.#cache,
-      stage: this.#stage,
-      leases: this.leases,
-      pause: options.pause,
-      handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
-    }
-    this.#savedIndex = new SavedIndex({
-      ...{ engine, index: this.#index, reads: this.#reads, folder: options.indexFolder },
-      committed: () => this.#committed,
-    })
+    this.#pause = options.pause
     this.#release = options.release ?? thisRelease
-    this.#requiredVersion = requiredVersion
-    this.#staged = progress
-    this.#committed = progress
+    this.#indexFolder = options.indexFolder
+    this.install({ ...stored, index: new KeyIndex() })
   }
 
   /**
    * Reads what the engine holds, and makes the index of keys from it.
-   * `rows`: those that are going to take the place of the engine's before anything is asked of the state.
    * @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt`
    */
-  static async open(
-    engine: Engine,
-    options: KeyValueStateOptions = {},
-    rows: Pick<Engine, 'get' | 'view'> = engine,
-  ): Promise<KeyValueState> {
-    const { version } = options.release ?? thisRelease
-    const requiredVersion = rows.get(requiredVersionRow)?.toString() ?? firstVersion
-    requireVersion(version, requiredVersion, 'the stored state')
-    const quota = rows.get(quotaRow)
-    const progress = {
-      ...decodeMeta(rows.get(metaRow)),
-      quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
-    }
-    const state = new KeyValueState(engine, progress, requiredVersion, options)
-    const view = rows.view()
-    try {
-      // At a start nobody else waits.
-      if (rows === engine) {
-        await state.#removeUnfinished(view)
-        await state.#load(view, 'apply', () => state.#savedIndex.load())
-      } else await state.#load(view, 'background')
-    } finally {
-      view.close()
-    }
+  static async open(engine: Engine, options: KeyValueStateOptions = {}): Promise<KeyValueState> {
+    const stored = await readStoredState(engine, options.release ?? thisRelease)
+    const state = new KeyValueState(engine, stored, options)
+    const savedRevision = await state.#savedIndex.load()
+    await recoverChanges(engine, state.#index, savedRevision, stored.progress)
     return state
+  }
+
+  /**
+   * Stores a snapshot in `replacement`. This state stays as it is until {@link install}.
+   * @throws as {@link open}, and what the replacement and the pieces throw
+   */
+  async receive(replacement: EngineReplacement, rows: ReceivedRows): Promise<ReceivedState> {
+    const index = await restoreRows(replacement, rows)
+    return { ...(await readStoredState(replacement, this.#release)), index }
+  }
+
+  /**
+   * To be called in the turn in which the received rows take the place of the engine's. Reads that are under way go on
+   * with the index and the rows that they began with.
+   */
+  install({ index, progress, requiredVersion, leases, alarms, auth }: ReceivedState): void {
+    this.#index = index
+    this.#savedIndex = new SavedIndex({
+      ...{ engine: this.#engine, index, reads: this.#reads, folder: this.#indexFolder },
+      committed: () => this.#committed,
+    })
+    this.#writeParts = {
+      index,
+      cache: this.#cache,
+      stage: this.#stage,
+      leases: this.leases,
+      pause: this.#pause,
+      handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
+    }
+    this.#requiredVersion = requiredVersion
+    this.#staged = progress
+    this.#committed = progress
+    this.alarms.replace(alarms)
+    this.leases.replace(leases)
+    this.auth.replace(auth)
   }
 
   get revision(): number {
@@ -226,7 +209,7 @@ export class KeyValueState implements History, SweepTarget {
     }
     const context = this.#newContext(index)
     try {
-      this.auth.admit(command, (lease) => attachedKeys(this.leases, this.#index, lease))
+      this.auth.admit(command, (lease) => this.attachedKeys(lease))
       const refusal = refusalOf(context, command)
       if (refusal !== undefined) throw refusal
       if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
@@ -281,7 +264,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /** The keys attached to a lease, in order. */
   attachedKeys(lease: bigint): Buffer[] {
-    return attachedKeys(this.leases, this.#index, lease)
+    return this.#index.attached.of(lease)
   }
 
   /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
@@ -368,7 +351,9 @@ export class KeyValueState implements History, SweepTarget {
 
   /** See {@link SavedIndex.save}. */
   saveIndex(pause: Pause, goesOn: () => boolean): Promise<void> {
-    return this.#savedIndex.save(pause, goesOn)
+    const index = this.#index
+    // A snapshot of the leader may bring another index meanwhile.
+    return this.#savedIndex.save(pause, () => index === this.#index && goesOn())
   }
 
   /** `listener` hears when {@link canSweep} may have become true because a read has ended. One listener. */
@@ -405,38 +390,6 @@ export class KeyValueState implements History, SweepTarget {
       return await work(reader)
     } finally {
       reader.close()
-    }
-  }
-
-  /** A crash can leave rows of an entry that had not ended. The log has it still, and it is applied anew. */
-  async #removeUnfinished(view: EngineView): Promise<void> {
-    const later = changeRows(this.revision + 1, Number.MAX_SAFE_INTEGER)
-    for await (const rows of readRows(view, { ...later, priority: 'apply' })) {
-      this.#engine.commit(new Map(rows.map(({ key }) => [key, undefined])), this.appliedIndex)
-      if (this.#engine.congested) await this.#engine.flush()
-    }
-  }
-
-  /** Leases come before the keys that are attached to them. */
-  async #load(
-    view: EngineView,
-    priority: ScanPriority,
-    loadSavedIndex = () => Promise.resolve(0),
-  ): Promise<void> {
-    for await (const rows of readRows(view, rowsWithPrefix(leasePrefix))) {
-      for (const row of rows) this.leases.grant(decodeLease(readLeaseRow(row.key), row.value))
-    }
-    for await (const rows of readRows(view, rowsWithPrefix(alarmPrefix))) {
-      for (const row of rows) this.alarms.load(Alarm.decode(row.value))
-    }
-    await this.auth.load(view)
-    const savedRevision = await loadSavedIndex()
-    const changes = { ...changeRows(savedRevision + 1, this.revision + 1), priority }
-    for await (const rows of readRows(view, changes)) {
-      for (const row of rows) {
-        const keyValue = KeyValue.fromEncoded(row.value)
-        indexChange(this.#index, { main: mainOf(row.key), sub: subOf(row.key), keyValue })
-      }
     }
   }
 
@@ -489,13 +442,6 @@ export class KeyValueState implements History, SweepTarget {
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
     return new Outcome(error, this.#staged.revision, undefined)
   }
-}
-
-/** @throws MetastoreError `program-too-old` */
-function requireVersion(version: string, required: string, what: string): void {
-  if (!isOlder(version, required)) return
-  const message = `${what} needs metastore ${required} or later, and this is ${version}`
-  throw new MetastoreError('program-too-old', message)
 }
 
 function* closing<Result>(reader: CommittedReader, steps: Steps<Result>): Steps<Result> {

@@ -1,4 +1,3 @@
-import type { Attachments, KeyIndex } from './key-index/key-index.js'
 import { Refusal } from './refusal.js'
 
 export interface Lease {
@@ -10,11 +9,6 @@ export interface Lease {
    * checkpoint.
    */
   readonly remainingSeconds: number | undefined
-}
-
-interface KnownLease extends Lease {
-  /** The attached keys. Undefined if there never was one. */
-  records: Set<number> | undefined
 }
 
 /** Called for each change of a lease. The leader uses it to keep the deadlines. */
@@ -30,17 +24,21 @@ export interface LeaseListener {
  * All granted leases. Only applied entries change them, so they are the same on all members. There are no
  * deadlines here, because applying uses no clock.
  */
-export class LeaseTable implements Attachments {
-  readonly #leases = new Map<bigint, KnownLease>()
+export class LeaseTable {
+  readonly #leases = new Map<bigint, Lease>()
   #listener: LeaseListener | undefined
 
   /** Sets the listener. It is told of all present leases at once, and of every change from now on. */
   listen(listener: LeaseListener): void {
     this.#listener = listener
-    listener.clear()
-    for (const { id, ttlSeconds, remainingSeconds } of this.#leases.values()) {
-      listener.granted(id, ttlSeconds, remainingSeconds)
-    }
+    this.replace([...this.#leases.values()])
+  }
+
+  /** Puts these leases in the place of all others. */
+  replace(leases: readonly Lease[]): void {
+    this.#leases.clear()
+    this.#listener?.clear()
+    for (const lease of leases) this.grant(lease)
   }
 
   get size(): number {
@@ -67,44 +65,20 @@ export class LeaseTable implements Attachments {
 
   /** Adds a lease that is not in the table. */
   grant(lease: Lease): void {
-    this.#leases.set(lease.id, { ...lease, records: undefined })
+    this.#leases.set(lease.id, lease)
     this.#listener?.granted(lease.id, lease.ttlSeconds, lease.remainingSeconds)
   }
 
   /** Changes the remaining time of a lease that is in the table. */
   checkpoint(lease: Lease): void {
-    this.#leases.set(lease.id, { ...lease, records: this.#leases.get(lease.id)?.records })
+    this.#leases.set(lease.id, lease)
     this.#listener?.checkpointed(lease.id, lease.remainingSeconds)
-  }
-
-  /** Returns the records of the attached keys, in no order. See {@link KeyRecords}. */
-  recordsOf(id: bigint): readonly number[] {
-    return [...(this.#leases.get(id)?.records ?? [])]
-  }
-
-  attach(id: bigint, record: number): void {
-    const lease = this.#leases.get(id)
-    if (lease === undefined) return
-    lease.records ??= new Set()
-    lease.records.add(record)
-  }
-
-  detach(id: bigint, record: number): void {
-    this.#leases.get(id)?.records?.delete(record)
   }
 
   remove(id: bigint): void {
     this.#leases.delete(id)
     this.#listener?.revoked(id)
   }
-}
-
-/** Returns the keys that are attached to a lease, in order. */
-export function attachedKeys(leases: LeaseTable, { records }: KeyIndex, id: bigint): Buffer[] {
-  return leases
-    .recordsOf(id)
-    .map((record) => records.key(record))
-    .sort(Buffer.compare)
 }
 
 /** The value of a lease's row: the granted seconds, and those that were left at a checkpoint if there was one. */

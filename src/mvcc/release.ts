@@ -1,4 +1,5 @@
-import { etcdApiVersion, metastoreVersion } from '../base/version.js'
+import { MetastoreError } from '../base/errors.js'
+import { etcdApiVersion, isOlder, metastoreVersion } from '../base/version.js'
 import type { Engine } from '../engine/engine.js'
 import type { Command } from '../wire/index.js'
 import { clusterVersionRow, downgradeRow } from './rows/rows.js'
@@ -63,4 +64,11 @@ export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined 
 /** The earlier level of etcd's API that the cluster is to go down to, as applied here; undefined: it is not. */
 export function downgradeTarget(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(downgradeRow)?.toString()
+}
+
+/** @throws MetastoreError `program-too-old` */
+export function requireVersion(version: string, required: string, what: string): void {
+  if (!isOlder(version, required)) return
+  const message = `${what} needs metastore ${required} or later, and this is ${version}`
+  throw new MetastoreError('program-too-old', message)
 }

@@ -1,6 +1,7 @@
 import { emptyBuffer } from '../base/bytes.js'
 import { MetastoreError } from '../base/errors.js'
 import type { EngineReplacement, EngineView, Row } from '../engine/engine.js'
+import { KeyIndex } from './key-index/key-index.js'
 import { readRows } from './rows/row-reader.js'
 import {
   changeRow,
@@ -10,6 +11,7 @@ import {
   savedIndexRow,
   snapshotMetadataRow,
 } from './rows/rows.js'
+import { indexChange } from './stored-state.js'
 
 const chunkBytes = 1024 * 1024
 /** Room for the last row of a piece, which may make it longer than planned. */
@@ -34,7 +36,7 @@ export async function* encodeRows(view: EngineView): AsyncGenerator<Buffer> {
   if (piece.length > 0) yield piece.take()
 }
 
-interface ReceivedRows {
+export interface ReceivedRows {
   readonly index: number
   /** The pieces that {@link encodeRows} has yielded. Each contains whole rows. */
   readonly chunks: AsyncIterable<Buffer>
@@ -43,18 +45,31 @@ interface ReceivedRows {
 }
 
 /**
- * Fills a state beside the present one, and finishes it.
+ * Fills a state beside the present one, and finishes it. Answers the index of its keys, which is made on the way,
+ * so that no row has to be read again.
  * @throws MetastoreError `data-corrupt`, and what the replacement and the pieces throw
  */
 export async function restoreRows(
   replacement: EngineReplacement,
   { index, chunks, metadata }: ReceivedRows,
-): Promise<void> {
-  for await (const chunk of chunks) await replacement.add(decodeRows(chunk))
+): Promise<KeyIndex> {
+  const keys = new KeyIndex()
+  let lastKey = ''
+  for await (const chunk of chunks) {
+    const rows = decodeRows(chunk)
+    for (const [key, value] of rows) {
+      if (key <= lastKey)
+        throw new MetastoreError('data-corrupt', 'the rows of a snapshot are not in order')
+      lastKey = key
+      if (isChangeRow(key)) indexChange(keys, { key, value })
+    }
+    await replacement.add(rows)
+  }
   if (metadata !== undefined) {
     await replacement.add(new Map([[snapshotMetadataRow, metadata]]))
   }
   await replacement.finish(index)
+  return keys
 }
 
 /** Encodes rows one after the other into a buffer, which is then handed on. */

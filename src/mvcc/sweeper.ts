@@ -25,14 +25,14 @@ const leastWasteBytes = 8 * 1024 * 1024
  */
 export class Sweeper {
   readonly #engine: Engine
-  readonly #target: () => SweepTarget
+  readonly #target: SweepTarget
   readonly #nextTurn: () => Promise<void>
   #running: Promise<void> | undefined
   readonly #stop = new CancelSource()
   #wasteBytes = 0
 
-  /** `target` may answer another state after a snapshot. `nextTurn` lets other work of the process go on. */
-  constructor(engine: Engine, target: () => SweepTarget, nextTurn: () => Promise<void>) {
+  /** `nextTurn` lets other work of the process go on. */
+  constructor(engine: Engine, target: SweepTarget, nextTurn: () => Promise<void>) {
     this.#engine = engine
     this.#target = target
     this.#nextTurn = nextTurn
@@ -49,7 +49,7 @@ export class Sweeper {
         this.#running = undefined
       })
       await this.#running
-    } while (this.#target().canSweep)
+    } while (this.#target.canSweep)
   }
 
   /** Stops after the step under way. Idempotent. */
@@ -61,10 +61,10 @@ export class Sweeper {
   async #run(): Promise<void> {
     // The engine measures behind its answer: asked now, it knows by the end.
     this.#engine.sizes()
-    for (let turn = 1; this.#target().canSweep; turn++) {
+    for (let turn = 1; this.#target.canSweep; turn++) {
       await this.#nextTurn()
       this.#mustGoOn()
-      this.#wasteBytes += this.#target().sweep(changesPerTurn)
+      this.#wasteBytes += this.#target.sweep(changesPerTurn)
       if (turn % turnsPerFlush === 0) await this.#engine.flush()
     }
     await this.#engine.flush()

@@ -32,7 +32,7 @@ export class Compactions {
 
   constructor(parts: CompactionParts) {
     this.#parts = parts
-    this.#sweeper = new Sweeper(parts.engine, () => parts.state.keyValues, parts.nextTurn)
+    this.#sweeper = new Sweeper(parts.engine, parts.state.keyValues, parts.nextTurn)
     this.#stopAutomatic = this.#startAutomatic()
     parts.state.onCompacted(() => this.#sweepBehind())
   }

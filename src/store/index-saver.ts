@@ -46,11 +46,8 @@ async function save(
   { state, nextTurn, onBackgroundError }: IndexSaverParts,
   closing: CancelSignal,
 ): Promise<void> {
-  const { keyValues } = state
-  // A snapshot of the leader may take the place of the state.
-  const goesOn = () => !closing.aborted && state.keyValues === keyValues
   try {
-    await keyValues.saveIndex(nextTurn, goesOn)
+    await state.keyValues.saveIndex(nextTurn, () => !closing.aborted)
   } catch (error) {
     onBackgroundError('saving the index of keys', error)
   }

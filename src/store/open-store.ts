@@ -168,7 +168,7 @@ function connect(
   const operations = new OperationCounts(clock)
   state.countIn(operations)
   const hub = new WatchHub({
-    history: state,
+    history: state.keyValues,
     clock,
     header: () => headers.now(),
     progressIntervalMs: options.progressIntervalMs,

@@ -6,21 +6,16 @@ import { isOlder } from '../base/version.js'
 import type { EngineReplacement, ReplaceableEngine } from '../engine/engine.js'
 import {
   type ApplyOutcome,
-  type AuthListener,
   AuthorizedReads,
   type CommandResponse,
   type Compaction,
   encodeRows,
-  type History,
-  type HistoryChunk,
-  type HistoryReadOptions,
   KeyValueState,
   type KeyValueStateOptions,
   kindOf,
-  type LeaseListener,
   type ReadMethod,
+  type ReceivedState,
   Refusal,
-  restoreRows,
   snapshotMetadataRow,
   thisRelease,
 } from '../mvcc/index.js'
@@ -52,17 +47,15 @@ interface Applied {
  * their changes are visible, it hands the events to the watches and the responses to the callers
  * that wait for them.
  */
-export class ReplicatedState implements StateMachine, History {
+export class ReplicatedState implements StateMachine {
   readonly persistence: 'on-disk' | 'in-memory'
   readonly #engine: ReplaceableEngine
   readonly #options: KeyValueStateOptions
-  #state: KeyValueState
+  readonly #state: KeyValueState
   #counts: OperationCounts | undefined
   #complete: (response: CommandResponse) => void = () => {}
   #publish: (outcome: ApplyOutcome) => void = () => {}
   #restored: () => void = () => {}
-  #leaseListener: LeaseListener | undefined
-  #authListener: AuthListener | undefined
   #compacted: () => void = () => {}
   #compactionListener: (compaction: Compaction, index: number) => void = () => {}
   #compactedRevision: number
@@ -93,17 +86,14 @@ export class ReplicatedState implements StateMachine, History {
     return new ReplicatedState(engine, await KeyValueState.open(engine, options), options)
   }
 
-  /**
-   * The current key-value state. A snapshot replaces it by another object, so do not keep it. Read
-   * keys through {@link readsOf}, which checks the rights of the caller.
-   */
+  /** Read keys through {@link readsOf}, which checks the rights of the caller. */
   get keyValues(): Omit<KeyValueState, ReadMethod> {
     return this.#state
   }
 
   /**
    * Reads the current state with the rights of `caller`. Call it directly before the read and not
-   * before an `await`: a snapshot may replace the state meanwhile.
+   * before an `await`: authentication may be turned on meanwhile.
    */
   readsOf(caller: Caller = program): Pick<KeyValueState, ReadMethod> {
     const state = this.#state
@@ -136,18 +126,6 @@ export class ReplicatedState implements StateMachine, History {
    */
   onRestored(restored: () => void): void {
     this.#restored = restored
-  }
-
-  /** `listener` is told all leases now, and every change later. One listener. */
-  onLeases(listener: LeaseListener): void {
-    this.#leaseListener = listener
-    this.#state.leases.listen(listener)
-  }
-
-  /** `listener` is told of new tokens and of changes of users and roles. One listener. */
-  onAuth(listener: AuthListener): void {
-    this.#authListener = listener
-    this.#state.auth.listen(listener)
   }
 
   /**
@@ -208,14 +186,6 @@ export class ReplicatedState implements StateMachine, History {
 
   get compactedRevision(): number {
     return this.#state.compactedRevision
-  }
-
-  read(
-    fromRevision: number,
-    toRevision: number,
-    options: HistoryReadOptions,
-  ): Promise<HistoryChunk> {
-    return this.#state.read(fromRevision, toRevision, options)
   }
 
   apply(entries: readonly AppliedEntry[]): void | Promise<void> {
@@ -336,11 +306,10 @@ export class ReplicatedState implements StateMachine, History {
   async restore(source: SnapshotSource): Promise<RestoredState> {
     const replacement = await this.#engine.replacement()
     try {
-      await restoreRows(replacement, source)
-      const state = await KeyValueState.open(this.#engine, this.#options, replacement)
-      this.#check(state, source)
+      const received = await this.#state.receive(replacement, source)
+      this.#check(received, source)
       return {
-        install: () => this.#install(replacement, state),
+        install: () => this.#install(replacement, received),
         discard: () => replacement.discard(),
       }
     } catch (error) {
@@ -349,7 +318,8 @@ export class ReplicatedState implements StateMachine, History {
     }
   }
 
-  #check({ appliedIndex, revision }: KeyValueState, source: SnapshotSource): void {
+  #check({ progress }: ReceivedState, source: SnapshotSource): void {
+    const { appliedIndex, revision } = progress
     // This member may have applied more than the snapshot meanwhile. That is no damage: the Raft
     // core ignores the snapshot then.
     const overtaken = this.appliedIndex > source.index
@@ -358,13 +328,10 @@ export class ReplicatedState implements StateMachine, History {
     throw new MetastoreError('data-corrupt', message)
   }
 
-  #install(replacement: EngineReplacement, state: KeyValueState): Promise<void> {
+  #install(replacement: EngineReplacement, received: ReceivedState): Promise<void> {
     return this.#engine.replaceBy(replacement, () => {
-      this.#state = state
-      this.#compactedRevision = state.compactedRevision
-      state.onReadEnd(() => this.#readEnded())
-      if (this.#leaseListener !== undefined) state.leases.listen(this.#leaseListener)
-      if (this.#authListener !== undefined) state.auth.listen(this.#authListener)
+      this.#state.install(received)
+      this.#compactedRevision = this.#state.compactedRevision
       this.#restored()
       this.#compacted()
       this.#tellAlarms()

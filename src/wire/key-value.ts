@@ -57,6 +57,11 @@ export class KeyValue {
     return this.encoded.subarray(valueStart, valueEnd)
   }
 
+  /** The length of the value, without creating a buffer. */
+  get valueBytes(): number {
+    return this.layout.valueEnd - this.layout.valueStart
+  }
+
   get createRevision(): number {
     return this.layout.createRevision
   }

@@ -84,7 +84,7 @@ function copyOf({ commits }: RecordingEngine): RecordingEngine {
 }
 
 async function sweep(engine: RecordingEngine, state: KeyValueState): Promise<void> {
-  const sweeper = new Sweeper(engine, () => state, noPause)
+  const sweeper = new Sweeper(engine, state, noPause)
   await sweeper.sweep()
   await sweeper.close()
 }

@@ -238,7 +238,7 @@ export class StateHarness {
 
   /** `between` runs whenever the sweeper lets other work go on. */
   async sweep(between: () => Promise<void> = () => Promise.resolve()): Promise<void> {
-    const sweeper = new Sweeper(this.#engine, () => this.#state, between)
+    const sweeper = new Sweeper(this.#engine, this.#state, between)
     await sweeper.sweep()
     await sweeper.close()
   }

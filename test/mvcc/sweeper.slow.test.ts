@@ -29,7 +29,7 @@ class Driven {
   }
 
   sweeper(nextTurn = noPause): Sweeper {
-    return new Sweeper(this.engine, () => this.state, nextTurn)
+    return new Sweeper(this.engine, this.state, nextTurn)
   }
 }
 

@@ -77,7 +77,7 @@ test('leases of a snapshot take the place of those before, with what was left of
   const state = await ReplicatedState.open(new MemoryEngine())
   const { lessor } = new CheckpointSetup()
   await state.apply([grant(1, 3n, 500)])
-  state.onLeases(lessor)
+  state.keyValues.leases.listen(lessor)
   lessor.granted(1n, 100)
   const capture = source.capture()
   await (await state.restore({ ...capture, term: 1 })).install()
@@ -210,4 +210,27 @@ test('pieces stay small, however large the values are', async () => {
   await (await state.restore({ index: 24, term: 1, chunks })).install()
   const again = await piecesOf(state)
   expect(Buffer.concat(again).equals(Buffer.concat(pieces))).toBe(true)
+})
+
+test('who holds the state across a snapshot is told of its compaction, and gets no history with a gap', async () => {
+  const source = await ReplicatedState.open(new MemoryEngine())
+  const compaction = CompactionRequest.create({ revision: 4 })
+  await source.apply([put(1), put(2), put(3), entry(4, { compaction })])
+  source.keyValues.sweep(10)
+  const state = await ReplicatedState.open(new MemoryEngine())
+  await state.apply([put(1), put(2)])
+  const { keyValues } = state
+  const chunks = streamOf(await piecesOf(source))
+  await (await state.restore({ index: 4, term: 1, chunks })).install()
+  const reading = keyValues.read(2, 3, { withPrevious: false, maxRows: 10, maxBytes: 1000 })
+  await expect(reading).rejects.toMatchObject({ code: 'compacted' })
+})
+
+test('a snapshot whose rows are not in order is refused', async () => {
+  const source = await ReplicatedState.open(new MemoryEngine())
+  await source.apply([put(1), put(2)])
+  const pieces = await piecesOf(source)
+  const state = await ReplicatedState.open(new MemoryEngine())
+  const chunks = streamOf([...pieces, ...pieces])
+  await expect(state.restore({ index: 2, term: 1, chunks })).rejects.toThrow('not in order')
 })

@@ -17,9 +17,9 @@ import {
   UserAddOptions,
 } from '../../wire/index.js'
 import { Refusal } from '../refusal.js'
-import { readRows } from '../rows/row-reader.js'
+import { readTable } from '../rows/row-reader.js'
 import type { KeyRange } from '../rows/rows.js'
-import { authRow, rolePrefix, roleRow, rowsWithPrefix, userPrefix, userRow } from '../rows/rows.js'
+import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { KeySet } from './key-set.js'
 import { keysOf, type Right, rightsForCommand, singleKey } from './required-rights.js'
@@ -112,23 +112,15 @@ export class AuthTable {
     listener.rightsChanged()
   }
 
-  /** Reads the rows that {@link change} has written. */
-  async load(view: EngineView): Promise<void> {
-    const settings = view.get(authRow)
-    if (settings !== undefined) {
-      this.#enabled = settings.readUInt8(0) === 1
-      this.#revision = settings.readDoubleLE(1)
-    }
-    for await (const rows of readRows(view, rowsWithPrefix(userPrefix))) {
-      for (const user of rows.map(({ value }) => User.decode(value))) {
-        this.#users.set(user.name.toString(), user)
-      }
-    }
-    for await (const rows of readRows(view, rowsWithPrefix(rolePrefix))) {
-      for (const role of rows.map(({ value }) => Role.decode(value))) {
-        this.#roles.set(role.name.toString(), role)
-      }
-    }
+  /** Puts these users and roles in the place of all others. */
+  replace({ isEnabled, revision, users, roles }: AuthContents): void {
+    for (const map of [this.#users, this.#roles, this.#rights]) map.clear()
+    for (const user of users) this.#users.set(user.name.toString(), user)
+    for (const role of roles) this.#roles.set(role.name.toString(), role)
+    this.#enabled = isEnabled
+    this.#revision = revision
+    this.#listener?.allChanged()
+    this.#listener?.rightsChanged()
   }
 
   /** Fills an empty table, and writes its rows. Where nothing was ever changed, there are none. */
@@ -424,4 +416,15 @@ function hasKeys(
 /** Names are sorted by their UTF-8 bytes, as in Go. */
 function byBytes(left: string, right: string): number {
   return Buffer.compare(Buffer.from(left), Buffer.from(right))
+}
+
+/** Reads the rows that {@link AuthTable.change} has written. */
+export async function readAuth(view: EngineView): Promise<AuthContents> {
+  const settings = view.get(authRow)
+  return {
+    isEnabled: settings?.readUInt8(0) === 1,
+    revision: settings?.readDoubleLE(1) ?? 1,
+    users: await readTable(view, userPrefix, ({ value }) => User.decode(value)),
+    roles: await readTable(view, rolePrefix, ({ value }) => Role.decode(value)),
+  }
 }

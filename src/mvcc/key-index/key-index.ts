@@ -1,4 +1,5 @@
 import { keyAfter } from '../../base/bytes.js'
+import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
 import { PastVersions } from './past-versions.js'
 import { Tombstones } from './tombstones.js'
@@ -54,14 +55,6 @@ export interface KnownChanges {
   readonly leased: number
 }
 
-/** Hears which keys are attached to leases, and which no longer are. */
-export interface Attachments {
-  attach(lease: bigint, record: number): void
-  detach(lease: bigint, record: number): void
-}
-
-const noAttachments: Attachments = { attach: () => {}, detach: () => {} }
-
 /**
  * All keys in order, with all their versions since the last compaction, outside V8's heap. It knows which keys there are
  * or were; what they held stands in rows.
@@ -72,7 +65,7 @@ export class KeyIndex {
   readonly records = new KeyRecords()
   readonly past = new PastVersions()
   readonly tombstones = new Tombstones()
-  readonly #attachments: Attachments
+  readonly attached = new AttachedKeys(this.records)
   /** In order. There is always one, and no other one is empty. */
   readonly #leaves: Leaf[] = [new Leaf()]
   /** The first record of each leaf. */
@@ -84,14 +77,8 @@ export class KeyIndex {
   #changes = 0
   #liveCount = 0
   #liveBytes = 0
-  /** Keys that have a lease. */
-  #leasedCount = 0
   /** Of the keys of all {@link tombstones}. */
   #deletedBytes = 0
-
-  constructor(attachments: Attachments = noAttachments) {
-    this.#attachments = attachments
-  }
 
   /** The revision of the newest change. {@link count} is as of then. */
   get newestRevision(): number {
@@ -119,7 +106,7 @@ export class KeyIndex {
     const puts = this.#liveCount + past.size
     const cost = this.#liveBytes + past.replacedBytes - past.replacedBytesAt(0)
     const bytes = cost - puts * versionOverheadBytes + this.#deletedBytes
-    const leased = this.#leasedCount + past.size
+    const leased = this.attached.size + past.size
     return { changes: puts + tombstones.size, bytes, leased }
   }
 
@@ -331,7 +318,7 @@ export class KeyIndex {
     if (records.createRevision(record) === 0) this.#countLive(1)
     else this.#replace(record, change.main)
     records.change(record, change)
-    if (change.lease !== 0n) this.#attach(record)
+    this.attached.add(record)
     this.#liveBytes += this.#cost(record)
     this.#newestRevision = change.main
   }
@@ -354,7 +341,6 @@ export class KeyIndex {
   }
 
   #append(record: number): void {
-    const { records } = this
     let at = this.#leaves.length - 1
     if ((this.#leaves[at] as Leaf).size === leafCapacity) this.#addLeaf(++at, new Leaf())
     const leaf = this.#leaves[at] as Leaf
@@ -363,24 +349,16 @@ export class KeyIndex {
     this.#leafAt = at
     this.#countLive(1)
     this.#liveBytes += this.#cost(record)
-    if (records.hasLease(record)) this.#attach(record)
+    this.attached.add(record)
   }
 
   #replace(record: number, until: number): void {
     const { records } = this
-    if (records.hasLease(record)) {
-      this.#leasedCount--
-      this.#attachments.detach(records.lease(record), record)
-    }
+    this.attached.delete(record)
     const bytes = this.#cost(record)
     const [main, sub] = [records.main(record), records.sub(record)]
     records.setPast(record, this.past.add(records.past(record), main, sub, until, bytes))
     this.#liveBytes -= bytes
-  }
-
-  #attach(record: number): void {
-    this.#leasedCount++
-    this.#attachments.attach(this.records.lease(record), record)
   }
 
   #cost(record: number): number {

@@ -1,4 +1,5 @@
-import type { Row, RowRange, RowScan } from '../../engine/engine.js'
+import type { EngineView, Row, RowRange, RowScan } from '../../engine/engine.js'
+import { rowsWithPrefix } from './rows.js'
 
 /**
  * Rows that are read at once. 256 take the process half a millisecond. With fewer, work in the background would have to
@@ -23,6 +24,17 @@ export async function* readRows(
   } finally {
     scan.close()
   }
+}
+
+/** Reads all rows that start with `prefix`. For what is kept in memory anyway, such as leases and users. */
+export async function readTable<Item>(
+  view: EngineView,
+  prefix: string,
+  decode: (row: Row) => Item,
+): Promise<Item[]> {
+  const items: Item[] = []
+  for await (const rows of readRows(view, rowsWithPrefix(prefix))) items.push(...rows.map(decode))
+  return items
 }
 
 function readAhead(scan: RowScan, limit: number): Row[] | Promise<Row[]> {

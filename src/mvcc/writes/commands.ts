@@ -38,7 +38,7 @@ import {
 } from '../../wire/index.js'
 import type { AlarmTable } from '../alarm-table.js'
 import type { AuthTable } from '../auth/auth-table.js'
-import { attachedKeys, encodeLease, type LeaseTable } from '../lease-table.js'
+import { encodeLease, type LeaseTable } from '../lease-table.js'
 import { changeMembers, publishMember } from '../member-record.js'
 import type { Readable } from '../reads/range.js'
 import { Refusal } from '../refusal.js'
@@ -212,7 +212,7 @@ function checkpoint(
 /** Deletes the lease and, in the order of keys and in one revision, its keys. */
 function* revoke(context: CommandContext, request: LeaseRevokeRequest): Steps<LeaseRevokeResponse> {
   context.leases.require(request.id)
-  yield* context.write.deleteKeys(attachedKeys(context.leases, context.write.index, request.id))
+  yield* context.write.deleteKeys(context.write.index.attached.of(request.id))
   context.stage.delete(leaseRow(request.id))
   context.leases.remove(request.id)
   noteRoom(context)

@@ -51,7 +51,7 @@ export class AuthService implements Auth, AuthListener {
   constructor(parts: AuthServiceParts) {
     this.#parts = parts
     this.#tokens = new SimpleTokens(parts.clock, parts.tokenTtlMs)
-    parts.state.onAuth(this)
+    parts.state.keyValues.auth.listen(this)
   }
 
   identify(credentials: () => Credentials): Caller {

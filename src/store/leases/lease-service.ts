@@ -256,7 +256,7 @@ export function startLeases(options: LeasesOptions): LeaseService {
       if (!isExpected(error)) onBackgroundError(what, error)
     },
   })
-  state.onLeases(lessor)
+  state.keyValues.leases.listen(lessor)
   const release = followLeadership(node, clock, {
     promote: (ledTerm) => {
       term = ledTerm

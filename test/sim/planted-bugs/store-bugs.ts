@@ -1,7 +1,7 @@
+import { AttachedKeys } from '../../../src/mvcc/key-index/attached-keys.js'
 import { KeyRecords } from '../../../src/mvcc/key-index/key-records.js'
 import { Tombstones } from '../../../src/mvcc/key-index/tombstones.js'
 import { KeyValueState } from '../../../src/mvcc/key-value-state.js'
-import { LeaseTable } from '../../../src/mvcc/lease-table.js'
 import type { RevisionEvents } from '../../../src/mvcc/reads/history.js'
 import type { ApplyOutcome } from '../../../src/mvcc/writes/commands.js'
 import type { SnapshotCapture } from '../../../src/node/index.js'
@@ -135,7 +135,7 @@ export const storeBugs: readonly PlantedBug[] = [
     name: 'keys outlive their lease',
     effect: 'a lease that goes leaves its keys behind',
     members: 1,
-    inject: () => patch<() => number[]>(LeaseTable.prototype, 'recordsOf', () => () => []),
+    inject: () => patch<() => Buffer[]>(AttachedKeys.prototype, 'of', () => () => []),
   },
   {
     name: 'watch progress ahead of events',

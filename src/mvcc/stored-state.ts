@@ -1,0 +1,97 @@
+import type { Engine, Row } from '../engine/engine.js'
+import { Alarm, KeyValue, SetQuota } from '../wire/index.js'
+import { type AuthContents, readAuth } from './auth/auth-table.js'
+import type { KeyIndex } from './key-index/key-index.js'
+import { decodeLease, type Lease } from './lease-table.js'
+import { firstVersion, type Release, requireVersion } from './release.js'
+import { readRows, readTable } from './rows/row-reader.js'
+import {
+  alarmPrefix,
+  changeRows,
+  decodeMeta,
+  leasePrefix,
+  type Meta,
+  mainOf,
+  metaRow,
+  quotaRow,
+  readLeaseRow,
+  requiredVersionRow,
+  subOf,
+} from './rows/rows.js'
+
+/** What any entry may change, and readers see only after the commit. */
+export interface Progress extends Meta {
+  readonly quota: SetQuota
+}
+
+/** What a member keeps in memory of its rows, beside the index of keys. */
+export interface StoredState {
+  readonly progress: Progress
+  /** The oldest version of metastore that understands the rows. */
+  readonly requiredVersion: string
+  readonly leases: readonly Lease[]
+  readonly alarms: readonly Alarm[]
+  readonly auth: AuthContents
+}
+
+/** @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt` */
+export async function readStoredState(
+  rows: Pick<Engine, 'view'>,
+  release: Release,
+): Promise<StoredState> {
+  const view = rows.view()
+  try {
+    const requiredVersion = view.get(requiredVersionRow)?.toString() ?? firstVersion
+    requireVersion(release.version, requiredVersion, 'the stored state')
+    const quota = view.get(quotaRow)
+    return {
+      progress: {
+        ...decodeMeta(view.get(metaRow)),
+        quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
+      },
+      requiredVersion,
+      leases: await readTable(view, leasePrefix, leaseOf),
+      alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
+      auth: await readAuth(view),
+    }
+  } finally {
+    view.close()
+  }
+}
+
+/**
+ * Adds the changes after `savedRevision` to the index, at a start. Those after the revision of `meta` are removed
+ * instead: a crash has left them of an entry that had not ended. The log has that entry still, and it is applied anew.
+ */
+export async function recoverChanges(
+  engine: Engine,
+  index: KeyIndex,
+  savedRevision: number,
+  meta: Meta,
+): Promise<void> {
+  const view = engine.view()
+  const read = (from: number, end: number) =>
+    readRows(view, { ...changeRows(from, end), priority: 'apply' })
+  try {
+    for await (const rows of read(savedRevision + 1, meta.revision + 1)) {
+      for (const row of rows) indexChange(index, row)
+    }
+    for await (const rows of read(meta.revision + 1, Number.MAX_SAFE_INTEGER)) {
+      engine.commit(new Map(rows.map(({ key }) => [key, undefined])), meta.appliedIndex)
+      if (engine.congested) await engine.flush()
+    }
+  } finally {
+    view.close()
+  }
+}
+
+/** Notes the row of a change in the index of keys, where all earlier ones are. */
+export function indexChange(index: KeyIndex, row: Row): void {
+  const { key, createRevision, version, lease, valueBytes } = KeyValue.fromEncoded(row.value)
+  const main = mainOf(row.key)
+  index.restore(key, { main, sub: subOf(row.key), createRevision, version, lease, valueBytes })
+}
+
+export function leaseOf({ key, value }: Row): Lease {
+  return decodeLease(readLeaseRow(key), value)
+}
