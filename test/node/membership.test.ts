@@ -1,13 +1,7 @@
 import { expect, test } from 'vitest'
 import { RaftNode } from '../../src/node/index.js'
-import { ByteReader, ByteWriter, putConfiguration, readRecords } from '../../src/node/wal/format.js'
 import { encodeChange } from '../../src/raft/configuration-change.js'
-import {
-  type ConfigurationChange,
-  configurationOf,
-  type Entry,
-  type MemberChange,
-} from '../../src/raft/index.js'
+import type { ConfigurationChange, Entry, MemberChange } from '../../src/raft/index.js'
 import { codeOf, EchoMachine, startNode, TestTransport } from '../support/test-node.js'
 
 const founders = [7n, 8n, 9n]
@@ -88,19 +82,6 @@ test('after a restart, membership changes that the log has applied are not appli
   await clock.until(() => held.appliedIndex === 4, 500)
   expect(third.configuration).toEqual(configuration)
   await clock.complete(third.close())
-})
-
-test('a log of an earlier version, without the index of configurations, can be read', () => {
-  const writer = new ByteWriter()
-  writer.uint8(4)
-  putConfiguration(writer, configurationOf(founders))
-  const seen: unknown[] = []
-  const pass = () => {}
-  readRecords(new ByteReader(Buffer.from(writer.view())), {
-    ...{ entry: pass, hardState: pass, snapshot: pass },
-    configuration: (configuration) => void seen.push(configuration),
-  })
-  expect(seen).toEqual([{ ...configurationOf(founders), index: 0 }])
 })
 
 test('a membership change is durable before the state machine applies its entry', async () => {

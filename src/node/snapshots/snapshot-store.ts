@@ -343,8 +343,6 @@ function corruptSnapshot(path: string, offset: number, reason: string): Metastor
  * checksum continues the one before, so that no frame can be lost or change its place.
  */
 const formatVersion = 2
-/** The first version that stores `fromPeer`. */
-const fromPeerVersion = 2
 const metadataVersion = 1
 const magic = Buffer.from('MSTRSNP\n', 'latin1')
 
@@ -402,11 +400,11 @@ function decodeSnapshotHeader(bytes: Buffer): SnapshotHeader {
   const reader = new ByteReader(bytes)
   if (!reader.bytes(magic.length).equals(magic)) throw new MetastoreError('log-corrupt')
   const version = reader.uint32()
-  if (version < 1 || version > formatVersion) throw unknownVersion(version)
+  if (version !== formatVersion) throw unknownVersion(version)
   return {
     groupId: reader.uint64(),
     memberId: reader.uint64(),
-    fromPeer: version >= fromPeerVersion && reader.uint8() === 1,
+    fromPeer: reader.uint8() === 1,
     ...takeSnapshot(reader),
   }
 }

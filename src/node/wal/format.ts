@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib'
-import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { Configuration, Entry, HardState, SnapshotMetadata } from '../../raft/index.js'
 import type { LoggedConfiguration } from '../log-storage.js'
@@ -9,8 +8,6 @@ const recordKind = {
   entry: 1,
   hardState: 2,
   snapshot: 3,
-  /** Written by earlier versions, without the index. */
-  bareConfiguration: 4,
   configuration: 5,
 } as const
 
@@ -72,8 +69,6 @@ export function readRecords(reader: ByteReader, visitor: RecordVisitor): void {
     else if (kind === recordKind.configuration) {
       const index = reader.uint53()
       visitor.configuration({ ...takeConfiguration(reader), index })
-    } else if (kind === recordKind.bareConfiguration) {
-      visitor.configuration({ ...takeConfiguration(reader), index: 0 })
     } else throw new MetastoreError('log-corrupt')
   }
 }
@@ -155,16 +150,11 @@ interface FrameHeader {
 
 /** What the checksums of a segment's frames depend on. */
 export interface FrameKey {
-  readonly formatVersion: FormatVersion
   /** A random start value, so that no value of a client can look like a frame. */
   readonly salt: number
 }
 
-/** 1: frames have a CRC-32C. 2: a CRC-32, which Node computes several times faster. New logs have 2. */
-export type FormatVersion = 1 | 2
-
-function checksum(bytes: Buffer, { formatVersion, salt }: FrameKey, start: number, end: number) {
-  if (formatVersion === 1) return crc32c(bytes, salt, start, end)
+function checksum(bytes: Buffer, { salt }: FrameKey, start: number, end: number) {
   return crc32(bytes.subarray(start, end), salt)
 }
 

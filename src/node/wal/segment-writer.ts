@@ -61,7 +61,7 @@ export class SegmentWriter {
   /** Creates the first segment of a new log. */
   static async create(
     options: SegmentWriterOptions,
-    owner: Pick<SegmentHeader, 'groupId' | 'memberId' | 'formatVersion'>,
+    owner: Pick<SegmentHeader, 'groupId' | 'memberId'>,
     start: LogStart,
   ): Promise<SegmentWriter> {
     const { segmentBytes = defaultSegmentBytes, random } = options

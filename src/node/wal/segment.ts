@@ -8,7 +8,6 @@ import type { LoggedConfiguration } from '../log-storage.js'
 import {
   ByteReader,
   ByteWriter,
-  type FormatVersion,
   type FrameKey,
   putConfiguration,
   putHardState,
@@ -39,7 +38,7 @@ export function segmentSequence(name: string): number | undefined {
   return namePattern.test(name) ? Number.parseInt(name, 16) : undefined
 }
 
-const latestVersion = 2
+const formatVersion = 2
 const magic = Buffer.from('MSTRWAL\n', 'latin1')
 const fixedBytes = 20
 const headerUnitBytes = 4096
@@ -80,7 +79,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   putConfiguration(writer, header.configuration)
   writer.uint53(header.configuration.index)
   writer.zeros(Math.ceil(writer.length / headerUnitBytes) * headerUnitBytes - writer.length)
-  writer.uint32At(8, header.formatVersion)
+  writer.uint32At(8, formatVersion)
   writer.uint32At(12, writer.length)
   writer.uint32At(16, checksum(writer.view()))
   return writer.view()
@@ -95,9 +94,9 @@ export function segmentHeaderBytes(start: Buffer): number {
   if (corrupt) throw new MetastoreError('log-corrupt')
   const version = start.readUInt32LE(8)
   const bytes = start.readUInt32LE(12)
-  const isUnknown = version < 1 || version > latestVersion
+  const isUnknown = version !== formatVersion
   if (isUnknown && bytes === start.length && checksum(start) === storedSum(start)) {
-    const message = `log format ${version} is not known here, only up to ${latestVersion}`
+    const message = `log format ${version} is not known here, only ${formatVersion}`
     throw new MetastoreError('data-directory-unusable', message)
   }
   if (bytes === 0 || bytes % headerUnitBytes !== 0) throw new MetastoreError('log-corrupt')
@@ -110,7 +109,6 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader {
   if (damaged) throw new MetastoreError('log-corrupt')
   const reader = new ByteReader(bytes.subarray(fixedBytes))
   return {
-    formatVersion: bytes.readUInt32LE(8) as FormatVersion,
     groupId: reader.uint64(),
     memberId: reader.uint64(),
     sequence: reader.uint53(),
@@ -119,14 +117,8 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader {
     previousEnd: reader.uint53(),
     previous: { index: reader.uint53(), term: reader.uint53() },
     hardState: takeHardState(reader),
-    configuration: takeLogged(reader),
+    configuration: { ...takeConfiguration(reader), index: reader.uint53() },
   }
-}
-
-/** Earlier versions wrote zeros, or nothing, where the index is. */
-function takeLogged(reader: ByteReader): LoggedConfiguration {
-  const configuration = takeConfiguration(reader)
-  return { ...configuration, index: reader.remaining < 8 ? 0 : reader.uint53() }
 }
 
 function checksum(bytes: Buffer): number {

@@ -136,7 +136,7 @@ export class SharedLog {
       throw new MetastoreError('data-directory-unusable', message)
     }
     if (segments.length === 0) {
-      const owner = { formatVersion: 2, groupId: sharedGroupId, memberId } as const
+      const owner = { groupId: sharedGroupId, memberId }
       const writer = await SegmentWriter.create(options, owner, emptyStart)
       const log = new SharedLog(writer, maxSealedBytes, new Map())
       return { log, groups: new Map(), removed: new Set(), tornTail: undefined }

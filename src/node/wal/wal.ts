@@ -254,7 +254,7 @@ async function createLog(options: WriteAheadLogOptions) {
   const configuration = { ...options.configuration, index: 0 }
   const previous = { index: 0, term: 0 }
   const start = { previous, hardState: initialHardState, configuration }
-  const owner = { formatVersion: 2, groupId, memberId } as const
+  const owner = { groupId, memberId }
   const segments = await SegmentWriter.create(options, owner, start)
   const log = new WriteAheadLog(segments, { ...start, last: previous }, 0)
   const recovered: RecoveredLog = {
