@@ -53,10 +53,10 @@ export interface CallRegistry {
 }
 
 /**
- * One call of a client, in the form that all hosts share. The call is its own context and listener, because each
+ * One call of a client, in the form that all hosts share. The call is its own context, listener and signal, because each
  * further object would cost every call.
  */
-export abstract class ServerCall implements CallContext, CallListener, Linked {
+export abstract class ServerCall extends CancelSource implements CallContext, CallListener, Linked {
   linkedBefore: Linked | undefined = undefined
   linkedAfter: Linked | undefined = undefined
   timing: RequestTiming | undefined = undefined
@@ -66,13 +66,12 @@ export abstract class ServerCall implements CallContext, CallListener, Linked {
   protected readonly transport: CallTransport
   protected readonly counts: CallCounts
   readonly #startedMs: number
-  #cancelSource: CancelSource | undefined
-  #abortReason: MetastoreError | undefined
   #statusSent = false
   #caller: Caller | undefined
   #endListeners: CallEndListener[] | undefined
 
   constructor(transport: CallTransport, registry: CallRegistry, counts: CallCounts) {
+    super()
     this.transport = transport
     this.registry = registry
     this.counts = counts
@@ -80,13 +79,8 @@ export abstract class ServerCall implements CallContext, CallListener, Linked {
     this.#startedMs = counts.seconds === undefined ? 0 : performance.now()
   }
 
-  /** Made when somebody first asks for it, which many calls never do. */
   get signal(): CancelSignal {
-    if (this.#cancelSource === undefined) {
-      this.#cancelSource = new CancelSource()
-      if (this.#abortReason !== undefined) this.#cancelSource.abort(this.#abortReason)
-    }
-    return this.#cancelSource
+    return this
   }
 
   get timeoutMs(): number | undefined {
@@ -110,10 +104,9 @@ export abstract class ServerCall implements CallContext, CallListener, Linked {
     return this.transport.metadata(key)
   }
 
-  abort(reason: MetastoreError): void {
-    if (this.#abortReason !== undefined || !this.registry.isRunning(this)) return
-    this.#abortReason = reason
-    this.#cancelSource?.abort(reason)
+  override abort(reason: MetastoreError): void {
+    if (this.aborted || !this.registry.isRunning(this)) return
+    super.abort(reason)
     this.onAbort(reason)
   }
 
@@ -143,10 +136,6 @@ export abstract class ServerCall implements CallContext, CallListener, Linked {
   abstract onMessage(bytes: Buffer): void
   abstract onHalfClose(): void
   protected abstract onAbort(reason: MetastoreError): void
-
-  protected get abortReason(): MetastoreError | undefined {
-    return this.#abortReason
-  }
 
   protected get statusSent(): boolean {
     return this.#statusSent
@@ -321,7 +310,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   }
 
   send(response: unknown): boolean {
-    if (this.statusSent || this.abortReason !== undefined) return true
+    if (this.statusSent || this.aborted) return true
     const bytes = this.#encode(response)
     if (bytes === undefined) return true
     // In a statement of its own: `onSent` may run before this returns, and changes the sum.
@@ -352,8 +341,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
       const { interceptors, stream } = this.#route
       for (const interceptor of interceptors) interceptor.onCall?.(this)
       await stream(this.#requests, this, this)
-      const reason = this.abortReason
-      this.sendStatus(reason === undefined ? success : this.registry.errorToStatus(reason))
+      this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : success)
     } catch (thrown) {
       this.sendStatus(this.registry.errorToStatus(thrown))
     }
