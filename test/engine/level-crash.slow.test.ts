@@ -196,6 +196,24 @@ describe('a copy of the folder, as after a crash', () => {
     expect(refused).toBeGreaterThan(trials / 6)
   })
 
+  test('verifies a large table in parts, as far as it is asked to', async () => {
+    const folder = await folders.make()
+    const engine = await LevelEngine.open({ folder })
+    const values = Array.from(
+      { length: 4000 },
+      (_, at) => [`${at}`, Buffer.alloc(1000, at)] as const,
+    )
+    engine.commit(new Map(values), 1)
+    await engine.reclaim({ gte: '', lt: undefined })
+    await engine.close()
+    const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb'))
+    expect(tables).toHaveLength(1)
+    await flip(join(folder, tables[0] ?? ''), 3_900_000, 1)
+
+    await (await LevelEngine.open({ folder, verifiedAtOpenBytes: 1_000_000 })).close()
+    await expect(LevelEngine.open({ folder })).rejects.toThrow('does not match its checksum')
+  })
+
   test('stops the engine later if a table is damaged that is verified only after the start', async () => {
     const { live: folder, states } = await manyBatches(300, { writeBufferSizeBytes: 64 * 1024 })
     const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb')).sort()

@@ -20,7 +20,7 @@ export interface StoredReadOptions {
 
 /** The options of LevelDB. */
 export interface LevelTuning {
-  /** The number of tables that LevelDB keeps open. Each is mapped into memory with its 2 MiB. */
+  /** The number of tables that LevelDB keeps open. It maps up to 1,000 of them into memory, which then take no file descriptor. */
   readonly maxOpenFiles: number
   /** The cache for blocks that are not mapped into memory: those of further tables, and compressed ones. */
   readonly cacheSizeBytes: number
@@ -29,12 +29,19 @@ export interface LevelTuning {
   readonly compression: boolean
 }
 
+/**
+ * A read from a table that is not open is many times slower, and with LevelDB's own 2 MiB the open ones would hold only
+ * 2 GiB. Tables from the write buffer have this size anyway; the sync of larger ones would make the log wait longer.
+ */
+const tableBytes = 16 * 1024 * 1024
+
 /** Creates the object. {@link openLevelDatabase} then has to open it at once, or it opens by itself. */
 export function createLevelDatabase(folder: string, tuning: LevelTuning): LevelDatabase {
   return new ClassicLevel<string, Buffer>(folder, {
     keyEncoding: 'utf8',
     valueEncoding: 'buffer',
     maxOpenFiles: tuning.maxOpenFiles,
+    maxFileSize: tableBytes,
     cacheSize: tuning.cacheSizeBytes,
     writeBufferSize: tuning.writeBufferSizeBytes,
     compression: tuning.compression,

@@ -51,7 +51,7 @@ const defaultVerifiedAtOpenBytes = 64 * 1024 * 1024
  * next start takes half a second longer, because LevelDB has to read its log.
  */
 export const defaultTuning: LevelTuning = {
-  maxOpenFiles: 500,
+  maxOpenFiles: 1000,
   cacheSizeBytes: 8 * 1024 * 1024,
   writeBufferSizeBytes: 16 * 1024 * 1024,
   compression: false,
@@ -130,6 +130,7 @@ export class LevelEngine implements Engine {
       verifier.start((error) => engine.#failed(error))
       return engine
     } catch (thrown) {
+      await verifier.close()
       await database.close()
       throw thrown
     }

@@ -156,7 +156,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
 
   /**
    * Opens the engine of a new database, whose files are durable then. Its tables were written a moment ago, so nobody waits
-   * until they are verified. The state that is opened next reads every row, and compares its checksum.
+   * until they are verified.
    */
   async #openDurable(folder: string): Promise<LevelEngine> {
     const engine = await LevelEngine.open({ ...this.#options, folder, verifiedAtOpenBytes: 0 })

@@ -1,12 +1,14 @@
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { type FileHandle, open, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { emptyBuffer } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { crc32c } from '../../base/crc32c.js'
-import { MetastoreError } from '../../base/errors.js'
+import { MetastoreError, messageOf } from '../../base/errors.js'
 
-/** The pause between two tables while the engine is in use. A table takes 2 ms, so this takes 2 % of the time. */
+/** While the engine is in use, so much is verified between two pauses. That takes about 2 % of the time. */
+const stepBytes = 2 * 1024 * 1024
 const pauseMs = 100
-/** Bytes that are verified before other work may run: about a quarter of a millisecond. */
+/** Bytes that are read and verified at once: about a quarter of a millisecond. */
 const sliceBytes = 256 * 1024
 
 const footerBytes = 48
@@ -35,10 +37,10 @@ interface BlockHandle {
 export class TableVerifier {
   readonly #folder: string
   readonly #clock: Clock
-  #tables: ListedTable[] = []
+  readonly #tables: ListedTable[] = []
+  readonly #slices = this.#verifyTables()
+  #isDone = false
   #timer: Timer | undefined
-  #running: Promise<void> | undefined
-  #closed = false
 
   constructor(folder: string, clock: Clock) {
     this.#folder = folder
@@ -57,56 +59,45 @@ export class TableVerifier {
     }
   }
 
-  /** Verifies tables with at least so many bytes together. @throws MetastoreError `data-corrupt` */
+  /** Verifies the next bytes, at least so many. @throws MetastoreError `data-corrupt` */
   async verify(sizeBytes: number): Promise<void> {
-    for (let bytes = 0; bytes < sizeBytes && this.#tables.length > 0; ) {
-      bytes += await this.#verifyNext()
+    for (let bytes = 0; bytes < sizeBytes && !this.#isDone; ) {
+      const slice = await this.#slices.next()
+      if (slice.done === true) this.#isDone = true
+      else bytes += slice.value
     }
   }
 
-  /** Verifies the other tables, one after the other, until one is damaged or this is closed. */
+  /** Verifies the rest step by step, until a table is damaged or this is closed. */
   start(onDamage: (error: MetastoreError) => void): void {
-    if (this.#tables.length === 0 || this.#closed) return
+    if (this.#isDone) return
     this.#timer = this.#clock.schedule(pauseMs, () => {
-      this.#running = this.#verifyNext().then(
-        () => this.start(onDamage),
-        (error: MetastoreError) => onDamage(error),
-      )
+      this.verify(stepBytes).then(() => this.start(onDamage), onDamage)
     })
   }
 
-  /** Resolves when no table is being read. Idempotent. */
+  /** Resolves when no table is open. Idempotent. */
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isDone = true
     this.#timer?.cancel()
-    await this.#running
+    await this.#slices.return()
   }
 
-  async #verifyNext(): Promise<number> {
-    const listed = this.#tables.pop()
-    const table = listed === undefined ? undefined : await this.#read(listed)
-    if (listed === undefined || table === undefined) return 0
-    const steps = verifyTable(table)
-    for (let blocks = 0; !this.#closed; ) {
-      const step = steps.next()
-      if (step.done === true) {
-        if (step.value !== undefined) throw this.#damaged(`table ${listed.name}: ${step.value}`)
-        break
+  /** Yields the size of each slice that it has verified. */
+  async *#verifyTables(): AsyncGenerator<number, void> {
+    for (const { name, identity } of this.#tables.toReversed()) {
+      let file: FileHandle | undefined
+      try {
+        file = await open(join(this.#folder, name))
+        yield* verifyTable(file)
+      } catch (cause) {
+        // LevelDB may have removed the table, or may be writing another one with its name.
+        if ((await this.#identify(name)) !== identity) continue
+        const message = `data directory "${this.#folder}" is damaged: table ${name}: ${messageOf(cause)}`
+        throw new MetastoreError('data-corrupt', message, { cause })
+      } finally {
+        await file?.close()
       }
-      blocks++
-      if (blocks % (sliceBytes / 4096) === 0) await new Promise((resolve) => setImmediate(resolve))
-    }
-    return table.length
-  }
-
-  /** Returns `undefined` if LevelDB has removed the table. */
-  async #read({ name, identity }: ListedTable): Promise<Buffer | undefined> {
-    try {
-      const table = await readFile(join(this.#folder, name))
-      return (await this.#identify(name)) === identity ? table : undefined
-    } catch (thrown) {
-      if ((await this.#identify(name)) !== identity) return undefined
-      throw this.#damaged(`table ${name} cannot be read`, thrown)
     }
   }
 
@@ -114,46 +105,73 @@ export class TableVerifier {
     const status = await stat(join(this.#folder, name)).catch(() => undefined)
     return status && `${status.ino} ${status.size} ${status.mtimeMs}`
   }
-
-  #damaged(what: string, cause?: unknown): MetastoreError {
-    const message = `data directory "${this.#folder}" is damaged: ${what}`
-    return new MetastoreError('data-corrupt', message, { cause })
-  }
 }
 
 /**
- * Verifies all checksums of a table, because LevelDB itself ignores them when it reads. Yields after each block, so that
- * the caller can pause. Returns what is wrong, or `undefined`. Of a compressed table, only the blocks at its end are
- * verified.
+ * Verifies all checksums of a table, because LevelDB itself ignores them when it reads. Of a compressed table, only the
+ * blocks at its end are verified.
+ * @throws MetastoreError `data-corrupt`, and the errors of the operating system
  */
-function* verifyTable(table: Buffer): Generator<void, string | undefined> {
-  const footerAt = table.length - footerBytes
-  if (footerAt < 0) return 'the table has no footer'
-  if (table.readBigUInt64LE(table.length - 8) !== magic) return 'the footer of the table is damaged'
-  const footer = new VarintReader(table, footerAt)
-  const ends = [readHandle(footer), readHandle(footer)]
-  let verifiedBytes = 0
-  const inner: BlockHandle[] = []
-  for (const handle of ends) {
-    if (!isSound(table, handle)) return damagedBlock(handle)
-    verifiedBytes += handle.size + blockTrailerBytes
-    if (table[handle.offset + handle.size] !== 0) return undefined
-    inner.push(...readHandles(table.subarray(handle.offset, handle.offset + handle.size)))
+async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
+  const footerAt = (await file.stat()).size - footerBytes
+  if (footerAt < 0) throw damaged('the table has no footer')
+  const footer = await read(file, footerAt, footerAt + footerBytes)
+  if (footer.readBigUInt64LE(footerBytes - 8) !== magic)
+    throw damaged('the footer of the table is damaged')
+  const reader = new VarintReader(footer, 0)
+  const indexBlocks = [readHandle(reader), readHandle(reader)]
+  let blocks = indexBlocks
+  for (const block of indexBlocks) {
+    if (endOf(block) > footerAt) throw damaged('the footer of the table is damaged')
+    const bytes = await read(file, block.offset, endOf(block))
+    verifyBlock(bytes, 0, block)
+    if (bytes[block.size] !== 0) return
+    blocks = readHandles(bytes.subarray(0, block.size)).concat(blocks)
   }
-  for (const handle of inner) {
-    if (!isSound(table, handle)) return damagedBlock(handle)
-    verifiedBytes += handle.size + blockTrailerBytes
-    yield
-  }
-  return verifiedBytes === footerAt ? undefined : 'the table does not consist of its blocks'
+  yield* verifyBlocks(file, blocks, footerAt)
 }
 
-function isSound(table: Buffer, { offset, size }: BlockHandle): boolean {
-  const end = offset + size + 1
-  if (end + 4 > table.length - footerBytes) return false
-  const unmasked = (table.readUInt32LE(end) - maskDelta) >>> 0
+/** `blocks` have to follow each other without gaps, from the start of the file to `end`. */
+async function* verifyBlocks(
+  file: FileHandle,
+  blocks: readonly BlockHandle[],
+  end: number,
+): AsyncGenerator<number, void> {
+  let slice: Buffer = emptyBuffer
+  let sliceAt = 0
+  let at = 0
+  for (const block of blocks) {
+    if (block.offset !== at || endOf(block) > end) break
+    if (endOf(block) > sliceAt + slice.length) {
+      yield at - sliceAt
+      sliceAt = at
+      slice = await read(file, at, Math.max(endOf(block), Math.min(at + sliceBytes, end)))
+    }
+    verifyBlock(slice, at - sliceAt, block)
+    at = endOf(block)
+  }
+  if (at !== end) throw damaged('the table does not consist of its blocks')
+  yield at - sliceAt
+}
+
+/** `start`: where the block begins in `bytes`. */
+function verifyBlock(bytes: Buffer, start: number, { offset, size }: BlockHandle): void {
+  const end = start + size + 1
+  const unmasked = (bytes.readUInt32LE(end) - maskDelta) >>> 0
   const checksum = ((unmasked >>> 17) | (unmasked << 15)) >>> 0
-  return crc32c(table, 0, offset, end) === checksum
+  if (crc32c(bytes, 0, start, end) === checksum) return
+  throw damaged(`the block at ${offset} does not match its checksum`)
+}
+
+function endOf({ offset, size }: BlockHandle): number {
+  return offset + size + blockTrailerBytes
+}
+
+async function read(file: FileHandle, start: number, end: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(end - start)
+  const { bytesRead } = await file.read(bytes, 0, bytes.length, start)
+  if (bytesRead < bytes.length) throw damaged('the table ends too soon')
+  return bytes
 }
 
 /** Reads an index block. Each entry has three lengths, a part of a key, and the handle of a block. */
@@ -177,8 +195,8 @@ function readHandle(reader: VarintReader): BlockHandle {
   return { offset: reader.next(), size: reader.next() }
 }
 
-function damagedBlock(handle: BlockHandle): string {
-  return `the block at ${handle.offset} does not match its checksum`
+function damaged(problem: string): MetastoreError {
+  return new MetastoreError('data-corrupt', problem)
 }
 
 /** Reads variable-length integers (varints). After the end of the buffer it reads zeros. */
