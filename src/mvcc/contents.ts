@@ -10,7 +10,6 @@ import {
   changeRow,
   changeRows,
   encodeMeta,
-  encodeTombstone,
   isTombstone,
   leasePrefix,
   leaseRow,
@@ -19,6 +18,7 @@ import {
   metaRow,
   rowsWithPrefix,
   subOf,
+  tombstoneOf,
 } from './rows/rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
@@ -134,7 +134,7 @@ export async function restoreContents(
   for await (const changes of contents.changes()) {
     for (const { main, sub, isDeletion, keyValue } of changes) {
       revision = main
-      const value = isDeletion ? encodeTombstone(keyValue.key) : keyValue.encoded
+      const value = (isDeletion ? tombstoneOf(keyValue.key) : keyValue).encoded
       const key = changeRow(main, sub)
       stage.set(key, value)
       if (keys !== undefined) indexChange(keys, { key, value })

@@ -1,5 +1,5 @@
 import { emptyBuffer } from '../../base/bytes.js'
-import { type KeyIndex, nothing, versionCost } from './key-index.js'
+import { deletionAt, type KeyIndex, versionCost } from './key-index.js'
 import { KeyRecords } from './key-records.js'
 
 /** To be changed with the layout of the memory. All numbers have the byte order of the processor, this one too. */
@@ -82,7 +82,7 @@ function copyAsOf(
   const until = past.until(version)
   if (until <= revision) {
     copies.setPast(copy, version)
-    copies.change(copy, { main: until, sub: 0, ...nothing })
+    copies.change(copy, deletionAt(until, 0))
     return
   }
   const main = past.main(version)
@@ -101,7 +101,7 @@ function* savedDeletions(index: KeyIndex, revision: number): Generator<Uint8Arra
     const copies = new KeyRecords()
     next = tombstones.visitFrom(next, revision, (record, main, sub) => {
       if (!copies.hasRoomFor(records.keyBytes(record))) return false
-      copies.change(copies.copy(records, record), { main, sub, ...nothing })
+      copies.change(copies.copy(records, record), deletionAt(main, sub))
       return true
     })
     if (!copies.isEmpty) yield copies.memory

@@ -9,8 +9,10 @@ const leafCapacity = 256
 /** What a version of a key takes beside key and value, as etcd reckons (bytes). */
 const versionOverheadBytes = 256
 
-/** What is known of a deleted key, beside the place of its deletion. */
-export const nothing = { createRevision: 0, version: 0, lease: 0n, valueBytes: 0 }
+/** What is known of a deleted key: the place of its deletion. */
+export function deletionAt(main: number, sub: number): KeyChange {
+  return { main, sub, createRevision: 0, version: 0, lease: 0n, valueBytes: 0 }
+}
 
 /** Neighbouring keys. */
 class Leaf {
@@ -240,7 +242,7 @@ export class KeyIndex {
   /** Notes a deletion from before the index was saved. They come in their order. */
   restoreDeletion(key: Uint8Array, main: number, sub: number): void {
     const record = this.#findOrAdd(key)
-    if (!this.#isLive(record)) this.records.change(record, { main, sub, ...nothing })
+    if (!this.#isLive(record)) this.records.change(record, deletionAt(main, sub))
     this.#addTombstone(record, main, sub)
   }
 
@@ -331,7 +333,7 @@ export class KeyIndex {
       this.#countLive(-1)
     }
     this.#addTombstone(record, main, sub)
-    this.records.change(record, { main, sub, ...nothing })
+    this.records.change(record, deletionAt(main, sub))
     this.#newestRevision = main
   }
 
@@ -356,7 +358,8 @@ export class KeyIndex {
     const { records } = this
     this.attached.delete(record)
     const bytes = this.#cost(record)
-    const [main, sub] = [records.main(record), records.sub(record)]
+    const main = records.main(record)
+    const sub = records.sub(record)
     records.setPast(record, this.past.add(records.past(record), main, sub, until, bytes))
     this.#liveBytes -= bytes
   }

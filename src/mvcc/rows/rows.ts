@@ -117,9 +117,15 @@ export function rowsWithPrefix(prefix: ByteString): {
 }
 
 /** The row of a deletion holds the key alone. */
-export function encodeTombstone(key: Buffer): Buffer {
-  const nothing = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
-  return KeyValue.of({ key, value: emptyBuffer, ...nothing }).encoded
+export function tombstoneOf(key: Buffer): KeyValue {
+  return KeyValue.of({
+    key,
+    value: emptyBuffer,
+    createRevision: 0,
+    modRevision: 0,
+    version: 0,
+    lease: 0n,
+  })
 }
 
 export function isTombstone({ modRevision }: KeyValue): boolean {

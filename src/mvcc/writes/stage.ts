@@ -42,12 +42,13 @@ export class Stage {
    * that of a small one. Nobody reads them yet, because their revision is still to come. `position`: as it is.
    */
   handOverChanges(position: number): void {
-    const changes = new Map<ByteString, Buffer | undefined>()
-    for (const [row, value] of this.#changes) {
-      if (!isChangeRow(row)) continue
-      changes.set(row, value)
-      this.#changes.delete(row)
-    }
+    const changes = this.#changes
+    this.#changes = new Map()
+    changes.forEach((value, row) => {
+      if (isChangeRow(row)) return
+      this.#changes.set(row, value)
+      changes.delete(row)
+    })
     this.#engine.commit(changes, position)
   }
 

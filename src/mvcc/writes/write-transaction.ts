@@ -17,7 +17,7 @@ import {
 } from '../reads/key-reader.js'
 import { Refusal } from '../refusal.js'
 import type { RowCache } from '../rows/row-cache.js'
-import { changeRow, encodeTombstone, isTombstone } from '../rows/rows.js'
+import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
 import type { Stage } from './stage.js'
 
@@ -183,7 +183,7 @@ export class WriteTransaction implements KeyReader {
 
   #addTombstone(record: number): void {
     const { records } = this.#parts.index
-    this.#add(KeyValue.fromEncoded(encodeTombstone(records.key(record))))
+    this.#add(tombstoneOf(records.key(record)))
   }
 
   #add(change: KeyValue): void {

@@ -267,10 +267,10 @@ describe('the index of keys', () => {
     )
   })
 
-  test('knows each of a hundred thousand versions of one key, and forgets them', () => {
+  test('knows each of a million versions of one key, and forgets them', () => {
     const index = new KeyIndex()
     const key = bytes('hot')
-    const changes = 100_000
+    const changes = 2_000_002
     for (let main = 2; main < changes; main += 2)
       index.put(key, { main, sub: 0, lease: 0n, valueBytes: 1 })
     const record = index.find(key)
@@ -284,7 +284,7 @@ describe('the index of keys', () => {
     expect(replacedBytes).toBe(24_999 * versionCost(3, 1))
     while (index.canSweep(50_000)) index.sweep(50_000, 1000, () => {})
     while (index.canForget(50_000)) index.forget(50_000, 1000)
-    expect(index.past.size).toBe(24_999)
+    expect(index.past.size).toBe(999_999 - 24_999)
     expect(index.past.replacedBytesAt(50_000)).toBe(replacedBytes)
     expect(index.past.main(index.versionAt(record, 50_001))).toBe(50_000)
   })
