@@ -35,6 +35,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     ...longJobSteps(keys),
     ...putSteps(keys, ''),
     compactionStep(keys),
+    ...rewrittenRangeSteps(keys),
     ...putSteps(keys, ', behind a compaction'),
     watchStep(Math.min(mostWatchers, keys)),
     metricsStep(Math.min(mostWatchers, keys)),
@@ -84,6 +85,16 @@ function rangeSteps(keys: number): DataStep[] {
     .flatMap(({ size, connections }) => connections.map((each) => repeatedRangeStep(size, each)))
   const counts = [1, 10].map((each) => rangeStep(keys, keys, true, each))
   return [...scattered, ...repeated, ...counts]
+}
+
+/** The keys were loaded in their order, and put again in another one: now neighbouring keys lie far apart on the disk. */
+function rewrittenRangeSteps(keys: number): DataStep[] {
+  return [10, 1_000]
+    .filter((size) => size <= keys)
+    .map((size) => {
+      const name = `range of ${count(size)} keys, written far apart, ${plural(10)}`
+      return rangesStep(name, { keys, size, countOnly: false }, 10)
+    })
 }
 
 function repeatedRangeStep(size: number, connections: number): DataStep {
