@@ -1,5 +1,5 @@
 import { CancelSource } from '../base/cancel-signal.js'
-import { MetastoreError } from '../base/errors.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Engine } from '../engine/engine.js'
 
 /** What the sweeper asks of the state it cleans. */
@@ -16,7 +16,7 @@ const changesPerTurn = 256
 const turnsPerFlush = 16
 /** Space is given back when the rows removed since the last time make up this part of all, */
 const wastePart = 0.25
-/** and are worth the work: a few of LevelDB's tables. */
+/** and are worth the work. */
 const leastWasteBytes = 8 * 1024 * 1024
 
 /**
@@ -30,6 +30,7 @@ export class Sweeper {
   #running: Promise<void> | undefined
   readonly #stop = new CancelSource()
   #wasteBytes = 0
+  #isPostponed = false
 
   /** `nextTurn` lets other work of the process go on. */
   constructor(engine: Engine, target: SweepTarget, nextTurn: () => Promise<void>) {
@@ -38,8 +39,13 @@ export class Sweeper {
     this.#nextTurn = nextTurn
   }
 
+  /** Whether a long read has kept the last sweep from giving space back. The next sweep tries again. */
+  get isPostponed(): boolean {
+    return this.#isPostponed
+  }
+
   /**
-   * Resolves when all that is compacted by now is removed, and its space given back.
+   * Resolves when all that is compacted by now is removed, and its space given back unless {@link isPostponed}.
    * @throws MetastoreError `server-stopped` when closed before, `no-space`, `disk-failed`,
    *   `data-corrupt`
    */
@@ -59,6 +65,7 @@ export class Sweeper {
   }
 
   async #run(): Promise<void> {
+    this.#isPostponed = false
     // The engine measures behind its answer: asked now, it knows by the end.
     this.#engine.sizes()
     for (let turn = 1; this.#target.canSweep; turn++) {
@@ -75,8 +82,14 @@ export class Sweeper {
     const threshold = wastePart * this.#engine.sizes().totalBytes
     if (this.#wasteBytes < Math.max(threshold, leastWasteBytes)) return
     this.#mustGoOn()
-    this.#wasteBytes = 0
-    await this.#engine.reclaim({ gte: '', lt: undefined }, this.#stop)
+    try {
+      await this.#engine.reclaim({ gte: '', lt: undefined }, this.#stop)
+      this.#wasteBytes = 0
+    } catch (error) {
+      this.#mustGoOn()
+      if (!hasCode(error, 'request-timed-out')) throw error
+      this.#isPostponed = true
+    }
   }
 
   #mustGoOn(): void {

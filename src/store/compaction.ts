@@ -34,7 +34,7 @@ export class Compactions {
     this.#parts = parts
     this.#sweeper = new Sweeper(parts.engine, parts.state.keyValues, parts.nextTurn)
     this.#stopAutomatic = this.#startAutomatic()
-    parts.state.onCompacted(() => this.#sweepBehind())
+    parts.state.onCompacted(() => void this.#sweepBehind())
   }
 
   /** See {@link Store.compact}. */
@@ -83,11 +83,14 @@ export class Compactions {
     }
   }
 
-  #sweepBehind(): void {
-    this.#sweeper.sweep().catch((error: unknown) => {
+  async #sweepBehind(): Promise<void> {
+    try {
+      do await this.#sweeper.sweep()
+      while (this.#sweeper.isPostponed)
+    } catch (error) {
       if (hasCode(error, 'server-stopped')) return
       this.#parts.onBackgroundError('removing compacted revisions', error)
-    })
+    }
   }
 }
 

@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
+import { type Clock, systemClock } from '../../src/base/clock.js'
 import { LevelEngine } from '../../src/engine/index.js'
 import { createLevelDatabase } from '../../src/engine/level/level-database.js'
 import { between } from '../../src/engine/level/space-reclaimer.js'
+import { FakeClock } from '../support/fake-clock.js'
 import { readAll, TemporaryFolders } from '../support/level-engine.js'
 
 const folders = new TemporaryFolders()
@@ -17,16 +19,19 @@ const value = Buffer.alloc(500, 'v')
 const name = (index: number) => `key/with/a/common/start/${String(index).padStart(6, '0')}`
 
 /** Opens an engine. Its reclaiming steps are counted, and can be made to wait. */
-async function openCounting() {
+async function openCounting(clock: Clock = systemClock) {
   const folder = await folders.make()
   const steps = { begun: 0, underWay: 0, most: 0, hold: undefined as Promise<void> | undefined }
+  let compactAll = async () => {}
   const engine = await LevelEngine.open({
     folder,
+    clock,
     writeBufferSizeBytes: 1024 * 1024,
     reclaimStepBytes: 512 * 1024,
     createDatabase: (location, tuning) => {
       const database = createLevelDatabase(location, tuning)
       const compactRange = database.compactRange.bind(database)
+      compactAll = () => compactRange('', '\uffff')
       const counted = async (from: string, to: string) => {
         steps.begun++
         steps.most = Math.max(steps.most, ++steps.underWay)
@@ -37,7 +42,7 @@ async function openCounting() {
       return Object.assign(database, { compactRange: counted })
     },
   })
-  return { engine, folder, steps }
+  return { engine, folder, steps, compactAll }
 }
 
 /** Writes many rows, and by default deletes all but every hundredth of them. */
@@ -69,6 +74,38 @@ describe('reclaiming disk space', () => {
     expect(await sizeOf(folder)).toBeLessThan(before / 5)
     expect((await readAll(engine)).size).toBe(rowCount / 100)
     expect(steps.most).toBe(1)
+    await engine.close()
+  })
+
+  test('waits for a view that shows deleted rows, also if LevelDB has moved them to its last level', async () => {
+    const { engine, folder, compactAll } = await openCounting()
+    await fillAndDelete(engine, [1])
+    const view = engine.view()
+    await fillAndDelete(engine, [100])
+    await compactAll()
+    const before = await sizeOf(folder)
+    const reclaiming = engine.reclaim(everything)
+    await compactAll()
+    expect(view.get(name(1))).toEqual(value)
+    view.close()
+    await reclaiming
+    expect(await sizeOf(folder)).toBeLessThan(before / 5)
+    expect((await readAll(engine)).size).toBe(rowCount / 100)
+    await engine.close()
+  })
+
+  test('gives up, and rewrites nothing, if an older view stays open', async () => {
+    const clock = new FakeClock()
+    const { engine, steps } = await openCounting(clock)
+    engine.view()
+    const onRefused = vi.fn()
+    engine.reclaim(everything).catch(onRefused)
+    await vi.waitUntil(() => {
+      clock.advance(30_000)
+      return onRefused.mock.calls.length > 0
+    }, 60_000)
+    expect(onRefused.mock.lastCall).toMatchObject([{ code: 'request-timed-out' }])
+    expect(steps.begun).toBe(0)
     await engine.close()
   })
 

@@ -1,10 +1,13 @@
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
+import { MetastoreError } from '../../src/base/errors.js'
+import { MemoryEngine } from '../../src/engine/index.js'
 import type { Store } from '../../src/store/index.js'
 import { openMemberStore } from '../support/member-store.js'
 import { bytes, refusal } from '../support/requests.js'
 import { waitFor } from '../support/wait-for.js'
 
+let engine: MemoryEngine
 let store: Store
 let troubles: unknown[]
 /** Sweeping waits for it. */
@@ -16,8 +19,9 @@ beforeEach(async () => {
   pause = new Promise((resolve) => {
     goOn = resolve
   })
+  engine = new MemoryEngine()
   store = await openMemberStore(
-    { nextTurn: () => pause, onBackgroundError: (_what, error) => troubles.push(error) },
+    { engine, nextTurn: () => pause, onBackgroundError: (_what, error) => troubles.push(error) },
     { onFatal: (error) => troubles.push(error) },
   )
   for (const value of ['1', '2', '3']) await store.put({ key: bytes('a'), value: bytes(value) })
@@ -64,6 +68,16 @@ test('a physical compaction that the end of the store cuts short is not answered
   goOn()
   expect(await physical).toBe('server-stopped')
   await closing
+})
+
+test('space that a long read holds is given back later, and a physical compaction is answered before', async () => {
+  const reclaim = vi.spyOn(engine, 'reclaim')
+  reclaim.mockRejectedValueOnce(new MetastoreError('request-timed-out'))
+  const put = { key: bytes('a'), value: Buffer.alloc(1024 * 1024) }
+  for (let time = 0; time < 10; time++) await store.put(put)
+  goOn()
+  await store.compact({ revision: store.header().revision, physical: true })
+  await waitFor('a second try', () => reclaim.mock.calls.length === 2)
 })
 
 test('defragmenting answers, to each who asks', async () => {

@@ -1,7 +1,7 @@
 import type { ByteString } from '../../base/bytes.js'
-import type { CancelSignal } from '../../base/cancel-signal.js'
-import { type Clock, systemClock } from '../../base/clock.js'
-import { invariant, type MetastoreError } from '../../base/errors.js'
+import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
+import { type Clock, pause, systemClock } from '../../base/clock.js'
+import { invariant, MetastoreError } from '../../base/errors.js'
 import {
   closedError,
   type Engine,
@@ -44,6 +44,9 @@ export interface LevelEngineOptions extends Partial<LevelTuning> {
 const defaultMaxOverlayBytes = 64 * 1024 * 1024
 /** Verifying them takes about 0.1 s. */
 const defaultVerifiedAtOpenBytes = 64 * 1024 * 1024
+/** How long {@link Engine.reclaim} waits for older views, and how often it looks whether they are closed. */
+const maxViewWaitMs = 30_000
+const viewCheckMs = 50
 
 /**
  * Measured with 300,000 commits of four rows each. With compression, the folder takes a third of the space, but commits
@@ -64,6 +67,7 @@ export const defaultTuning: LevelTuning = {
 export class LevelEngine implements Engine {
   readonly kind = 'level'
   readonly #database: LevelDatabase
+  readonly #clock: Clock
   readonly #checksum: RowChecksum
   readonly #writer: BatchWriter
   readonly #verifier: TableVerifier
@@ -92,15 +96,20 @@ export class LevelEngine implements Engine {
     options: LevelEngineOptions,
   ) {
     this.#database = database
+    this.#clock = options.clock ?? systemClock
     this.#checksum = checksum
     this.#verifier = verifier
     this.#snapshot = new SharedSnapshot(database, checksum)
-    this.#folderSize = new FolderSize(database, options.folder, options.clock ?? systemClock)
-    this.#reclaimer = new SpaceReclaimer(database, options.reclaimStepBytes)
+    this.#folderSize = new FolderSize(database, options.folder, this.#clock)
+    this.#reclaimer = new SpaceReclaimer(
+      database,
+      (changes) => this.#write(changes),
+      options.reclaimStepBytes,
+    )
     this.#maxOverlayBytes = options.maxOverlayBytes ?? defaultMaxOverlayBytes
     this.#position = last.position
     this.#durablePosition = last.position
-    this.#writer = new BatchWriter(database, checksum, last, options.clock ?? systemClock, {
+    this.#writer = new BatchWriter(database, checksum, last, this.#clock, {
       onStart: () => this.#batchStarted(),
       onDurable: (position, durationMs) => {
         options.onBatchWritten?.(durationMs)
@@ -195,8 +204,9 @@ export class LevelEngine implements Engine {
     await this.#writer.flush()
   }
 
-  async reclaim(range: RowRange, signal?: CancelSignal): Promise<void> {
+  async reclaim(range: RowRange, signal: CancelSignal = new CancelSource()): Promise<void> {
     await this.flush()
+    await this.#untilViewsClose(signal)
     await this.#reclaimer.reclaim(range.gte, range.lt ?? internalPrefix, signal)
   }
 
@@ -226,6 +236,22 @@ export class LevelEngine implements Engine {
       })
     }
     await this.close()
+  }
+
+  /** Waits for the views that are open now: LevelDB keeps the deleted rows that they show. */
+  async #untilViewsClose(signal: CancelSignal): Promise<void> {
+    const views = [...this.#views]
+    const deadlineMs = this.#clock.nowMs() + maxViewWaitMs
+    while (views.some((view) => this.#views.has(view))) {
+      if (signal.aborted) throw new MetastoreError('request-canceled')
+      if (this.#clock.nowMs() >= deadlineMs) throw new MetastoreError('request-timed-out')
+      await pause(this.#clock, viewCheckMs, signal)
+    }
+  }
+
+  #write(changes: RowChanges): Promise<void> {
+    this.commit(changes, this.#position)
+    return this.flush()
   }
 
   #viewClosed(view: LevelView): void {

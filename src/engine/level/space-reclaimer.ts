@@ -4,7 +4,7 @@ import type { ByteString } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import { closedError, type EngineSizes } from '../engine.js'
+import { closedError, type EngineSizes, type RowChanges } from '../engine.js'
 import { TaskQueue } from '../scan-scheduling.js'
 import { internalPrefix } from './batch-writer.js'
 import { type LevelDatabase, readFailure } from './level-database.js'
@@ -13,6 +13,14 @@ import { type LevelDatabase, readFailure } from './level-database.js'
 const comparedBytes = 6
 /** Bytes of tables that are rewritten in one step. It takes about a second, for which a cancellation has to wait. */
 const defaultStepBytes = 64 * 1024 * 1024
+/** A step consists of about so many parts, each of them much smaller than a table. */
+const partsPerStep = 32
+
+/** A part of a range of rows. It begins where the one before it ends. */
+interface Part {
+  readonly end: ByteString
+  readonly bytes: number
+}
 
 /**
  * Frees the disk space of deleted and replaced rows. For this, LevelDB has to rewrite the tables that hold them. It does
@@ -20,19 +28,34 @@ const defaultStepBytes = 64 * 1024 * 1024
  */
 export class SpaceReclaimer {
   readonly #database: LevelDatabase
+  readonly #write: (changes: RowChanges) => Promise<void>
   readonly #stepBytes: number
   readonly #tasks = new TaskQueue()
   #closed = false
 
-  constructor(database: LevelDatabase, stepBytes = defaultStepBytes) {
+  /** `write` resolves when the changes are in LevelDB. */
+  constructor(
+    database: LevelDatabase,
+    write: (changes: RowChanges) => Promise<void>,
+    stepBytes = defaultStepBytes,
+  ) {
+    this.#write = write
     this.#database = database
     this.#stepBytes = stepBytes
   }
 
   /** @throws MetastoreError `request-canceled`, `server-stopped`, `disk-failed` */
   async reclaim(low: ByteString, high: ByteString, signal?: CancelSignal): Promise<void> {
+    const parts = await this.#partsOf(low, high)
+    // LevelDB rewrites a table of its last level only to merge a newer change into it. So each part gets one: the
+    // deletion of a row that cannot exist.
+    await this.#write(new Map(parts.map(({ end }) => [end + internalPrefix, undefined])))
     let from = low
-    for await (const to of this.#stepsOf(low, high)) {
+    let bytesInStep = 0
+    for (const { end: to, bytes } of parts) {
+      bytesInStep += bytes
+      if (bytesInStep < this.#stepBytes && to !== high) continue
+      bytesInStep = 0
       await this.#tasks.run(async () => {
         if (this.#closed) throw closedError('engine')
         if (signal?.aborted === true) throw new MetastoreError('request-canceled')
@@ -48,24 +71,13 @@ export class SpaceReclaimer {
     await this.#tasks.run(async () => {})
   }
 
-  /** Cuts the range into steps of about the same number of bytes, and yields the end of each. */
-  async *#stepsOf(low: ByteString, high: ByteString): AsyncGenerator<ByteString> {
-    const parts = [{ low, high }]
-    let bytesInStep = 0
-    for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
-      if (this.#closed) throw closedError('engine')
-      const bytes = await this.#database.approximateSize(part.low, part.high).catch(rejectRead)
-      const fits = bytesInStep + bytes <= this.#stepBytes
-      const middle = fits ? undefined : between(part.low, part.high)
-      if (middle === undefined) {
-        bytesInStep += bytes
-        if (bytesInStep < this.#stepBytes / 2 && parts.length > 0) continue
-        bytesInStep = 0
-        yield part.high
-      } else {
-        parts.push({ low: middle, high: part.high }, { low: part.low, high: middle })
-      }
-    }
+  /** Halves the range until its parts are small enough. */
+  async #partsOf(low: ByteString, high: ByteString): Promise<Part[]> {
+    if (this.#closed) throw closedError('engine')
+    const bytes = await this.#database.approximateSize(low, high).catch(rejectRead)
+    const middle = bytes <= this.#stepBytes / partsPerStep ? undefined : between(low, high)
+    if (middle === undefined) return [{ end: high, bytes }]
+    return [...(await this.#partsOf(low, middle)), ...(await this.#partsOf(middle, high))]
   }
 }
 
