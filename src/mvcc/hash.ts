@@ -67,6 +67,8 @@ export async function hashOfCompaction(
 ): Promise<StateHash> {
   const { revision: hashRevision, previousRevision: compactedRevision } = compaction
   const scan = new ChangeHash(reader, hashRevision, compactedRevision, pause)
+  // It may have to wait for other hashes. A scan that has begun would keep LevelDB from deleting files meanwhile.
+  await pause()
   const { hash } = await scan.run(hashRevision)
   return { hash, hashRevision, revision, compactedRevision }
 }

@@ -100,8 +100,8 @@ describe('reclaiming disk space', () => {
     engine.view()
     const onRefused = vi.fn()
     engine.reclaim(everything).catch(onRefused)
-    await vi.waitUntil(() => {
-      clock.advance(30_000)
+    await vi.waitUntil(async () => {
+      await clock.advance(30_000)
       return onRefused.mock.calls.length > 0
     }, 60_000)
     expect(onRefused.mock.lastCall).toMatchObject([{ code: 'request-timed-out' }])
