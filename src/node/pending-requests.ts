@@ -20,7 +20,7 @@ export class PendingRequest<T> implements Linked {
     readonly sizeBytes: number,
     /** By the node's clock. */
     public deadlineMs: number,
-    private readonly signal: CancelSignal | undefined,
+    private signal: CancelSignal | undefined,
     private readonly fulfill: (value: T) => void,
     private readonly fail: (error: Error) => void,
   ) {
@@ -55,6 +55,8 @@ export class PendingRequest<T> implements Linked {
     this.settled = true
     this.owner.delete(this)
     this.signal?.removeEventListener('abort', this)
+    // The log keeps proposals for some time, and a signal leads to its call and connection.
+    this.signal = undefined
     return true
   }
 }

@@ -335,6 +335,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   leaderFailed = false
   payload: Buffer
   private readonly submitDeadlineMs: number
+  private readonly onlyInTerm: number | undefined
 
   constructor(
     owner: PendingRequestOwner,
@@ -342,7 +343,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     public attachment: unknown,
     nowMs: number,
     private readonly timeoutMs: number,
-    private readonly options: ProposeOptions,
+    options: ProposeOptions,
     fulfill: (value: unknown) => void,
     fail: (error: Error) => void,
   ) {
@@ -350,6 +351,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     const sizeBytes = payload.length + proposalOverheadBytes
     super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
     this.submitDeadlineMs = submitDeadlineMs
+    this.onlyInTerm = options.onlyInTerm
     this.payload = payload
   }
 
@@ -361,7 +363,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   /** Whether this member may submit it in this term: a caller can ask for one term only. */
   mayBeSubmitted(term: number, leads: boolean): boolean {
-    const only = this.options.onlyInTerm
+    const only = this.onlyInTerm
     return only === undefined || (leads && only === term)
   }
 

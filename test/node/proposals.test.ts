@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors.js'
+import { reachableFrom } from '../support/reachable-from.js'
 import { codeOf, never, startLeader, startNode, TestTransport } from '../support/test-node.js'
 import { RaftGroup } from './raft-group.js'
 
@@ -18,6 +19,14 @@ test('a proposal resolves with the response of the state machine', async () => {
   expect(await clock.complete(node.propose(payload, attachment))).toBe('done')
   expect(seen).toEqual([attachment, 2, 1])
   expect(node.pendingCount).toBe(0)
+})
+
+test('an applied proposal, which the log keeps, lets go of the signal of its call', async () => {
+  const { node, clock, machine } = await startLeader()
+  const signal = new CancelSource()
+  machine.onEntry = (entry) => entry.respond(entry)
+  const entry = await clock.complete(node.propose(payload, undefined, { signal }))
+  expect(reachableFrom({ entry }, new Set([signal]))).toBe(false)
 })
 
 test('a proposal rejects with the error of the state machine', async () => {
