@@ -74,7 +74,7 @@ export interface ReceivedState extends StoredState {
 }
 
 const defaultRowCacheBytes = 64 * 1024 * 1024
-/** A row that is removed, beside key and value: names, numbers, checksum (bytes). An estimate. */
+/** A row, beside key and value: names, numbers, checksum (bytes). An estimate. */
 const rowOverheadBytes = 48
 
 /**
@@ -328,6 +328,12 @@ export class KeyValueState implements History, SweepTarget {
       this.#index.canSweep(compactedRevision, deletionsBefore) ||
       this.#index.canForget(this.#forgettable)
     )
+  }
+
+  /** See {@link SweepTarget.rowBytes}. */
+  get rowBytes(): number {
+    const { changes, bytes } = this.#index.known
+    return bytes + (changes + this.leases.size) * 2 * rowOverheadBytes
   }
 
   /** See {@link SweepTarget.sweep}. */

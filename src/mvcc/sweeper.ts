@@ -6,6 +6,8 @@ import type { Engine } from '../engine/engine.js'
 export interface SweepTarget {
   /** Whether there is something to remove that nobody can read any more. */
   readonly canSweep: boolean
+  /** An estimate of what its rows take in the engine, rather too high than too low. */
+  readonly rowBytes: number
   /** Removes at most `limit` changes; answers how many bytes their rows took. */
   sweep(limit: number): number
 }
@@ -29,7 +31,7 @@ export class Sweeper {
   readonly #nextTurn: () => Promise<void>
   #running: Promise<void> | undefined
   readonly #stop = new CancelSource()
-  #wasteBytes = 0
+  #wasteBytes: number
   #isPostponed = false
 
   /** `nextTurn` lets other work of the process go on. */
@@ -37,6 +39,8 @@ export class Sweeper {
     this.#engine = engine
     this.#target = target
     this.#nextTurn = nextTurn
+    // The last run may have stopped before it gave the space back.
+    this.#wasteBytes = Math.max(engine.sizes().inUseBytes - target.rowBytes, 0)
   }
 
   /** Whether a long read has kept the last sweep from giving space back. The next sweep tries again. */

@@ -194,10 +194,14 @@ export interface Store {
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
   /**
    * A `physical` one is answered when what it made unreadable is gone from this member and its space
-   * given back; the others do so in their own time. If an older read goes on for another 30 s, the space follows later.
+   * given back; the others do so in their own time. It waits for older reads for a minute at most;
+   * then the space follows later.
    */
   compact(request: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse>
-  /** Gives unused space back to the disk, of this member only. Reads and writes go on beside it. */
+  /**
+   * Gives unused space back to the disk, of this member only. Reads and writes go on beside it.
+   * @throws MetastoreError `request-timed-out` if a read that began before it goes on for another 30 s
+   */
   defragment(options?: CallOptions): Promise<void>
   leaseGrant(
     request: Partial<LeaseGrantRequest>,

@@ -60,6 +60,16 @@ describe('replacing all rows', () => {
     expect(await afterCrash(folder)).toEqual({ position: 91, rows: rowsNow })
   })
 
+  test('ends the reclaiming of the old rows without an error', async () => {
+    const engine = await filled(await folders.make())
+    const view = engine.view()
+    const reclaiming = engine.reclaim({ gte: '', lt: undefined })
+    await engine.replaceBy(await finished(engine))
+    view.close()
+    await expect(reclaiming).resolves.toBeUndefined()
+    await engine.close()
+  })
+
   test('works with a database that is in the root of the folder', async () => {
     const folder = await folders.make()
     const plain = await LevelEngine.open({ folder })

@@ -140,8 +140,8 @@ describe('giving space back', () => {
   /** Removes three changes of a mebibyte in each round; answers how often space was given back. */
   async function givenBack(rounds: number, totalBytes: number): Promise<number[]> {
     const driven = await Driven.on(new RecordingEngine())
-    driven.engine.totalBytes = totalBytes
     const sweeper = driven.sweeper()
+    driven.engine.totalBytes = totalBytes
     await driven.apply(put)
     const counts: number[] = []
     for (let round = 0; round < rounds; round++) {
@@ -155,6 +155,17 @@ describe('giving space back', () => {
   test('follows when the rows removed are a quarter of all', async () => {
     const counts = await givenBack(6, 60 * mebibyte)
     expect([counts[2], counts[5]]).toEqual([0, 1])
+  })
+
+  test.each([
+    [40, 1],
+    [21, 0],
+  ])('after a start with 20 MiB of rows in %i MiB is done %i times', async (totalMib, times) => {
+    const driven = await Driven.on(new RecordingEngine())
+    await driven.apply(...Array.from({ length: 20 }, () => put))
+    driven.engine.totalBytes = totalMib * mebibyte
+    await driven.sweeper().sweep()
+    expect(driven.engine.reclaimed).toHaveLength(times)
   })
 
   test('waits until it is worth the work', async () => {

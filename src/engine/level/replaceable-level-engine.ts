@@ -108,8 +108,14 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     return this.#current.flush()
   }
 
-  reclaim(range: RowRange, signal?: CancelSignal): Promise<void> {
-    return this.#current.reclaim(range, signal)
+  async reclaim(range: RowRange, signal?: CancelSignal): Promise<void> {
+    const engine = this.#current
+    try {
+      await engine.reclaim(range, signal)
+    } catch (error) {
+      // A database that was replaced meanwhile is removed as a whole.
+      if (engine === this.#current) throw error
+    }
   }
 
   async replacement(): Promise<EngineReplacement> {
