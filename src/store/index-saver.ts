@@ -26,52 +26,29 @@ const defaultLeastChanges = 20_000
 /** Pauses are so many times as long as the last save took, so that large stores spend little of their time on it. */
 const pausePerSave = 10
 
-/** A start reads one row in the time that it takes to save so many keys. */
-const keysPerRow = 10
-
-/** Saves the index of keys now and then, so that the next start has few rows to read. */
-export class IndexSaver {
-  readonly #parts: IndexSaverParts
-  readonly #leastChanges: number
-  readonly #task: BackgroundTask
-
-  constructor(parts: IndexSaverParts) {
-    this.#parts = parts
-    this.#leastChanges = parts.saving.leastChanges ?? defaultLeastChanges
-    this.#task = new BackgroundTask((closing) => this.#run(closing))
-  }
-
-  /** Gives up a save that is under way. Idempotent. */
-  close(): Promise<void> {
-    return this.#task.close()
-  }
-
-  /** To be called after {@link close}. Saves once more, if the next start gains more time than that takes. */
-  async saveAtStop(): Promise<void> {
-    const { unsavedChanges, keyCount } = this.#parts.state.keyValues
-    if (unsavedChanges < Math.max(this.#leastChanges, keyCount / keysPerRow)) return
-    await this.#save(() => true)
-  }
-
-  async #run(closing: CancelSignal): Promise<void> {
-    const { state, saving, clock } = this.#parts
-    const { intervalMs = defaultIntervalMs } = saving
+/** Saves the index of keys now and then, so that the next start has few rows to read. Closing gives up a save under way. */
+export function startIndexSaver(parts: IndexSaverParts): BackgroundTask {
+  const { state, saving, clock } = parts
+  const { intervalMs = defaultIntervalMs, leastChanges = defaultLeastChanges } = saving
+  return new BackgroundTask(async (closing) => {
     for (let tookMs = 0; ; ) {
       await pause(clock, Math.max(intervalMs, tookMs * pausePerSave), closing)
       if (closing.aborted) return
-      if (state.keyValues.unsavedChanges < this.#leastChanges) continue
+      if (state.keyValues.unsavedChanges < leastChanges) continue
       const startedMs = clock.nowMs()
-      await this.#save(() => !closing.aborted)
+      await save(parts, closing)
       tookMs = clock.nowMs() - startedMs
     }
-  }
+  })
+}
 
-  async #save(goesOn: () => boolean): Promise<void> {
-    const { state, nextTurn, onBackgroundError } = this.#parts
-    try {
-      await state.keyValues.saveIndex(nextTurn, goesOn)
-    } catch (error) {
-      onBackgroundError('saving the index of keys', error)
-    }
+async function save(
+  { state, nextTurn, onBackgroundError }: IndexSaverParts,
+  closing: CancelSignal,
+): Promise<void> {
+  try {
+    await state.keyValues.saveIndex(nextTurn, () => !closing.aborted)
+  } catch (error) {
+    onBackgroundError('saving the index of keys', error)
   }
 }

@@ -1,3 +1,4 @@
+import type { BackgroundTask } from '../base/background-task.js'
 import type { Clock } from '../base/clock.js'
 import type { Random } from '../base/random.js'
 import type { ReplaceableEngine } from '../engine/index.js'
@@ -10,7 +11,7 @@ import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { ClusterService, encodeRemoval } from './cluster.js'
 import { type CompactionRetention, Compactions } from './compaction.js'
-import { IndexSaver, type IndexSaving } from './index-saver.js'
+import { type IndexSaving, startIndexSaver } from './index-saver.js'
 import { type LeaseService, startLeases } from './leases/lease-service.js'
 import type { MemberLimits } from './member-rules.js'
 import { type MemberInfo, Members, MemberVersions, type StaticMember } from './members.js'
@@ -213,9 +214,9 @@ function connect(
   })
 }
 
-function saveIndex(options: OpenStoreOptions, state: ReplicatedState): IndexSaver | undefined {
+function saveIndex(options: OpenStoreOptions, state: ReplicatedState): BackgroundTask | undefined {
   const { indexSaving: saving, clock, nextTurn, onBackgroundError } = options
-  return saving && new IndexSaver({ state, saving, clock, nextTurn, onBackgroundError })
+  return saving && startIndexSaver({ state, saving, clock, nextTurn, onBackgroundError })
 }
 
 interface ClusterParts {

@@ -1,3 +1,4 @@
+import type { BackgroundTask } from '../base/background-task.js'
 import type { ByteShare } from '../base/byte-budget.js'
 import { anonymous, program } from '../base/caller.js'
 import type { Clock } from '../base/clock.js'
@@ -50,7 +51,6 @@ import type { AuthService } from './auth/auth-service.js'
 import { Changes } from './changes.js'
 import type { ClusterService } from './cluster.js'
 import type { Compactions } from './compaction.js'
-import type { IndexSaver } from './index-saver.js'
 import type { LeaseService } from './leases/lease-service.js'
 import { readLeased } from './leases/leased-keys.js'
 import { Alarms, Downgrades, Hashes, Snapshots } from './maintenance.js'
@@ -79,7 +79,7 @@ export interface ReplicatedStoreParts {
   readonly proposer: Proposer
   readonly leases: LeaseService
   readonly compactions: Compactions
-  readonly indexSaver: IndexSaver | undefined
+  readonly indexSaver: BackgroundTask | undefined
   readonly members: Members
   readonly versions: MemberVersions
   readonly publisher: SelfPublisher
@@ -112,7 +112,6 @@ export class ReplicatedStore implements Store {
   readonly #alarms: Alarms
   readonly #downgrades: Downgrades
   readonly #snapshots: Snapshots
-  #closing: Promise<void> | undefined
 
   constructor(parts: ReplicatedStoreParts) {
     this.#parts = parts
@@ -360,12 +359,7 @@ export class ReplicatedStore implements Store {
     this.#parts.node.halt()
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close()
-    return this.#closing
-  }
-
-  async #close(): Promise<void> {
+  async close(): Promise<void> {
     this.#parts.publisher.close()
     this.#leases.close()
     this.cluster.close()
@@ -374,12 +368,8 @@ export class ReplicatedStore implements Store {
     this.#rangeStreams.close()
     await this.#parts.indexSaver?.close()
     await Promise.all([this.auth.close(), this.#hashes.close(), this.#compactions.close()])
-    const { node, engine, indexSaver } = this.#parts
-    // After a failure, what is in memory may be wrong.
-    const hasFailed = node.status().state === 'unknown' || engine.failure !== undefined
-    await node.close()
-    if (!hasFailed) await indexSaver?.saveAtStop()
-    await engine.close()
+    await this.#parts.node.close()
+    await this.#parts.engine.close()
   }
 
   readonly #checkTxn = (txn: TxnRequest): void => checkTxn(txn, this.#parts.maxTxnOperations)
