@@ -534,9 +534,11 @@ class ClusterWait {
 
   constructor(options: ClusterWaitOptions) {
     this.#options = options
-    const timeout = AbortSignal.timeout(options.timeoutMs)
+    // Node 20 may collect an AbortSignal.timeout inside AbortSignal.any as garbage, and then it never aborts.
+    const timeout = new AbortController()
+    systemClock.schedule(options.timeoutMs, () => timeout.abort())
     const { signal } = options
-    this.#ended = signal === undefined ? timeout : AbortSignal.any([signal, timeout])
+    this.#ended = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
   }
 
   /** Answers true when a leader is known and this member has applied what was committed; false after the timeout. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { ClusterProcesses } from '../support/cluster-processes.js'
+import { ClusterProcesses, clusterFlags, takeSeats } from '../support/cluster-processes.js'
+import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
 
@@ -76,6 +77,19 @@ test('a member that is alone of three serves after the time it was given to wait
   expect(tookMs).toBeGreaterThan(1000)
   expect(answer.process.output).toContain('timed out waiting for the cluster')
   expect(await clients.read(alone, 'key', { serializable: true })).toBe('value')
+})
+
+test('the wait for the cluster also ends when garbage is collected meanwhile', async () => {
+  await using folder = await temporaryFolder('quorum')
+  const seats = await takeSeats(folder.path)
+  const [alone] = seats
+  if (alone === undefined) throw new Error('no member')
+  await using member = await startMember({
+    ...{ engine: 'memory', name: alone.name, dataDirectory: alone.dataDirectory },
+    flags: [...clusterFlags(alone, seats), '--wait-cluster-ready-timeout', '1s'],
+    nodeFlags: ['--expose-gc', '--import', 'data:text/javascript,setInterval(gc, 300).unref()'],
+  })
+  expect(member.process.output).toContain('timed out waiting for the cluster')
 })
 
 interface Timed<T> {
