@@ -111,6 +111,10 @@ test.each(harm)(
       const id = await memberIdOf(clients, leader, stopped)
       return id !== undefined && id !== idBefore
     })
+    await waitFor('it knows that it has a vote', async () => {
+      const answer = await clients.of(stopped).unary(MaintenanceService.status, {})
+      return 'response' in answer && !answer.response.isLearner
+    })
     await clients.agreedHash(cluster.seats)
     expect(await clients.read(stopped, 'k')).toBe(wanted)
     expect(await membersInAlarm(clients, leader)).toEqual([])

@@ -44,9 +44,9 @@ test('a leader that closes hands over, and comes back from its data', async () =
   if (leader === undefined || other === undefined) throw new Error('no leader')
   const { term } = leader.store.getRaftStatus()
   await leader.close()
-  const status = other.store.getRaftStatus()
-  expect(others.map(({ store }) => store.getRaftStatus().nodeId)).toContain(status.leaderId)
-  expect(status.term).toBe(term + 1)
+  // The third member may not have heard of the successor yet.
+  const statuses = others.map(({ store }) => store.getRaftStatus())
+  expect(statuses.filter(({ state }) => state === 'leader')).toMatchObject([{ term: term + 1 }])
   await other.store.put({ key: Buffer.from('key'), value: Buffer.from('later') })
 
   const again = await start(names[servers.indexOf(leader)] ?? '')

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TopicsService, WatchService } from '../../src/api/generated/services.js'
 import { prefixRange } from '../../src/base/bytes.js'
 import { EventType, ReadRequest, WatchCreateRequest, WatchRequest } from '../../src/wire/index.js'
+import { waitFor } from '../support/wait-for.js'
 import { TopicsCluster } from './topics-cluster.js'
 
 let cluster: TopicsCluster
@@ -119,7 +120,10 @@ test('R22: a watch brings the changes of a topic in order, and can be resumed on
 
 test('R23: every member answers what topics there are', async () => {
   for (const name of ['list1', 'list2', 'list3']) await cluster.at('a').create(name, 1, 1)
+  const revisionAt = (name: string) => cluster.members.member(name).store.header().revision
+  const created = revisionAt('a')
   for (const name of ['a', 'b', 'c']) {
+    await waitFor(`${name} has caught up`, () => revisionAt(name) >= created)
     const { topics, more } = await cluster.at(name).list('list1', 1)
     expect([topics.map((topic) => topic.name), more]).toEqual([['list2'], true])
     expect((await cluster.at(name).list('list2')).topics.map((topic) => topic.name)).toContain(

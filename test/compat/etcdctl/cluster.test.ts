@@ -36,8 +36,10 @@ const pages: readonly Page[] = [
   {
     name: 'endpoint status --cluster',
     dialsUrls: true,
-    run: async (one) => {
+    run: async (one, _all, endpoints) => {
       await one.run(['put', 'key', 'value'])
+      // Status and hash are each member's own. After a linearizable read it has the put.
+      for (const endpoint of endpoints) await new Etcdctl(endpoint).run(['get', 'key'])
       for (const format of formats) {
         await one.run(['endpoint', 'status', '--cluster', '-w', format])
       }
