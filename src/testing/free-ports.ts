@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 
 /**
@@ -8,12 +9,15 @@ import { createServer } from 'node:net'
 const firstPort = 10_000
 const endPort = 32_000
 const maxAttempts = 100
+/** Each claim takes a file descriptor, so only the latest are kept. */
+const maxClaims = 64
+const claims: Socket[] = []
 
-/** Finds a port of the loopback interface on which nobody listens. */
+/** Finds a port of the loopback interface on which nobody listens, and which no process has got from here lately. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const port = randomInt(firstPort, endPort)
-    if (await isFree(port)) return port
+    if ((await claim(port)) && (await isFree(port))) return port
   }
   throw new Error('no free port')
 }
@@ -23,6 +27,25 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>()
   while (ports.size < count) ports.add(await freePort())
   return [...ports]
+}
+
+/**
+ * A port looks free until its server has started, and again during a restart. So the UDP port of the same number is
+ * held as a sign for tests that run at the same time. False: somebody else holds it.
+ */
+function claim(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4').unref()
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => {
+      socket.close()
+      // A sandbox may forbid UDP.
+      resolve(code !== 'EADDRINUSE')
+    })
+    socket.bind({ port, address: '127.0.0.1', exclusive: true }, () => {
+      if (claims.push(socket) > maxClaims) claims.shift()?.close()
+      resolve(true)
+    })
+  })
 }
 
 function isFree(port: number): Promise<boolean> {
