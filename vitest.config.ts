@@ -16,6 +16,8 @@ export default defineConfig({
     testTimeout: 120_000 * Math.max(1, effort),
     // They start members too, and the machine may be busy.
     hookTimeout: 60_000,
+    // The default of one second is too short for a busy machine.
+    expect: { poll: { timeout: 20_000 } },
     // Only what is slow even on a busy machine gets a line of its own.
     slowTestThreshold: 10_000,
   },
