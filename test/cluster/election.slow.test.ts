@@ -16,8 +16,12 @@ test('exactly one of three leads, all agree on it, and another when it is gone',
   const leader = await clients.agreedLeader(cluster.seats, electionTimeoutMs)
   const { term } = await clients.leadership(leader)
   await cluster.kill(leader)
-  // The old leader is missed after one to two election timeouts, and then elected is within one more.
-  const successor = await clients.agreedLeader(cluster.running, 3 * electionTimeoutMs)
+  const killedMs = performance.now()
+  const successor = await clients.agreedLeader(cluster.running)
+  const tookMs = performance.now() - killedMs
   expect(successor).not.toBe(leader)
-  expect((await clients.leadership(successor)).term).toBeGreaterThan(term)
+  const elections = (await clients.leadership(successor)).term - term
+  expect(elections).toBeGreaterThan(0)
+  // Votes may be split. Each election begins within two election timeouts, and the last ends within one more.
+  expect(tookMs).toBeLessThan((2 * elections + 1) * electionTimeoutMs)
 })
