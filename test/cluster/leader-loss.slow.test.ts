@@ -8,8 +8,11 @@ import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 import { type AnsweredPut, UniquePuts } from './unique-puts.js'
 
-/** How often the leader is killed; the long form is METASTORE_LEADER_KILLS=10. */
-const kills = Number(process.env.METASTORE_LEADER_KILLS ?? '1')
+/**
+ * How often the leader is killed; the long form is METASTORE_LEADER_KILLS=10. With fewer than three, one split vote
+ * would decide the median.
+ */
+const kills = Number(process.env.METASTORE_LEADER_KILLS ?? '3')
 const longestMedianMs = 3000
 const electionTimeoutMs = 1000
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
