@@ -30,10 +30,10 @@ export interface LevelTuning {
 }
 
 /**
- * A read from a table that is not open is many times slower, and with LevelDB's own 2 MiB the open ones would hold only
- * 2 GiB. Tables from the write buffer have this size anyway; the sync of larger ones would make the log wait longer.
+ * A read from a table that is not open is several times slower, and 1,000 open ones of this size hold 4 GiB. The log has
+ * to wait while a table is synced: with 16 MiB, the slowest puts beside a compaction take twice as long.
  */
-const tableBytes = 16 * 1024 * 1024
+const tableBytes = 4 * 1024 * 1024
 
 /** Creates the object. {@link openLevelDatabase} then has to open it at once, or it opens by itself. */
 export function createLevelDatabase(folder: string, tuning: LevelTuning): LevelDatabase {

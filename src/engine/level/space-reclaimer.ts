@@ -11,8 +11,8 @@ import { type LevelDatabase, readFailure } from './level-database.js'
 
 /** Two keys are compared by so many bytes after those that they share. A number can hold six exactly. */
 const comparedBytes = 6
-/** Bytes of tables that are rewritten in one step. It takes about a second, for which a cancellation has to wait. */
-const defaultStepBytes = 64 * 1024 * 1024
+/** Bytes of tables that are rewritten in one step. It takes less than a second, for which a cancellation has to wait. */
+const defaultStepBytes = 32 * 1024 * 1024
 /** A step consists of about so many parts, each of them much smaller than a table. */
 const partsPerStep = 32
 
