@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { createSocket, type Socket } from 'node:dgram'
+import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
+import { systemClock } from '../base/clock.js'
 
 /**
  * These ports are below those that operating systems use for outgoing connections. So no connection takes a port before
@@ -9,9 +10,8 @@ import { createServer } from 'node:net'
 const firstPort = 10_000
 const endPort = 32_000
 const maxAttempts = 100
-/** Each claim takes a file descriptor, so only the latest are kept. */
-const maxClaims = 64
-const claims: Socket[] = []
+/** Enough for a server to start on a busy machine. */
+const claimMs = 30_000
 
 /** Finds a port of the loopback interface on which nobody listens, and which no process has got from here lately. */
 export async function freePort(): Promise<number> {
@@ -30,7 +30,7 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /**
- * A port looks free until its server has started, and again during a restart. So the UDP port of the same number is
+ * A port looks free until its server has started. So the UDP port of the same number is
  * held as a sign for tests that run at the same time. False: somebody else holds it.
  */
 function claim(port: number): Promise<boolean> {
@@ -42,7 +42,7 @@ function claim(port: number): Promise<boolean> {
       resolve(code !== 'EADDRINUSE')
     })
     socket.bind({ port, address: '127.0.0.1', exclusive: true }, () => {
-      if (claims.push(socket) > maxClaims) claims.shift()?.close()
+      systemClock.schedule(claimMs, () => socket.close())
       resolve(true)
     })
   })
