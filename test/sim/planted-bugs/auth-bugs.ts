@@ -42,7 +42,7 @@ export const authBugs: readonly PlantedBug[] = [
     effect: 'a member that starts, or gets a snapshot, knows no users and roles',
     members: 3,
     scenario: { auth: true },
-    inject: () => patch(AuthTable.prototype, 'load', () => function* () {}),
+    inject: () => patch(AuthTable.prototype, 'replace', () => function* () {}),
   },
   {
     name: 'read checked before it waits',
