@@ -3,11 +3,11 @@ import { AuthTable } from '../../../src/mvcc/auth/auth-table.js'
 import type { CallOptions } from '../../../src/store/index.js'
 import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { HubStream } from '../../../src/watch/watch-stream.js'
-import type { Command, RangeRequest, RangeResponse } from '../../../src/wire/index.js'
+import type { RangeRequest, RangeResponse } from '../../../src/wire/index.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'
 
-type Admit = (this: AuthTable, reader: unknown, command: Command) => Generator
+type Admit = AuthTable['admit']
 type Range = (
   this: ReplicatedStore,
   request: Partial<RangeRequest>,
@@ -20,7 +20,7 @@ export const authBugs: readonly PlantedBug[] = [
     effect: 'whatever is in the log is done, whoever asked for it',
     members: 3,
     scenario: { auth: true },
-    inject: () => patch(AuthTable.prototype, 'admit', () => function* () {}),
+    inject: () => patch(AuthTable.prototype, 'admit', () => () => {}),
   },
   {
     name: 'rights of the proposal',
@@ -29,10 +29,10 @@ export const authBugs: readonly PlantedBug[] = [
     scenario: { auth: true },
     inject: () =>
       patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
-        return function* (reader, command) {
+        return function (this: AuthTable, command, keysOfLease) {
           const { authRevision = 0 } = command.header ?? {}
           if (authRevision === 0 || authRevision === this.revision) {
-            yield* admit.call(this, reader, command)
+            admit.call(this, command, keysOfLease)
           }
         }
       }),
@@ -42,7 +42,7 @@ export const authBugs: readonly PlantedBug[] = [
     effect: 'a member that starts, or gets a snapshot, knows no users and roles',
     members: 3,
     scenario: { auth: true },
-    inject: () => patch(AuthTable.prototype, 'replace', () => function* () {}),
+    inject: () => patch(AuthTable.prototype, 'replace', () => () => {}),
   },
   {
     name: 'read checked before it waits',
