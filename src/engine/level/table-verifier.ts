@@ -1,9 +1,10 @@
-import { type FileHandle, open, readdir, stat } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { emptyBuffer } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError, messageOf } from '../../base/errors.js'
+import { type FileHandle, systemFileSystem } from '../../base/file-system.js'
 
 /** While the engine is in use, so much is verified between two pauses. That takes about 2 % of the time. */
 const stepBytes = 2 * 1024 * 1024
@@ -59,7 +60,10 @@ export class TableVerifier {
     }
   }
 
-  /** Verifies the next bytes, at least so many. @throws MetastoreError `data-corrupt` */
+  /**
+   * Goes on with the tables until `sizeBytes` more are verified, or all of them.
+   * @throws MetastoreError `data-corrupt`
+   */
   async verify(sizeBytes: number): Promise<void> {
     for (let bytes = 0; bytes < sizeBytes && !this.#isDone; ) {
       const slice = await this.#slices.next()
@@ -88,7 +92,7 @@ export class TableVerifier {
     for (const { name, identity } of this.#tables.toReversed()) {
       let file: FileHandle | undefined
       try {
-        file = await open(join(this.#folder, name))
+        file = await systemFileSystem.open(join(this.#folder, name), 'read')
         yield* verifyTable(file)
       } catch (cause) {
         // LevelDB may have removed the table, or may be writing another one with its name.
@@ -113,7 +117,7 @@ export class TableVerifier {
  * @throws MetastoreError `data-corrupt`, and the errors of the operating system
  */
 async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
-  const footerAt = (await file.stat()).size - footerBytes
+  const footerAt = (await file.size()) - footerBytes
   if (footerAt < 0) throw damaged('the table has no footer')
   const footer = await read(file, footerAt, footerAt + footerBytes)
   if (footer.readBigUInt64LE(footerBytes - 8) !== magic)
@@ -168,9 +172,8 @@ function endOf({ offset, size }: BlockHandle): number {
 }
 
 async function read(file: FileHandle, start: number, end: number): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafeSlow(end - start)
-  const { bytesRead } = await file.read(bytes, 0, bytes.length, start)
-  if (bytesRead < bytes.length) throw damaged('the table ends too soon')
+  const bytes = await file.read(end - start, start)
+  if (bytes.length < end - start) throw damaged('the table ends too soon')
   return bytes
 }
 
