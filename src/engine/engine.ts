@@ -110,7 +110,7 @@ export interface Engine {
  * A new set of rows, which is filled while the engine goes on with its present ones, and then takes their place. Who
  * made it discards it, also after an error.
  */
-export interface EngineReplacement extends Pick<Engine, 'get' | 'view'> {
+export interface EngineReplacement extends Pick<Engine, 'view'> {
   /**
    * Adds rows. A row replaces an earlier one with the same key. Wait for the promise before the next call.
    * @throws MetastoreError `no-space`, `disk-failed`

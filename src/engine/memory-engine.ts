@@ -117,10 +117,6 @@ class MemoryReplacement implements EngineReplacement {
     this.#finished = true
   }
 
-  get(key: ByteString): Buffer | undefined {
-    return this.#rows.get(key, undefined)
-  }
-
   view(): EngineView {
     return this.#makeView(this.#rows)
   }

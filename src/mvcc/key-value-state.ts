@@ -74,8 +74,10 @@ export interface ReceivedState extends StoredState {
 }
 
 const defaultRowCacheBytes = 64 * 1024 * 1024
-/** A row, beside key and value: names, numbers, checksum (bytes). An estimate. */
+/** The bytes that a row usually takes on the disk in addition to its key and value. */
 const rowOverheadBytes = 48
+/** The same for a row with large revisions and a lease. */
+const maxRowOverheadBytes = 96
 
 /**
  * The replicated state: a function of the log, over an engine. `apply` stages what an entry changes;
@@ -333,7 +335,7 @@ export class KeyValueState implements History, SweepTarget {
   /** See {@link SweepTarget.rowBytes}. */
   get rowBytes(): number {
     const { changes, bytes } = this.#index.known
-    return bytes + (changes + this.leases.size) * 2 * rowOverheadBytes
+    return bytes + (changes + this.leases.size) * maxRowOverheadBytes
   }
 
   /** See {@link SweepTarget.sweep}. */

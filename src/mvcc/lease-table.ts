@@ -31,7 +31,9 @@ export class LeaseTable {
   /** Sets the listener. It is told of all present leases at once, and of every change from now on. */
   listen(listener: LeaseListener): void {
     this.#listener = listener
-    this.replace([...this.#leases.values()])
+    for (const { id, ttlSeconds, remainingSeconds } of this.#leases.values()) {
+      listener.granted(id, ttlSeconds, remainingSeconds)
+    }
   }
 
   /** Puts these leases in the place of all others. */

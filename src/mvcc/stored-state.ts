@@ -19,7 +19,7 @@ import {
   subOf,
 } from './rows/rows.js'
 
-/** What any entry may change, and readers see only after the commit. */
+/** The applied index, the revisions and the quota after an entry. Readers see them once the entry is committed. */
 export interface Progress extends Meta {
   readonly quota: SetQuota
 }
@@ -85,7 +85,7 @@ export async function recoverChanges(
   }
 }
 
-/** Notes the row of a change in the index of keys, where all earlier ones are. */
+/** Adds a stored change to the index of keys. Changes have to be added in the order of their revisions. */
 export function indexChange(index: KeyIndex, row: Row): void {
   const { key, createRevision, version, lease, valueBytes } = KeyValue.fromEncoded(row.value)
   const main = mainOf(row.key)

@@ -10,7 +10,7 @@ import { systemClock } from '../base/clock.js'
 const firstPort = 10_000
 const endPort = 32_000
 const maxAttempts = 100
-/** Enough for a server to start on a busy machine. */
+/** How long a port is kept from other tests. By then its server listens, also on a busy machine. */
 const claimMs = 30_000
 
 /** Finds a port of the loopback interface on which nobody listens, and which no process has got from here lately. */

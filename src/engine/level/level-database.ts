@@ -30,8 +30,8 @@ export interface LevelTuning {
 }
 
 /**
- * A read from a table that is not open is several times slower, and 1,000 open ones of this size hold 4 GiB. The log has
- * to wait while a table is synced: with 16 MiB, the slowest puts beside a compaction take twice as long.
+ * The size of one table file. LevelDB keeps 1,000 tables open and reads the others slowly, so tables should be large.
+ * But puts wait for the disk while a new table is synced, so they should be small.
  */
 const tableBytes = 4 * 1024 * 1024
 

@@ -277,10 +277,6 @@ class LevelReplacement implements EngineReplacement {
     })
   }
 
-  get(key: ByteString): Buffer | undefined {
-    return this.#finished.get(key)
-  }
-
   view(): EngineView {
     return this.#finished.view()
   }

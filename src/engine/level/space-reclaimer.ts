@@ -47,8 +47,8 @@ export class SpaceReclaimer {
   /** @throws MetastoreError `request-canceled`, `server-stopped`, `disk-failed` */
   async reclaim(low: ByteString, high: ByteString, signal?: CancelSignal): Promise<void> {
     const parts = await this.#partsOf(low, high)
-    // LevelDB rewrites a table of its last level only to merge a newer change into it. So each part gets one: the
-    // deletion of a row that cannot exist.
+    // LevelDB leaves the tables of its last level alone, unless a newer write falls into their range of keys. So one
+    // write is made in each part. It deletes a row that does not exist, and so changes no data.
     await this.#write(new Map(parts.map(({ end }) => [end + internalPrefix, undefined])))
     let from = low
     let bytesInStep = 0

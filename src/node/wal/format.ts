@@ -148,13 +148,7 @@ interface FrameHeader {
   readonly payloadChecksum: number
 }
 
-/** What the checksums of a segment's frames depend on. */
-export interface FrameKey {
-  /** A random start value, so that no value of a client can look like a frame. */
-  readonly salt: number
-}
-
-function checksum(bytes: Buffer, { salt }: FrameKey, start: number, end: number) {
+function checksum(bytes: Buffer, salt: number, start: number, end: number) {
   return crc32(bytes.subarray(start, end), salt)
 }
 
@@ -171,28 +165,23 @@ export function beginFrame(writer: ByteWriter): void {
 }
 
 /** Completes the frame, which is then in `writer.view()`. */
-export function endFrame(
-  writer: ByteWriter,
-  key: FrameKey,
-  position: number,
-  synced: number,
-): void {
+export function endFrame(writer: ByteWriter, salt: number, position: number, synced: number): void {
   const payloadBytes = writer.length - frameHeaderBytes
   writer.zeros(frameBytes(payloadBytes) - writer.length - endMarkBytes)
-  const payloadChecksum = checksum(writer.view(), key, frameHeaderBytes, writer.length)
+  const payloadChecksum = checksum(writer.view(), salt, frameHeaderBytes, writer.length)
   writer.uint32(endMark)
   writer.uint32At(0, frameMark)
   writer.uint32At(4, position)
   writer.uint32At(8, synced)
   writer.uint32At(12, payloadBytes)
   writer.uint32At(16, payloadChecksum)
-  writer.uint32At(20, checksum(writer.view(), key, 0, 20))
+  writer.uint32At(20, checksum(writer.view(), salt, 0, 20))
 }
 
 /** The frame header at the start of `bytes`; undefined if there is none with a valid checksum. */
-export function parseFrameHeader(bytes: Buffer, key: FrameKey): FrameHeader | undefined {
+export function parseFrameHeader(bytes: Buffer, salt: number): FrameHeader | undefined {
   if (bytes.length < frameHeaderBytes || bytes.readUInt32LE(0) !== frameMark) return undefined
-  if (checksum(bytes, key, 0, 20) !== bytes.readUInt32LE(20)) return undefined
+  if (checksum(bytes, salt, 0, 20) !== bytes.readUInt32LE(20)) return undefined
   return {
     position: bytes.readUInt32LE(4),
     synced: bytes.readUInt32LE(8),
@@ -202,15 +191,11 @@ export function parseFrameHeader(bytes: Buffer, key: FrameKey): FrameHeader | un
 }
 
 /** The payload of a complete frame; undefined if any part of it is damaged. */
-export function framePayload(
-  frame: Buffer,
-  header: FrameHeader,
-  key: FrameKey,
-): Buffer | undefined {
+export function framePayload(frame: Buffer, header: FrameHeader, salt: number): Buffer | undefined {
   const end = frame.length - endMarkBytes
   if (frame.length !== frameBytes(header.payloadBytes)) return undefined
   if (frame.readUInt32LE(end) !== endMark) return undefined
-  if (checksum(frame, key, frameHeaderBytes, end) !== header.payloadChecksum) return undefined
+  if (checksum(frame, salt, frameHeaderBytes, end) !== header.payloadChecksum) return undefined
   return frame.subarray(frameHeaderBytes, frameHeaderBytes + header.payloadBytes)
 }
 
@@ -229,13 +214,13 @@ export type Damage =
  * write has zeros where a sector or its end is missing, and no frame after it. Everything else is
  * corruption.
  */
-export function classifyDamage(rest: Buffer, position: number, key: FrameKey): Damage {
-  const later = findLaterFrame(rest, position, key)
+export function classifyDamage(rest: Buffer, position: number, salt: number): Damage {
+  const later = findLaterFrame(rest, position, salt)
   if (later !== undefined) {
     const reason = `it was on the disk before the write at offset ${later} began`
     return { kind: 'corrupt', reason }
   }
-  const header = parseFrameHeader(rest, key)
+  const header = parseFrameHeader(rest, salt)
   const valid = header !== undefined && header.position === position
   const bytes = valid ? frameBytes(header.payloadBytes) : frameHeaderBytes
   if (bytes > rest.length) {
@@ -246,10 +231,10 @@ export function classifyDamage(rest: Buffer, position: number, key: FrameKey): D
 }
 
 /** The offset of a valid frame after the damaged one; undefined if there is none. */
-function findLaterFrame(rest: Buffer, position: number, key: FrameKey): number | undefined {
+function findLaterFrame(rest: Buffer, position: number, salt: number): number | undefined {
   let at = rest.indexOf(frameMarkBytes, 1)
   while (at !== -1) {
-    const header = parseFrameHeader(rest.subarray(at, at + frameHeaderBytes), key)
+    const header = parseFrameHeader(rest.subarray(at, at + frameHeaderBytes), salt)
     if (header !== undefined && header.position === position + at) return header.position
     at = rest.indexOf(frameMarkBytes, at + 1)
   }

@@ -162,20 +162,20 @@ class SegmentReader {
     const { path, header } = this.segment
     const rest = await this.handle.read(header.segmentBytes - end, end)
     if (isZero(rest)) return { end, tornTail: undefined, lastFrame }
-    const damage = classifyDamage(rest, end, header)
+    const damage = classifyDamage(rest, end, header.salt)
     if (damage.kind === 'corrupt') throw this.corrupt(damage.reason)
     return { end, tornTail: { file: path, offset: end }, lastFrame }
   }
 
   /** Reads the frame at the position. Returns false if there is no valid one. */
   private async readFrame(): Promise<boolean> {
-    const { header: key } = this.segment
+    const { salt } = this.segment.header
     const start = await this.file.read(this.position, frameHeaderBytes)
-    const header = parseFrameHeader(start, key)
+    const header = parseFrameHeader(start, salt)
     if (header === undefined || header.position !== this.position) return false
     const bytes = frameBytes(header.payloadBytes)
     const frame = await this.file.read(this.position, bytes)
-    const payload = framePayload(frame, header, key)
+    const payload = framePayload(frame, header, salt)
     if (payload === undefined) return false
     let problem: string | undefined
     try {

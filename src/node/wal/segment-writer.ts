@@ -117,7 +117,7 @@ export class SegmentWriter {
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
     if (sizeBytes > this.room) await this.startSegment(before, sizeBytes)
-    endFrame(frame, this.current.header, this.position, this.position)
+    endFrame(frame, this.current.header.salt, this.position, this.position)
     const { clock, onSynced } = this.options
     const startedMs = clock?.nowMs() ?? 0
     await this.current.handle.writeSynced(frame.view(), this.position)

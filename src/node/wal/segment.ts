@@ -8,7 +8,6 @@ import type { LoggedConfiguration } from '../log-storage.js'
 import {
   ByteReader,
   ByteWriter,
-  type FrameKey,
   putConfiguration,
   putHardState,
   takeConfiguration,
@@ -47,7 +46,9 @@ const headerUnitBytes = 4096
  * The header of a segment. It has all that is needed to start from this segment when older ones are
  * removed.
  */
-export interface SegmentHeader extends FrameKey {
+export interface SegmentHeader {
+  /** A random start value for the checksums of frames, so that no value of a client can look like a frame. */
+  readonly salt: number
   readonly groupId: bigint
   readonly memberId: bigint
   /** Counts segments from 1 without gaps. It is also the file's name. */

@@ -243,10 +243,6 @@ export class SimulatedReplacement implements EngineReplacement {
     await this.inner.finish(position)
   }
 
-  get(key: string): Buffer | undefined {
-    return this.inner.get(key)
-  }
-
   view(): EngineView {
     return this.inner.view()
   }
