@@ -8,7 +8,7 @@ export {
   type StateContents,
 } from './contents.js'
 export type { StateHash } from './hash.js'
-export { KeyValueState, type KeyValueStateOptions, type ReceivedState } from './key-value-state.js'
+export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
 export type { Lease, LeaseListener } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'
 export type { History, HistoryChunk, HistoryReadOptions, RevisionEvents } from './reads/history.js'
@@ -25,7 +25,7 @@ export {
 } from './release.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
-export { encodeRows, restoreRows } from './snapshot.js'
+export { encodeRows, type ReceivedState } from './snapshot.js'
 export type { Pause } from './steps.js'
 export { Sweeper, type SweepTarget } from './sweeper.js'
 export type { ApplyOutcome, CommandResponse, Compaction } from './writes/commands.js'

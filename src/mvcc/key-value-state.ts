@@ -37,7 +37,7 @@ import { type Release, requireVersion, thisRelease } from './release.js'
 import { RowCache } from './rows/row-cache.js'
 import { changeRow, encodeMeta, metaRow, quotaRow, requiredVersionRow } from './rows/rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
-import { type ReceivedRows, restoreRows } from './snapshot.js'
+import { type ReceivedRows, type ReceivedState, receiveState } from './snapshot.js'
 import { storedBytes } from './space.js'
 import { type Pause, runSteps, type Steps } from './steps.js'
 import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
@@ -66,11 +66,6 @@ export interface KeyValueStateOptions {
   readonly indexFolder?: IndexFolder | undefined
   /** What this program is. Default: what it is; another one is for tests of members that differ. */
   readonly release?: Release | undefined
-}
-
-/** A snapshot whose rows are stored beside the present ones. */
-export interface ReceivedState extends StoredState {
-  readonly index: KeyIndex
 }
 
 const defaultRowCacheBytes = 64 * 1024 * 1024
@@ -128,9 +123,8 @@ export class KeyValueState implements History, SweepTarget {
    * Stores a snapshot in `replacement`. This state stays as it is until {@link install}.
    * @throws as {@link open}, and what the replacement and the pieces throw
    */
-  async receive(replacement: EngineReplacement, rows: ReceivedRows): Promise<ReceivedState> {
-    const index = await restoreRows(replacement, rows)
-    return { ...(await readStoredState(replacement, this.#release)), index }
+  receive(replacement: EngineReplacement, rows: ReceivedRows): Promise<ReceivedState> {
+    return receiveState(replacement, rows, this.#release)
   }
 
   /**

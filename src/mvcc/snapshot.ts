@@ -1,7 +1,8 @@
 import { emptyBuffer } from '../base/bytes.js'
-import { MetastoreError } from '../base/errors.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
 import type { EngineReplacement, EngineView, Row } from '../engine/engine.js'
 import { KeyIndex } from './key-index/key-index.js'
+import type { Release } from './release.js'
 import { readRows } from './rows/row-reader.js'
 import {
   changeRow,
@@ -11,7 +12,7 @@ import {
   savedIndexRow,
   snapshotMetadataRow,
 } from './rows/rows.js'
-import { indexChange } from './stored-state.js'
+import { indexChange, readStoredState, type StoredState } from './stored-state.js'
 
 const chunkBytes = 1024 * 1024
 /** Room for the last row of a piece, which may make it longer than planned. */
@@ -44,32 +45,59 @@ export interface ReceivedRows {
   readonly metadata?: Buffer | undefined
 }
 
+/** A snapshot whose rows are stored beside the present ones. */
+export interface ReceivedState extends StoredState {
+  readonly index: KeyIndex
+}
+
 /**
- * Fills a state beside the present one, and finishes it. Answers the index of its keys, which is made on the way,
- * so that no row has to be read again.
- * @throws MetastoreError `data-corrupt`, and what the replacement and the pieces throw
+ * Fills `replacement` with the rows, and finishes it. The index of keys is made on the way, so that no row has to be read
+ * again.
+ * @throws MetastoreError as {@link readStoredState}, and what the replacement and the pieces throw
  */
-export async function restoreRows(
+export async function receiveState(
   replacement: EngineReplacement,
   { index, chunks, metadata }: ReceivedRows,
-): Promise<KeyIndex> {
+  release: Release,
+): Promise<ReceivedState> {
   const keys = new KeyIndex()
-  let lastKey = ''
-  for await (const chunk of chunks) {
-    const rows = decodeRows(chunk)
-    for (const [key, value] of rows) {
-      if (key <= lastKey)
-        throw new MetastoreError('data-corrupt', 'the rows of a snapshot are not in order')
-      lastKey = key
-      if (isChangeRow(key)) indexChange(keys, { key, value })
-    }
+  let unreadable: MetastoreError | undefined
+  for await (const rows of decodeChunks(chunks)) {
+    unreadable ??= indexChanges(keys, rows)
     await replacement.add(rows)
   }
   if (metadata !== undefined) {
     await replacement.add(new Map([[snapshotMetadataRow, metadata]]))
   }
   await replacement.finish(index)
-  return keys
+  // The version is checked first: a change of a newer program is unreadable here, but not damaged.
+  const stored = await readStoredState(replacement, release)
+  if (unreadable !== undefined) throw unreadable
+  return { ...stored, index: keys }
+}
+
+async function* decodeChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Map<string, Buffer>> {
+  let lastKey = ''
+  for await (const chunk of chunks) {
+    const rows = decodeRows(chunk)
+    for (const key of rows.keys()) {
+      if (key <= lastKey)
+        throw new MetastoreError('data-corrupt', 'the rows of a snapshot are not in order')
+      lastKey = key
+    }
+    yield rows
+  }
+}
+
+/** Answers an error if one of the changes cannot be read. */
+function indexChanges(keys: KeyIndex, rows: Map<string, Buffer>): MetastoreError | undefined {
+  try {
+    for (const [key, value] of rows) if (isChangeRow(key)) indexChange(keys, { key, value })
+    return undefined
+  } catch (cause) {
+    if (!hasCode(cause, 'malformed-message')) throw cause
+    return new MetastoreError('data-corrupt', 'a snapshot holds a damaged change', { cause })
+  }
 }
 
 /** Encodes rows one after the other into a buffer, which is then handed on. */

@@ -3,13 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Engine, LevelEngine, MemoryEngine } from '../../src/engine/index.js'
-import {
-  type ApplyOutcome,
-  encodeRows,
-  KeyValueState,
-  restoreRows,
-  Sweeper,
-} from '../../src/mvcc/index.js'
+import { type ApplyOutcome, encodeRows, KeyValueState, Sweeper } from '../../src/mvcc/index.js'
 import {
   Command,
   CompactionRequest,
@@ -252,7 +246,7 @@ export class StateHarness {
       const next = new MemoryEngine()
       const view = this.#engine.view()
       const replacement = await next.replacement()
-      await restoreRows(replacement, { index: this.#index, chunks: encodeRows(view) })
+      await this.#state.receive(replacement, { index: this.#index, chunks: encodeRows(view) })
       await next.replaceBy(replacement)
       view.close()
       await this.#engine.close()

@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/file-system.js'
 import { MemoryEngine, ReplaceableLevelEngine } from '../../src/engine/index.js'
+import { changeRow, requiredVersionRow } from '../../src/mvcc/rows/rows.js'
 import type { AppliedEntry } from '../../src/node/index.js'
 import { ReplicatedState } from '../../src/store/replicated-state.js'
 import {
@@ -233,4 +234,18 @@ test('a snapshot whose rows are not in order is refused', async () => {
   const state = await ReplicatedState.open(new MemoryEngine())
   const chunks = streamOf([...pieces, ...pieces])
   await expect(state.restore({ index: 2, term: 1, chunks })).rejects.toThrow('not in order')
+})
+
+test.each([
+  ['0.0.1', 'data-corrupt'],
+  ['99.0.0', 'program-too-old'],
+])('an unreadable change in a snapshot of version %s is refused as %s', async (version, code) => {
+  const engine = new MemoryEngine()
+  const source = await ReplicatedState.open(engine)
+  await source.apply([put(1)])
+  engine.commit(new Map([[changeRow(2, 0), Buffer.of(10, 255)]]), 1)
+  engine.commit(new Map([[requiredVersionRow, Buffer.from(version)]]), 1)
+  const state = await ReplicatedState.open(new MemoryEngine())
+  const chunks = streamOf(await piecesOf(source))
+  await expect(state.restore({ index: 1, term: 1, chunks })).rejects.toMatchObject({ code })
 })
