@@ -11,7 +11,7 @@ import {
   membersOf,
 } from '../raft/index.js'
 import type { LogStorage, RecoveredLog } from './log-storage.js'
-import { ProposalEncoder } from './proposals.js'
+import { envelopeOf, ProposalEncoder } from './proposals.js'
 
 export interface ForceNewClusterOptions {
   readonly memberId: MemberId
@@ -37,7 +37,9 @@ export async function forceNewCluster(
     ...(before.voters.includes(memberId)
       ? []
       : [change([{ kind: 'add-voter', id: memberId }], noContext)]),
-    ...others.map((id) => change([{ kind: 'remove', id }], encoder.encode(removalOf(id)))),
+    ...others.map((id) =>
+      change([{ kind: 'remove', id }], encoder.encode(envelopeOf(removalOf(id)))),
+    ),
   ]
   const last = recovered.entries.at(-1) ?? recovered.previous
   const term = recovered.hardState.term + 1

@@ -66,8 +66,8 @@ export class Proposals {
     return this.waiting.length > 0
   }
 
-  add(payload: Buffer, attachment: unknown, options: ProposeOptions): Promise<unknown> {
-    return this.admit(payload, attachment, options, (proposal) => this.waiting.push(proposal))
+  add(envelope: Envelope, attachment: unknown, options: ProposeOptions): Promise<unknown> {
+    return this.admit(envelope, attachment, options, (proposal) => this.waiting.push(proposal))
   }
 
   /**
@@ -77,11 +77,11 @@ export class Proposals {
   addChange(
     raft: Raft,
     changes: readonly MemberChange[],
-    payload: Buffer,
+    envelope: Envelope,
     attachment: unknown,
     options: ProposeOptions,
   ): Promise<unknown> {
-    return this.admit(payload, attachment, options, (proposal) => {
+    return this.admit(envelope, attachment, options, (proposal) => {
       const { term, role } = raft.status()
       if (!proposal.mayBeSubmitted(term, role === 'leader')) {
         proposal.refuse(new MetastoreError('not-leader'))
@@ -103,7 +103,7 @@ export class Proposals {
 
   /** Calls `submit` with the new proposal, unless there are too many. */
   private admit(
-    payload: Buffer,
+    envelope: Envelope,
     attachment: unknown,
     options: ProposeOptions,
     submit: (proposal: PendingProposal) => void,
@@ -111,14 +111,14 @@ export class Proposals {
     const { signal } = options
     const refusal = signal?.aborted
       ? writeCanceledError(signal.reason)
-      : this.pending.admissionError(payload.length + proposalOverheadBytes)
+      : this.pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
     if (refusal !== undefined) return Promise.reject(refusal)
     const timeoutMs = Math.min(options.timeoutMs ?? this.options.timeoutMs, this.options.timeoutMs)
     const nowMs = this.options.clock.nowMs()
     return new Promise((fulfill, fail) => {
       const proposal = new PendingProposal(
         this,
-        payload,
+        envelope,
         attachment,
         nowMs,
         timeoutMs,
@@ -295,7 +295,7 @@ export class Proposals {
 
   private encode(proposal: PendingProposal): Proposal {
     const { encoder } = this.options
-    const data = encoder.encode(proposal.payload)
+    const data = encoder.encode(proposal.envelope)
     proposal.counter = encoder.counter
     return { data, attachment: proposal }
   }
@@ -312,8 +312,9 @@ export const changeRefusals: Readonly<
   'change-invalid': 'too-few-started-members',
 }
 
-/** What a pending proposal counts for besides its payload. */
-const proposalOverheadBytes = 64
+/** What a pending proposal counts for besides its envelope. */
+const proposalOverheadBytes = 48
+const noEnvelope: Envelope = { bytes: emptyBuffer }
 /** The part of its timeout that a proposal may wait until it is submitted. */
 const submitShare = 5 / 7
 
@@ -333,13 +334,13 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   forwardedTerm: number | undefined = undefined
   /** The leader that it was submitted to has lost its leadership, so the proposal may be lost. */
   leaderFailed = false
-  payload: Buffer
+  envelope: Envelope
   private readonly submitDeadlineMs: number
   private readonly onlyInTerm: number | undefined
 
   constructor(
     owner: PendingRequestOwner,
-    payload: Buffer,
+    envelope: Envelope,
     public attachment: unknown,
     nowMs: number,
     private readonly timeoutMs: number,
@@ -348,16 +349,20 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     fail: (error: Error) => void,
   ) {
     const submitDeadlineMs = nowMs + timeoutMs * submitShare
-    const sizeBytes = payload.length + proposalOverheadBytes
+    const sizeBytes = envelope.bytes.length + proposalOverheadBytes
     super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
     this.submitDeadlineMs = submitDeadlineMs
     this.onlyInTerm = options.onlyInTerm
-    this.payload = payload
+    this.envelope = envelope
+  }
+
+  get payload(): Buffer {
+    return payloadOf(this.envelope.bytes)
   }
 
   /** Frees the payload when it was applied. The log keeps this object for some time. */
   releasePayload(): void {
-    this.payload = emptyBuffer
+    this.envelope = noEnvelope
     this.attachment = undefined
   }
 
@@ -375,6 +380,8 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   /** Called when the leader has refused or lost it. It waits for a leader again. */
   resetToWaiting(): void {
+    // The next attempt gets a new id. A message that is not sent yet may hold the old envelope, which has to keep its id.
+    this.envelope = envelopeOf(this.payload)
     this.isSubmitted = false
     this.forwardedTo = noMember
     this.forwardedTerm = undefined
@@ -465,7 +472,20 @@ class InFlightProposals {
  * The id of a proposal stands before its payload in the log. It tells a member which of its callers
  * waits for an entry: member id (8 bytes), run (4), counter (4).
  */
-const proposalIdBytes = 16
+export const proposalIdBytes = 16
+
+/** A payload with room for the id of its proposal, so that it becomes an entry without being copied. */
+export interface Envelope {
+  /** {@link proposalIdBytes} that the node overwrites, then the payload. */
+  readonly bytes: Buffer
+}
+
+/** Copies a payload into a new envelope. */
+export function envelopeOf(payload: Uint8Array): Envelope {
+  const bytes = Buffer.allocUnsafe(proposalIdBytes + payload.length)
+  bytes.set(payload, proposalIdBytes)
+  return { bytes }
+}
 
 export interface ProposalId {
   readonly memberId: MemberId
@@ -488,13 +508,12 @@ export class ProposalEncoder {
     this.id.writeUInt32LE(run, 8)
   }
 
-  encode(payload: Uint8Array): Buffer {
-    const data = Buffer.allocUnsafe(proposalIdBytes + payload.length)
+  /** Writes the next id into the envelope, which then is the data of an entry. */
+  encode({ bytes }: Envelope): Buffer {
     this.counter = (this.counter + 1) >>> 0
     this.id.writeUInt32LE(this.counter, 12)
-    data.set(this.id, 0)
-    data.set(payload, proposalIdBytes)
-    return data
+    bytes.set(this.id, 0)
+    return bytes
   }
 
   /** The counter of a proposal of this run of this member; undefined for all others. */

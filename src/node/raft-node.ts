@@ -29,10 +29,12 @@ import {
   type WaitOptions,
 } from './options.js'
 import {
+  type Envelope,
   isApplyingBehind,
   isOverloaded,
   ProposalEncoder,
   Proposals,
+  proposalIdBytes,
   proposalIdOf,
 } from './proposals.js'
 import { ForwardedReads, LinearizableReads } from './read-index.js'
@@ -84,19 +86,19 @@ export class RaftNode {
   /**
    * Proposes an entry. Every change of the replicated state goes through this method. It resolves
    * with the response of the state machine when a quorum has stored the entry and this member has
-   * applied it. The payload must not be empty, and must not be changed afterwards.
+   * applied it. The payload must not be empty. The envelope belongs to the node from now on.
    *
    * Rejects with the error of the state machine, or with `no-leader`, `not-leader`,
    * `leader-changed`, `leader-failed`, `too-many-requests`, `request-timed-out`,
    * `request-canceled`, `no-space` or `server-stopped`.
    */
-  propose(payload: Buffer, attachment: unknown, options: ProposeOptions = {}): Promise<unknown> {
-    invariant(payload.length > 0, 'a proposal has a payload')
+  propose(envelope: Envelope, attachment: unknown, options: ProposeOptions = {}): Promise<unknown> {
+    invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
     if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
     if (isOverloaded(this.raft.logStatus, this.settings.proposalLimits)) {
       return Promise.reject(new MetastoreError('too-many-requests'))
     }
-    const result = this.components.proposals.add(payload, attachment, options)
+    const result = this.components.proposals.add(envelope, attachment, options)
     this.components.loop.schedule()
     return result
   }
@@ -166,7 +168,7 @@ export class RaftNode {
   }
 
   /**
-   * Changes the members of the group, if this member leads. The state machine gets `payload` with the same entry, so
+   * Changes the members of the group, if this member leads. The state machine gets the payload with the same entry, so
    * that what it knows of the members never disagrees with Raft. Several changes take effect together, by joint
    * consensus.
    *
@@ -175,14 +177,14 @@ export class RaftNode {
    */
   changeMembers(
     changes: readonly MemberChange[],
-    payload: Buffer,
+    envelope: Envelope,
     attachment: unknown,
     options: ProposeOptions = {},
   ): Promise<unknown> {
-    invariant(payload.length > 0, 'a proposal has a payload')
+    invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
     if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
     const { proposals, loop } = this.components
-    const result = proposals.addChange(this.raft, changes, payload, attachment, options)
+    const result = proposals.addChange(this.raft, changes, envelope, attachment, options)
     loop.schedule()
     return result
   }

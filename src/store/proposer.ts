@@ -4,8 +4,14 @@ import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Engine } from '../engine/index.js'
 import type { AuthTable, CommandResponse } from '../mvcc/index.js'
-import type { MemberChange, ProposeOptions, RaftNode } from '../node/index.js'
-import { type ChangeMembers, Command, CommandHeader } from '../wire/index.js'
+import {
+  type Envelope,
+  type MemberChange,
+  type ProposeOptions,
+  proposalIdBytes,
+  type RaftNode,
+} from '../node/index.js'
+import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
 import type { MemberVersions } from './members.js'
 import type { Proposed, ReplicatedState } from './replicated-state.js'
 import type { CallOptions } from './store.js'
@@ -15,6 +21,9 @@ import type { CallOptions } from './store.js'
  * count them too, so that both servers accept and refuse exactly the same requests.
  */
 const encodingOverheadBytes = 13
+/** Small commands share buffers of this size. */
+const chunkBytes = 32 * 1024
+const roomForId = new Uint8Array(proposalIdBytes)
 
 /** For commands of the program itself. */
 export const allRights = CommandHeader.create({ allRights: true })
@@ -33,8 +42,8 @@ export interface ProposerParts {
 }
 
 /** The header, which names the user, is not counted: the limit is the same for all users. */
-function isTooLarge(payload: Buffer, { header }: Command, maxBytes: number): boolean {
-  const excessBytes = payload.length + encodingOverheadBytes - maxBytes
+function isTooLarge(envelope: Envelope, { header }: Command, maxBytes: number): boolean {
+  const excessBytes = envelope.bytes.length - proposalIdBytes + encodingOverheadBytes - maxBytes
   if (excessBytes <= 0) return false
   return header === undefined || excessBytes > CommandHeader.encode(header).length + 2
 }
@@ -46,6 +55,8 @@ function isTooLarge(payload: Buffer, { header }: Command, maxBytes: number): boo
 export class Proposer {
   readonly #parts: ProposerParts
   readonly #throttle: WriteThrottle
+  /** Entries stay in memory for a while. With the writer of all messages they would keep responses there too. */
+  readonly #writer = new Writer(chunkBytes)
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
@@ -109,13 +120,13 @@ export class Proposer {
     command.header = header
     const refusal = versions.refusalOf(command)
     if (refusal !== undefined) return Promise.reject(refusal)
-    const payload = Command.encode(command)
-    if (isTooLarge(payload, command, maxRequestBytes)) {
+    const envelope = this.#encode(command)
+    if (isTooLarge(envelope, command, maxRequestBytes)) {
       return Promise.reject(new MetastoreError('request-too-large'))
     }
     return this.#throttle.isOpen
-      ? this.#proposeNow(payload, command, options)
-      : this.#proposeLater(payload, command, options)
+      ? this.#proposeNow(envelope, command, options)
+      : this.#proposeLater(envelope, command, options)
   }
 
   /**
@@ -134,7 +145,7 @@ export class Proposer {
     const refusal = versions.refusalOf(command)
     if (refusal !== undefined) throw refusal
     const proposed: Proposed = { command, timing: undefined }
-    await node.changeMembers(changes, Command.encode(command), proposed, options)
+    await node.changeMembers(changes, this.#encode(command), proposed, options)
   }
 
   /** Refuses the writes that wait for the engine. Idempotent. */
@@ -142,22 +153,30 @@ export class Proposer {
     this.#throttle.close()
   }
 
+  #encode(command: Command): Envelope {
+    // Writers go from the end to the start.
+    const writer = this.#writer.begin()
+    Command.write(command, writer)
+    writer.raw(roomForId)
+    return { bytes: writer.finish() }
+  }
+
   #proposeNow<Response extends CommandResponse>(
-    payload: Buffer,
+    envelope: Envelope,
     command: Command,
     options: WriteOptions,
   ): Promise<Response> {
     const proposed: Proposed = { command, timing: options.timing }
-    return this.#parts.node.propose(payload, proposed, options) as Promise<Response>
+    return this.#parts.node.propose(envelope, proposed, options) as Promise<Response>
   }
 
   async #proposeLater<Response extends CommandResponse>(
-    payload: Buffer,
+    envelope: Envelope,
     command: Command,
     options: WriteOptions,
   ): Promise<Response> {
-    await abortable(this.#throttle.wait(payload.length), options.signal, writeCanceledError)
-    return this.#proposeNow(payload, command, options)
+    await abortable(this.#throttle.wait(envelope.bytes.length), options.signal, writeCanceledError)
+    return this.#proposeNow(envelope, command, options)
   }
 }
 

@@ -342,8 +342,8 @@ export class ReplicatedState implements StateMachine {
 }
 
 function commandOf(entry: AppliedEntry): Command | undefined {
-  if (entry.payload.length === 0) return undefined
   if (entry.attachment !== undefined) return (entry.attachment as Proposed).command
+  if (entry.payload.length === 0) return undefined
   return Command.decode(asBuffer(entry.payload))
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { PeerMessage } from '../../src/node/index.js'
+import { envelopeOf } from '../../src/node/index.js'
 import { CommitUpdateTimer } from '../../src/node/ready-loop.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { RaftGroup } from './raft-group.js'
@@ -27,7 +28,7 @@ test('followers hear of the commit of a single write at once', async () => {
   const { node } = await group.leader()
   for (let write = 0; write < 3; write++) {
     await group.clock.advance(1000)
-    await group.clock.complete(node.propose(Buffer.from(`${write}`), undefined))
+    await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
     const answeredMs = group.clock.nowMs()
     await group.settled()
     // A deferred update would take two milliseconds more.
@@ -39,11 +40,11 @@ test('followers hear of the commit of a single write at once', async () => {
 test('the commit of a write is sent with the next one when writes follow each other', async () => {
   const { group, updates } = await startCounting()
   const { node } = await group.leader()
-  await group.clock.complete(node.propose(Buffer.from('first'), undefined))
+  await group.clock.complete(node.propose(envelopeOf(Buffer.from('first')), undefined))
   await group.settled()
   const before = updates()
   for (let write = 0; write < 50; write++) {
-    await group.clock.complete(node.propose(Buffer.from(`${write}`), undefined))
+    await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
   }
   // Heartbeats repeat what has no response yet.
   expect(updates() - before).toBeLessThan(10)
@@ -58,10 +59,10 @@ test('a write that a follower forwards is applied there at once', async () => {
   const { node } = await group.leader()
   const [follower] = group.followers()
   for (let write = 0; write < 20; write++) {
-    await group.clock.complete(node.propose(Buffer.from(`${write}`), undefined))
+    await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
     const fromMs = group.clock.nowMs()
     await group.clock.complete(
-      follower?.node.propose(Buffer.from('x'), undefined) ?? Promise.reject(),
+      follower?.node.propose(envelopeOf(Buffer.from('x')), undefined) ?? Promise.reject(),
     )
     expect(group.clock.nowMs() - fromMs).toBeLessThan(5)
   }

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.js'
+import { envelopeOf } from '../../src/node/index.js'
 import { codeOf } from '../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
 import { SnapshotGroup } from './snapshot-group.js'
 
 function propose(group: RaftGroup, id: bigint, text: string, options = {}): Promise<unknown> {
-  return group.member(id).node.propose(Buffer.from(text), undefined, options)
+  return group.member(id).node.propose(envelopeOf(Buffer.from(text)), undefined, options)
 }
 
 test('a proposal on any member resolves when it is applied there', async () => {
@@ -35,7 +36,8 @@ test('the attachment of a proposal is seen only by the member that proposed it',
     }
   }
   const attachment = { known: true }
-  const answer = follower?.node.propose(Buffer.from('x'), attachment) ?? Promise.resolve()
+  const answer =
+    follower?.node.propose(envelopeOf(Buffer.from('x')), attachment) ?? Promise.resolve()
   await group.clock.complete(answer)
   await group.settled()
   expect(seen).toEqual([follower?.id, attachment])
@@ -178,7 +180,9 @@ test('a proposal that may be part of a snapshot does not go to the next leader',
   const follower = group.member(await group.follower())
   const next = [...group.members.keys()].find((id) => id !== first.id && id !== follower.id) ?? 0n
   for (const id of [first.id, next]) group.network.cut(id, follower.id)
-  const outcome = follower.node.propose(Buffer.from('once'), undefined).catch(({ code }) => code)
+  const outcome = follower.node
+    .propose(envelopeOf(Buffer.from('once')), undefined)
+    .catch(({ code }) => code)
   await group.write(60)
   await group.clock.complete(first.node.transferLeadership(next))
   group.network.heal()

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors.js'
+import { envelopeOf } from '../../src/node/index.js'
 import { Elections, LeaderConditions } from '../../src/node/leadership.js'
 import { ProposalEncoder } from '../../src/node/proposals.js'
 import { Ticker } from '../../src/node/raft-node.js'
@@ -81,12 +82,12 @@ test('leadership is transferred to the given member, and proposals continue ther
   const { node } = await group.leader()
   const [target] = group.followers()
   const to = target?.id ?? 0n
-  await group.clock.complete(node.propose(Buffer.from('before'), undefined))
+  await group.clock.complete(node.propose(envelopeOf(Buffer.from('before')), undefined))
   await group.clock.complete(node.transferLeadership(to), 500)
   expect(node.status().leaderId).toBe(to)
   const leader = await group.leader()
   expect(leader.id).toBe(to)
-  await group.clock.complete(leader.node.propose(Buffer.from('after'), undefined))
+  await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('after')), undefined))
   expect(await group.settled()).toEqual(['before', 'after'])
   await group.clock.complete(leader.node.transferLeadership(to))
   await group.close()
@@ -108,7 +109,7 @@ test('a transfer to a member that cannot lead is refused, and one that makes no 
   const began = group.clock.nowMs()
   expect(await codeOf(group.clock, node.transferLeadership(to))).toBe('request-timed-out')
   expect(group.clock.nowMs() - began).toBeLessThanOrEqual(electionTimeoutMs)
-  await group.clock.complete(node.propose(Buffer.from('still here'), undefined))
+  await group.clock.complete(node.propose(envelopeOf(Buffer.from('still here')), undefined))
   await group.clock.complete(node.transferLeadership(other?.id ?? 0n))
   await group.close()
 })
@@ -118,12 +119,12 @@ test('a leader that closes transfers its leadership first, so that no election t
   const { id, node } = await group.leader()
   await group.settled()
   const pending = Array.from({ length: 20 }, (_, at) =>
-    node.propose(Buffer.from(`${at}`), undefined),
+    node.propose(envelopeOf(Buffer.from(`${at}`)), undefined),
   )
   await group.clock.advance(1)
   const began = group.clock.nowMs()
   const closing = Promise.all([node.close(), node.close()])
-  const late = codeOf(group.clock, node.propose(Buffer.from('late'), undefined))
+  const late = codeOf(group.clock, node.propose(envelopeOf(Buffer.from('late')), undefined))
   await group.clock.complete(closing)
   expect(await late).toBe('server-stopped')
   await group.clock.complete(Promise.all(pending))
@@ -152,7 +153,9 @@ test('a proposal that waits for a leadership transfer is encoded once', async ()
   group.network.isolate(target?.id ?? 0n)
   const transferred = codeOf(group.clock, node.transferLeadership(target?.id ?? 0n))
   const encode = vi.spyOn(ProposalEncoder.prototype, 'encode')
-  const answers = Array.from({ length: 10 }, () => node.propose(Buffer.from('x'), undefined))
+  const answers = Array.from({ length: 10 }, () =>
+    node.propose(envelopeOf(Buffer.from('x')), undefined),
+  )
   await group.clock.complete(Promise.all(answers))
   expect(encode).toHaveBeenCalledTimes(10)
   encode.mockRestore()

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { envelopeOf } from '../../src/node/index.js'
 import type { MemberChange } from '../../src/raft/index.js'
 import { RaftGroup } from './raft-group.js'
 
@@ -17,11 +18,15 @@ afterEach(async () => {
 /** Lets the leader change the members, with a payload for the state machine. */
 async function change(payload: string, ...changes: readonly MemberChange[]): Promise<unknown> {
   const { node } = await group.leader()
-  return group.clock.complete(node.changeMembers(changes, Buffer.from(payload), undefined))
+  return group.clock.complete(
+    node.changeMembers(changes, envelopeOf(Buffer.from(payload)), undefined),
+  )
 }
 
 function propose(text: string, id: bigint): Promise<unknown> {
-  return group.clock.complete(group.member(id).node.propose(Buffer.from(text), undefined))
+  return group.clock.complete(
+    group.member(id).node.propose(envelopeOf(Buffer.from(text)), undefined),
+  )
 }
 
 test('the state machine gets its part of a change with the same entry', async () => {
@@ -63,7 +68,11 @@ test('a member takes the place of another in one step', async () => {
 test('a second change waits for nothing: it is refused until the first is applied', async () => {
   const { node } = await group.leader()
   const add = (id: bigint) =>
-    node.changeMembers([{ kind: 'add-learner', id }], Buffer.from(`add ${id}`), undefined)
+    node.changeMembers(
+      [{ kind: 'add-learner', id }],
+      envelopeOf(Buffer.from(`add ${id}`)),
+      undefined,
+    )
   const first = add(4n)
   await expect(add(5n)).rejects.toMatchObject({ code: 'unhealthy-cluster' })
   expect(await group.clock.complete(first)).toBe('add 4')
@@ -75,10 +84,10 @@ test('only a leader changes the members, and only in the term that was asked for
   const { node } = await group.leader()
   const followers = group.followers().map((follower) => follower.node)
   for (const each of followers) {
-    const changing = each.changeMembers(changes, Buffer.from('x'), undefined)
+    const changing = each.changeMembers(changes, envelopeOf(Buffer.from('x')), undefined)
     await expect(changing).rejects.toMatchObject({ code: 'not-leader' })
   }
   const onlyInTerm = node.status().term - 1
-  const late = node.changeMembers(changes, Buffer.from('x'), undefined, { onlyInTerm })
+  const late = node.changeMembers(changes, envelopeOf(Buffer.from('x')), undefined, { onlyInTerm })
   await expect(late).rejects.toMatchObject({ code: 'not-leader' })
 })

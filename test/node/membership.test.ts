@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/node/index.js'
 import { encodeChange } from '../../src/raft/configuration-change.js'
 import type { ConfigurationChange, Entry, MemberChange } from '../../src/raft/index.js'
 import { codeOf, EchoMachine, startNode, TestTransport } from '../support/test-node.js'
@@ -111,7 +111,7 @@ test('a removed member reports it, refuses pending proposals, and stops', async 
   const { node, clock, append, removed, transport } = await startFollower()
   append({ index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) })
   await clock.until(() => node.status().applied === 1, 500)
-  const waiting = codeOf(clock, node.propose(Buffer.from('x'), undefined))
+  const waiting = codeOf(clock, node.propose(envelopeOf(Buffer.from('x')), undefined))
   append(change(2, 'remove', 7n))
   await clock.until(() => removed.length > 0, 500)
   expect(await waiting).toBe('server-stopped')

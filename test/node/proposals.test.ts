@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors.js'
+import { envelopeOf } from '../../src/node/index.js'
 import { reachableFrom } from '../support/reachable-from.js'
 import { codeOf, never, startLeader, startNode, TestTransport } from '../support/test-node.js'
 import { RaftGroup } from './raft-group.js'
@@ -16,7 +17,7 @@ test('a proposal resolves with the response of the state machine', async () => {
     seen.push(entry.attachment, entry.index, entry.term)
     entry.respond('done')
   }
-  expect(await clock.complete(node.propose(payload, attachment))).toBe('done')
+  expect(await clock.complete(node.propose(envelopeOf(payload), attachment))).toBe('done')
   expect(seen).toEqual([attachment, 2, 1])
   expect(node.pendingCount).toBe(0)
 })
@@ -25,14 +26,16 @@ test('an applied proposal, which the log keeps, lets go of the signal of its cal
   const { node, clock, machine } = await startLeader()
   const signal = new CancelSource()
   machine.onEntry = (entry) => entry.respond(entry)
-  const entry = await clock.complete(node.propose(payload, undefined, { signal }))
+  const entry = await clock.complete(node.propose(envelopeOf(payload), undefined, { signal }))
   expect(reachableFrom({ entry }, new Set([signal]))).toBe(false)
 })
 
 test('a proposal rejects with the error of the state machine', async () => {
   const { node, clock, machine } = await startLeader()
   machine.onEntry = (entry) => entry.refuse(new Error('not so'))
-  await expect(clock.complete(node.propose(payload, undefined))).rejects.toThrow('not so')
+  await expect(clock.complete(node.propose(envelopeOf(payload), undefined))).rejects.toThrow(
+    'not so',
+  )
   expect(node.pendingCount).toBe(0)
 })
 
@@ -40,7 +43,7 @@ test('a proposal resolves only after its entry is on the disk', async () => {
   const { node, clock, disk } = await startLeader({}, true)
   await clock.advance(50)
   disk.trace.length = 0
-  await clock.complete(node.propose(payload, undefined))
+  await clock.complete(node.propose(envelopeOf(payload), undefined))
   expect(disk.trace.map((step) => step.split(' ')[0])).toEqual(['write', 'sync'])
 })
 
@@ -50,7 +53,7 @@ test('all proposals of one turn of the event loop share one write and one call o
   disk.trace.length = 0
   machine.calls = []
   const texts = Array.from({ length: 50 }, (_, at) => `payload ${at}`)
-  const answers = texts.map((text) => node.propose(Buffer.from(text), undefined))
+  const answers = texts.map((text) => node.propose(envelopeOf(Buffer.from(text)), undefined))
   expect(await clock.complete(Promise.all(answers))).toEqual(texts)
   expect(disk.trace.length).toBe(2)
   expect(machine.calls).toEqual([50])
@@ -60,7 +63,7 @@ test('all proposals of one turn of the event loop share one write and one call o
 test('without a leader, a proposal fails within its timeout and leaves nothing behind', async () => {
   const { node, clock } = await startNode({ initialVoters: [7n, 8n] })
   const begin = clock.nowMs()
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('no-leader')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('no-leader')
   expect(clock.nowMs() - begin).toBeLessThanOrEqual(5200)
   expect(node.pendingCount).toBe(0)
 })
@@ -68,22 +71,25 @@ test('without a leader, a proposal fails within its timeout and leaves nothing b
 test('a proposal waits for a leader that is elected in time', async () => {
   const { node, clock } = await startNode({}, true)
   expect(node.status().state).not.toBe('leader')
-  expect(await clock.complete(node.propose(payload, undefined))).toBe('a payload')
+  expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
 test('a proposal for one term is refused in every other term, and does not wait', async () => {
   const { node, clock } = await startLeader()
   const { term } = node.status()
-  expect(await clock.complete(node.propose(payload, undefined, { onlyInTerm: term }))).toBe(
-    'a payload',
-  )
+  expect(
+    await clock.complete(node.propose(envelopeOf(payload), undefined, { onlyInTerm: term })),
+  ).toBe('a payload')
   for (const other of [term - 1, term + 1]) {
-    const answer = codeOf(clock, node.propose(payload, undefined, { onlyInTerm: other }))
+    const answer = codeOf(
+      clock,
+      node.propose(envelopeOf(payload), undefined, { onlyInTerm: other }),
+    )
     expect(await answer).toBe('not-leader')
   }
   const isolated = await startNode({ initialVoters: [7n, 8n] })
   const begin = isolated.clock.nowMs()
-  const inVain = isolated.node.propose(payload, undefined, {
+  const inVain = isolated.node.propose(envelopeOf(payload), undefined, {
     onlyInTerm: isolated.node.status().term,
   })
   expect(await codeOf(isolated.clock, inVain)).toBe('not-leader')
@@ -94,8 +100,8 @@ test('a proposal that is not applied fails within its timeout', async () => {
   const { node, clock, machine } = await startLeader()
   machine.held = never
   const begin = clock.nowMs()
-  const byDefault = codeOf(clock, node.propose(payload, undefined))
-  const sooner = node.propose(payload, undefined, { timeoutMs: 500 })
+  const byDefault = codeOf(clock, node.propose(envelopeOf(payload), undefined))
+  const sooner = node.propose(envelopeOf(payload), undefined, { timeoutMs: 500 })
   expect(await codeOf(clock, sooner)).toBe('request-timed-out')
   expect(clock.nowMs() - begin).toBeLessThanOrEqual(700)
   expect(await byDefault).toBe('request-timed-out')
@@ -107,22 +113,24 @@ test('aborting rejects a proposal at once, and leaves no listener on the signal'
   const { node, clock, machine } = await startLeader()
   const controller = new AbortController()
   const { signal } = controller
-  await clock.complete(node.propose(payload, undefined, { signal }))
+  await clock.complete(node.propose(envelopeOf(payload), undefined, { signal }))
   expect(getEventListeners(signal, 'abort')).toEqual([])
   machine.held = never
-  const pending = node.propose(payload, undefined, { signal })
+  const pending = node.propose(envelopeOf(payload), undefined, { signal })
   await clock.advance(10)
   controller.abort()
   expect(await codeOf(clock, pending)).toBe('request-canceled')
   expect(node.pendingCount).toBe(0)
   expect(getEventListeners(signal, 'abort')).toEqual([])
-  expect(await codeOf(clock, node.propose(payload, undefined, { signal }))).toBe('request-canceled')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined, { signal }))).toBe(
+    'request-canceled',
+  )
 })
 
 test('a proposal that is aborted before it was submitted never takes effect', async () => {
   const { node, clock, machine } = await startLeader()
   const controller = new AbortController()
-  const pending = node.propose(payload, undefined, { signal: controller.signal })
+  const pending = node.propose(envelopeOf(payload), undefined, { signal: controller.signal })
   controller.abort()
   expect(await codeOf(clock, pending)).toBe('request-canceled')
   await clock.advance(200)
@@ -132,24 +140,31 @@ test('a proposal that is aborted before it was submitted never takes effect', as
 test('proposals above the limit for number or size are refused until there is room', async () => {
   const proposalLimits = { count: 3, bytes: 4000 }
   const { node, clock } = await startLeader({ proposalLimits })
-  const small = [1, 2, 3].map(() => node.propose(payload, undefined))
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('too-many-requests')
+  const small = [1, 2, 3].map(() => node.propose(envelopeOf(payload), undefined))
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe(
+    'too-many-requests',
+  )
   await clock.complete(Promise.all(small))
-  const large = node.propose(Buffer.alloc(3900, 1), undefined)
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('too-many-requests')
+  const large = node.propose(envelopeOf(Buffer.alloc(3900, 1)), undefined)
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe(
+    'too-many-requests',
+  )
   await clock.complete(large)
-  expect(await clock.complete(node.propose(payload, undefined))).toBe('a payload')
+  expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
 test('closing rejects all pending proposals and reads', async () => {
   const { node, clock, machine } = await startLeader()
   machine.held = never
-  const answers = Promise.allSettled([node.propose(payload, undefined), node.readIndex()])
+  const answers = Promise.allSettled([
+    node.propose(envelopeOf(payload), undefined),
+    node.readIndex(),
+  ])
   const closing = node.close()
   const stopped = { status: 'rejected', reason: { code: 'server-stopped' } }
   expect(await clock.complete(answers)).toMatchObject([stopped, stopped])
   await clock.complete(closing)
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('server-stopped')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('server-stopped')
   expect(node.pendingCount).toBe(0)
 })
 
@@ -157,7 +172,7 @@ test('a proposal of a leader that loses its leadership fails within its timeout'
   const transport = new TestTransport()
   const { node, clock, machine } = await startLeader({ transport })
   machine.held = never
-  const pending = node.propose(payload, undefined)
+  const pending = node.propose(envelopeOf(payload), undefined)
   await clock.advance(10)
   transport.deliver({
     type: 'heartbeat-request',
@@ -181,7 +196,7 @@ test('with more than 5,000 committed entries to apply, new proposals are refused
     release = resolve
   })
   const { commit } = node.status()
-  const propose = () => node.propose(payload, undefined)
+  const propose = () => node.propose(envelopeOf(payload), undefined)
   const waiting = Array.from({ length: 5000 }, propose)
   await clock.until(() => node.status().commit === commit + 5000)
   waiting.push(propose())
@@ -204,7 +219,9 @@ test('a follower that cannot apply keeps a limited part of the log in memory, an
     release = resolve
   })
   for (let count = 0; count < 400; count++) {
-    await group.clock.complete(node.propose(Buffer.alloc(10_000, `${count}.`), undefined))
+    await group.clock.complete(
+      node.propose(envelopeOf(Buffer.alloc(10_000, `${count}.`)), undefined),
+    )
   }
   await group.clock.advance(1000)
   const { commit, applied, leaderId } = slow.node.status()
@@ -225,7 +242,7 @@ test('a few large committed entries to apply are enough to refuse new proposals'
     release = resolve
   })
   const leave = () =>
-    codeOf(clock, node.propose(Buffer.alloc(100_000, 1), undefined, { timeoutMs: 300 }))
+    codeOf(clock, node.propose(envelopeOf(Buffer.alloc(100_000, 1)), undefined, { timeoutMs: 300 }))
   for (let count = 0; count < 3; count++) expect(await leave()).toBe('request-timed-out')
   expect(await leave()).toBe('too-many-requests')
   release()
@@ -239,7 +256,7 @@ test('while the disk hangs, proposals count against the limit even if their call
     release = resolve
   })
   const leave = async () => {
-    const pending = node.propose(payload, undefined, { timeoutMs: 300 })
+    const pending = node.propose(envelopeOf(payload), undefined, { timeoutMs: 300 })
     return codeOf(clock, pending)
   }
   for (let round = 0; round < 10; round++) expect(await leave()).toBe('request-timed-out')
@@ -249,20 +266,20 @@ test('while the disk hangs, proposals count against the limit even if their call
   const { commit } = node.status()
   release()
   await clock.until(() => node.status().commit === commit + 10)
-  expect(await clock.complete(node.propose(payload, undefined))).toBe('a payload')
+  expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
 test('an aborted proposal leaves open whether it takes effect, and an aborted read says why it ended', async () => {
   const { node, clock, machine } = await startLeader()
   machine.held = never
   const { commit } = node.status()
-  const stuck = codeOf(clock, node.propose(payload, undefined))
+  const stuck = codeOf(clock, node.propose(envelopeOf(payload), undefined))
   await clock.until(() => node.status().commit > commit)
   const outcomes = async (reason: unknown) => {
     const signal = new CancelSource()
     const calls = () =>
-      [node.propose(payload, undefined, { signal }), node.readIndex({ signal })].map((call) =>
-        codeOf(clock, call),
+      [node.propose(envelopeOf(payload), undefined, { signal }), node.readIndex({ signal })].map(
+        (call) => codeOf(clock, call),
       )
     const codes = calls()
     await clock.advance(10)

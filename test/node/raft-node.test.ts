@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/node/index.js'
 import { configurationOf } from '../../src/raft/index.js'
 import { failed } from '../sim/simulated-disk.js'
 import { codeOf, EchoMachine, startLeader, startNode, TestTransport } from '../support/test-node.js'
@@ -47,7 +47,7 @@ test('a role listener is called with the present role and every new one, until i
 test('a failed sync stops the node, is reported once, and is not retried', async () => {
   const { node, clock, disk, fatal } = await startLeader({}, true)
   disk.failure = (operation, path) => (operation === 'sync' ? failed('EIO', path) : undefined)
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('server-stopped')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('server-stopped')
   expect(fatal).toMatchObject([{ code: 'disk-failed' }])
   expect(node.status()).toEqual(unknown)
   await clock.complete(node.close())
@@ -59,11 +59,11 @@ test('on a full disk proposals are refused and reads go on, and nothing acknowle
   disk.capacityBytes = disk.usedBytes
   let refusal: unknown
   for (let count = 0; count < 100 && refusal === undefined; count++) {
-    const answer = await codeOf(clock, node.propose(Buffer.alloc(1000, 1), undefined))
+    const answer = await codeOf(clock, node.propose(envelopeOf(Buffer.alloc(1000, 1)), undefined))
     if (answer === 'no-space') refusal = answer
   }
   expect(refusal).toBe('no-space')
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('no-space')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('no-space')
   await clock.complete(node.readIndex())
   expect(node.status().state).toBe('leader')
   expect(fatal).toEqual([])
@@ -73,7 +73,7 @@ test('on a full disk proposals are refused and reads go on, and nothing acknowle
   const again = await clock.complete(RaftNode.open({ ...options, stateMachine }))
   await clock.complete(again.readIndex())
   expect(stateMachine.texts).toEqual(machine.texts)
-  expect(await clock.complete(again.propose(payload, undefined))).toBe('a payload')
+  expect(await clock.complete(again.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
 test('when the state machine throws, the node stops and reports the entries', async () => {
@@ -81,25 +81,27 @@ test('when the state machine throws, the node stops and reports the entries', as
   machine.onEntry = () => {
     throw new Error('two and two are five')
   }
-  const first = codeOf(clock, node.propose(payload, undefined))
+  const first = codeOf(clock, node.propose(envelopeOf(payload), undefined))
   expect(await first).toBe('server-stopped')
   expect(fatal.map(({ message }) => message)).toEqual([
     'applying entries 2 to 2 failed: two and two are five',
   ])
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('server-stopped')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('server-stopped')
   expect(machine.texts.length).toBe(1)
 })
 
 test('a proposal is rejected if the state machine does not respond to it', async () => {
   const { node, clock, machine } = await startLeader()
   machine.onEntry = () => {}
-  expect(await codeOf(clock, node.propose(payload, undefined))).toBe('invariant-violated')
+  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe(
+    'invariant-violated',
+  )
 })
 
 test('closing twice is safe, also during a write', async () => {
   const transport = new TestTransport()
   const { node, clock } = await startLeader({ transport }, true)
-  node.propose(payload, undefined).catch(() => {})
+  node.propose(envelopeOf(payload), undefined).catch(() => {})
   await clock.advance(0.01)
   const closing = Promise.all([node.close(), node.close()])
   await clock.complete(closing)
@@ -133,7 +135,7 @@ test('each member reports its own status before, during and after leadership', a
     expect(node.status()).toMatchObject({ nodeId: id, leaderId: 0n, state: 'follower', applied: 0 })
   }
   const leader = await group.leader()
-  await group.clock.complete(leader.node.propose(Buffer.from('x'), undefined))
+  await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('x')), undefined))
   await group.settled()
   for (const { id, node } of group.members.values()) {
     const state = id === leader.id ? 'leader' : 'follower'
@@ -155,7 +157,7 @@ test('all members apply the proposals in the same order', async () => {
   const { node } = await group.leader()
   const texts = Array.from({ length: 200 }, (_, at) => `text ${at}`)
   const answers = await group.clock.complete(
-    Promise.all(texts.map((text) => node.propose(Buffer.from(text), undefined))),
+    Promise.all(texts.map((text) => node.propose(envelopeOf(Buffer.from(text)), undefined))),
   )
   expect(answers).toEqual(texts)
   expect(await group.settled()).toEqual(texts)
@@ -165,13 +167,13 @@ test('all members apply the proposals in the same order', async () => {
 test('a crashed leader is replaced, and follows with the whole log when it comes back', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
-  await group.clock.complete(first.node.propose(Buffer.from('before'), undefined))
+  await group.clock.complete(first.node.propose(envelopeOf(Buffer.from('before')), undefined))
   const { term } = first.node.status()
   await group.kill(first.id)
   const second = await group.leader()
   expect(second.id).not.toBe(first.id)
   expect(second.node.status().term).toBeGreaterThan(term)
-  await group.clock.complete(second.node.propose(Buffer.from('after'), undefined))
+  await group.clock.complete(second.node.propose(envelopeOf(Buffer.from('after')), undefined))
   const back = await group.open(first.id)
   expect((await group.leader()).id).toBe(second.id)
   expect(await group.settled()).toEqual(['before', 'after'])
@@ -189,7 +191,7 @@ test('an isolated leader steps down, and later follows the new one', async () =>
   expect(first.node.status().leaderId).toBe(0n)
   const second = await group.leader(others)
   const { term } = second.node.status()
-  await group.clock.complete(second.node.propose(Buffer.from('x'), undefined))
+  await group.clock.complete(second.node.propose(envelopeOf(Buffer.from('x')), undefined))
   await group.clock.advance(10 * electionTimeoutMs)
   group.network.heal()
   expect((await group.leader()).id).toBe(second.id)
@@ -203,7 +205,7 @@ test('a leader with a full disk transfers its leadership, and still serves reads
   const first = await group.leader()
   const disk = group.disks.get(first.id)
   if (disk !== undefined) disk.capacityBytes = disk.usedBytes
-  const fill = () => first.node.propose(Buffer.alloc(5000, 1), undefined)
+  const fill = () => first.node.propose(envelopeOf(Buffer.alloc(5000, 1)), undefined)
   const written = Buffer.alloc(5000, 1).toString()
   let answer: unknown = written
   for (let count = 0; count < 30 && answer === written; count++) {
@@ -215,7 +217,7 @@ test('a leader with a full disk transfers its leadership, and still serves reads
   const others = [...group.members.keys()].filter((id) => id !== first.id)
   await group.clock.until(() => group.member(others[0] ?? 0n).node.status().leaderId !== first.id)
   const second = await group.leader(others)
-  await group.clock.complete(second.node.propose(Buffer.from('x'), undefined))
+  await group.clock.complete(second.node.propose(envelopeOf(Buffer.from('x')), undefined))
   await group.clock.complete(second.node.readIndex())
   expect(group.fatal).toEqual([])
   await group.close()
@@ -233,7 +235,7 @@ test('a follower with a full or broken disk does not acknowledge entries', async
     else disk.failure = (operation) => (operation === 'sync' ? new Error('EIO') : undefined)
     const payload = Buffer.alloc(100_000, 1)
     const answers = [payload, payload].map((data) =>
-      codeOf(group.clock, node.propose(data, undefined)),
+      codeOf(group.clock, node.propose(envelopeOf(data), undefined)),
     )
     for (const answer of await Promise.all(answers))
       expect(answer).toMatch(/failed|timed-out|changed/)
@@ -278,7 +280,7 @@ test('invalid messages are ignored and reported, and the member continues', asyn
 test('a leader knows which members have stored entries', async () => {
   const group = await RaftGroup.start()
   const leader = await group.leader()
-  await group.clock.complete(leader.node.propose(Buffer.from('entry'), undefined))
+  await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('entry')), undefined))
   await group.settled()
   const known = (id: bigint) => leader.node.hasTakenPart(id)
   expect(group.followers().map(({ id }) => known(id))).toEqual([true, true])
@@ -289,14 +291,16 @@ test('a leader knows which members have stored entries', async () => {
 test('a restarted member knows from its log which members have proposed', async () => {
   const group = await RaftGroup.start()
   const leader = await group.leader()
-  await group.clock.complete(leader.node.propose(Buffer.from('first'), undefined))
+  await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('first')), undefined))
   await group.settled()
   const [proposer, other] = group.followers()
   if (proposer === undefined || other === undefined) throw new Error('no followers')
   // So nobody gets a majority. Forwarded proposals reach the leader, which cannot commit them.
   group.network.isolate(other.id)
   group.network.cut(leader.id, proposer.id)
-  const proposed = proposer.node.propose(Buffer.from('entry'), undefined).catch(() => {})
+  const proposed = proposer.node
+    .propose(envelopeOf(Buffer.from('entry')), undefined)
+    .catch(() => {})
   await group.clock.until(() => leader.node.status().state !== 'leader')
   for (const { id } of [leader, proposer, other]) await group.kill(id)
   await proposed

@@ -3,6 +3,7 @@ import { CancelSource } from '../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../src/base/errors.js'
 import { seededRandom } from '../../src/base/random.js'
 import type { PeerMessage } from '../../src/node/index.js'
+import { envelopeOf } from '../../src/node/index.js'
 import { reachableFrom } from '../support/reachable-from.js'
 import { codeOf, never, startLeader, startNode } from '../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
@@ -17,7 +18,7 @@ test('a read on any member sees everything that was acknowledged before it', asy
   for (let count = 1; count <= 30; count++) {
     const writer = group.member(BigInt((count % 3) + 1))
     const reader = group.member(BigInt(((count >> 1) % 3) + 1))
-    await group.clock.complete(writer.node.propose(Buffer.from(`${count}`), undefined))
+    await group.clock.complete(writer.node.propose(envelopeOf(Buffer.from(`${count}`)), undefined))
     await group.clock.complete(reader.node.readIndex(), 50)
     expect(reader.machine.texts.at(-1)).toBe(`${count}`)
   }
@@ -44,7 +45,7 @@ test('a read waits for the next leader, and is confirmed by it', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   const [reader] = group.followers()
-  await group.clock.complete(first.node.propose(Buffer.from('x'), undefined))
+  await group.clock.complete(first.node.propose(envelopeOf(Buffer.from('x')), undefined))
   group.network.isolate(first.id)
   const reads = [reader?.node.readIndex(), first.node.readIndex({ timeoutMs: 3000 })]
   await group.clock.complete(reads[0] ?? Promise.resolve(), 4 * electionTimeoutMs)
@@ -80,7 +81,9 @@ test('a late response to an earlier request confirms no later read', async () =>
   const old = sent.filter(({ type, to }) => type === 'read-index-response' && to === at)
   expect(old.length).toBe(1)
   group.network.isolate(at)
-  await group.clock.complete(group.member(id).node.propose(Buffer.from('new'), undefined))
+  await group.clock.complete(
+    group.member(id).node.propose(envelopeOf(Buffer.from('new')), undefined),
+  )
   const stray = group.network.transport(99n)
   const read = codeOf(group.clock, group.member(at).node.readIndex({ timeoutMs: 500 }))
   await group.clock.advance(50)
@@ -116,7 +119,9 @@ test('under random faults, a read never misses what was acknowledged before it',
     for (let step = 0; step < 120; step++) {
       const { node } = group.member(BigInt(random.below(3) + 1))
       const reader = group.member(BigInt(random.below(3) + 1))
-      const writing = node.propose(Buffer.from(`${step}`), undefined, { timeoutMs: 2000 })
+      const writing = node.propose(envelopeOf(Buffer.from(`${step}`)), undefined, {
+        timeoutMs: 2000,
+      })
       const mustSee = [...acknowledged]
       const check = () => {
         reads++
@@ -152,7 +157,7 @@ test('under random faults, a read never misses what was acknowledged before it',
 
 test('concurrent reads share a round, and see what was acknowledged', async () => {
   const { node, clock, machine } = await startLeader({}, true)
-  const proposal = node.propose(payload, undefined)
+  const proposal = node.propose(envelopeOf(payload), undefined)
   const reads = Array.from({ length: 100 }, () => node.readIndex())
   await clock.complete(proposal)
   await clock.complete(Promise.all(reads))
@@ -166,7 +171,7 @@ test('a read waits until the state machine has applied what was committed', asyn
   machine.held = new Promise((resolve) => {
     release = resolve
   })
-  const proposal = node.propose(payload, undefined)
+  const proposal = node.propose(envelopeOf(payload), undefined)
   await clock.until(() => node.status().commit === 2)
   let read = false
   const reading = node.readIndex().then(() => {
@@ -192,7 +197,7 @@ test('reads that were aborted are not kept in memory while nothing is applied', 
   const { node, clock, machine } = await startLeader()
   machine.held = never
   const { commit } = node.status()
-  const stuck = codeOf(clock, node.propose(payload, undefined))
+  const stuck = codeOf(clock, node.propose(envelopeOf(payload), undefined))
   await clock.until(() => node.status().commit > commit)
   const signals = Array.from({ length: 20 }, () => new CancelSource())
   const reads = signals.map((signal) => codeOf(clock, node.readIndex({ signal })))

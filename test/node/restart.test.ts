@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemClock } from '../../src/base/clock.js'
 import { systemFileSystem } from '../../src/base/file-system.js'
 import { SystemRandom, seededRandom } from '../../src/base/random.js'
-import { RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/node/index.js'
 import { RecordingStateMachine, type StoredRows } from '../sim/recording-state-machine.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -56,11 +56,13 @@ for (const persistence of ['on-disk', 'in-memory'] as const) {
           `${life}.${burst}.${at}.`.padEnd(500, 'x'),
         )
         expected.push(...texts)
-        await Promise.all(texts.map((text) => node.propose(Buffer.from(text), undefined)))
+        await Promise.all(
+          texts.map((text) => node.propose(envelopeOf(Buffer.from(text)), undefined)),
+        )
       }
       await waitFor('the first segment of the log is gone', async () => {
         expected.push('more'.repeat(1000))
-        await node.propose(Buffer.from('more'.repeat(1000)), undefined)
+        await node.propose(envelopeOf(Buffer.from('more'.repeat(1000))), undefined)
         const [first = ''] = await readdir(join(directory, 'deep', 'member', 'log'))
         return !/^0*1\.log$/.test(first)
       })
@@ -72,10 +74,10 @@ for (const persistence of ['on-disk', 'in-memory'] as const) {
 test('entries of an earlier run are not taken for proposals of this one', async () => {
   const stored = { rows: [], index: 0 }
   const first = await open('in-memory', stored)
-  await first.node.propose(Buffer.from('of the first'), undefined)
+  await first.node.propose(envelopeOf(Buffer.from('of the first')), undefined)
   await first.node.close()
   const second = await open('in-memory', stored)
-  const answer = await second.node.propose(Buffer.from('of the second'), undefined)
+  const answer = await second.node.propose(envelopeOf(Buffer.from('of the second')), undefined)
   expect(second.machine.rows.at(-1)).toEqual({ index: answer, text: 'of the second' })
   await second.node.close()
 })
@@ -85,11 +87,11 @@ test('a damaged snapshot is replaced by the one before and the log; if both are 
   const { node, machine } = await open('in-memory', stored)
   for (let count = 0; count < 900; count += 30) {
     const texts = Array.from({ length: 30 }, (_, at) => `${count + at}.`.padEnd(500, 'x'))
-    await Promise.all(texts.map((text) => node.propose(Buffer.from(text), undefined)))
+    await Promise.all(texts.map((text) => node.propose(envelopeOf(Buffer.from(text)), undefined)))
   }
   const snapshots = join(directory, 'deep', 'member', 'snapshots')
   await waitFor('there are two snapshots', async () => {
-    await node.propose(Buffer.from('more'.repeat(1000)), undefined)
+    await node.propose(envelopeOf(Buffer.from('more'.repeat(1000))), undefined)
     const names = await readdir(snapshots)
     return names.length === 2 && names.every((name) => !name.endsWith('.tmp'))
   })

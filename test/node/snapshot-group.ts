@@ -1,5 +1,6 @@
 import { seededRandom } from '../../src/base/random.js'
 import {
+  envelopeOf,
   type PeerReceiver,
   RaftNode,
   type RaftNodeOptions,
@@ -154,7 +155,10 @@ export class SnapshotGroup {
       const { node } = await this.leader()
       const answers = Array.from({ length: Math.min(left, fewWrites) }, () => {
         this.proposed++
-        return node.propose(Buffer.from(`${this.proposed}:`.padEnd(sizeBytes, '.')), undefined)
+        return node.propose(
+          envelopeOf(Buffer.from(`${this.proposed}:`.padEnd(sizeBytes, '.'))),
+          undefined,
+        )
       })
       await this.clock.complete(Promise.all(answers))
     }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerReceiver, SnapshotRequest } from '../../src/node/index.js'
+import { envelopeOf } from '../../src/node/index.js'
 import {
   decodeSnapshotStream,
   encodeSnapshotStream,
@@ -103,7 +104,7 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
     await group.write(10)
     group.network.isolate(deposed.id)
     const lost = Array.from({ length: 40 }, (_, at) =>
-      deposed.node.propose(Buffer.from(`lost ${at}`), undefined).catch(() => 'lost'),
+      deposed.node.propose(envelopeOf(Buffer.from(`lost ${at}`)), undefined).catch(() => 'lost'),
     )
     await group.clock.until(() => deposed.node.status().state !== 'leader')
     await group.clock.complete(Promise.all(lost))

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { systemClock } from '../../src/base/clock.js'
 import { seededRandom } from '../../src/base/random.js'
-import { RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/node/index.js'
 import { hostKinds } from '../support/hosts.js'
 import { EchoMachine } from '../support/test-node.js'
 import { waitFor } from '../support/wait-for.js'
@@ -29,7 +29,9 @@ describe.each(hostKinds)('three nodes over %s hosts', (kind) => {
     for (const process of processes) members.push(await open(process, ids))
     const first = await leaderOf(members)
     const texts = Array.from({ length: 200 }, (_, at) => `text ${at}`)
-    await Promise.all(texts.map((text) => first.node.propose(Buffer.from(text), undefined)))
+    await Promise.all(
+      texts.map((text) => first.node.propose(envelopeOf(Buffer.from(text)), undefined)),
+    )
     await everywhere(members, 200)
     for (const { machine } of members) expect(machine.texts).toEqual(texts)
 
@@ -37,7 +39,9 @@ describe.each(hostKinds)('three nodes over %s hosts', (kind) => {
     await first.process.close()
     await first.node.close()
     const second = await leaderOf(members)
-    expect(await second.node.propose(Buffer.from('one more'), undefined)).toBe('one more')
+    expect(await second.node.propose(envelopeOf(Buffer.from('one more')), undefined)).toBe(
+      'one more',
+    )
     await everywhere(members, 201)
     for (const { machine } of members) expect(machine.texts).toEqual([...texts, 'one more'])
   })

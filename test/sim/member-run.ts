@@ -1,6 +1,6 @@
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
-import { RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/node/index.js'
 import {
   type AppliedRow,
   RecordingStateMachine,
@@ -88,7 +88,7 @@ export class MemberRun {
     const taken = (index: unknown) => {
       if (typeof index === 'number') this.acknowledged.push({ index, text })
     }
-    node.propose(Buffer.from(text), undefined).then(taken, (error) => {
+    node.propose(envelopeOf(Buffer.from(text)), undefined).then(taken, (error) => {
       if (!(error instanceof MetastoreError)) throw error
     })
   }
