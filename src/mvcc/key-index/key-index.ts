@@ -2,6 +2,7 @@ import { keyAfter } from '../../base/bytes.js'
 import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
 import { PastVersions } from './past-versions.js'
+import { Separators } from './separators.js'
 import { Tombstones } from './tombstones.js'
 
 /** Larger leaves take longer to insert into; smaller ones are split more often. */
@@ -70,8 +71,7 @@ export class KeyIndex {
   readonly attached = new AttachedKeys(this.records)
   /** In order. There is always one, and no other one is empty. */
   readonly #leaves: Leaf[] = [new Leaf()]
-  /** The first record of each leaf. */
-  #firsts = new Uint32Array(64)
+  readonly #separators = new Separators()
   /** Where the last search ended: the place of the key, or the one where it would be. */
   #leafAt = 0
   #slot = 0
@@ -115,7 +115,8 @@ export class KeyIndex {
   /** The record of the key, also where it is deleted; 0: there is none. */
   find(key: Uint8Array): number {
     this.records.seek(key)
-    return this.#search()
+    this.#leafAt = this.#separators.leafOf(key)
+    return this.#searchLeaf(this.#leaves[this.#leafAt] as Leaf)
   }
 
   /** Puts a key; answers its record, which then tells create revision and version. */
@@ -236,7 +237,7 @@ export class KeyIndex {
   adopt(memory: readonly Uint8Array[], newestRevision: number): void {
     this.#newestRevision = newestRevision
     for (const records of memory) this.records.adopt(records, (record) => this.#append(record))
-    if (memory.length > 0) for (let at = 0; at < this.#leaves.length; at++) this.#edgesChanged(at)
+    for (let at = 0; at < this.#leaves.length; at++) this.#renewDigests(at)
   }
 
   /** Notes a deletion from before the index was saved. They come in their order. */
@@ -344,7 +345,8 @@ export class KeyIndex {
 
   #append(record: number): void {
     let at = this.#leaves.length - 1
-    if ((this.#leaves[at] as Leaf).size === leafCapacity) this.#addLeaf(++at, new Leaf())
+    if ((this.#leaves[at] as Leaf).size === leafCapacity)
+      this.#addLeafAfter(at++, new Leaf(), record)
     const leaf = this.#leaves[at] as Leaf
     leaf.records[leaf.size++] = record
     if (!this.#isLive(record)) return
@@ -447,26 +449,9 @@ export class KeyIndex {
     this.#slot = (this.#leaves[this.#leafAt] as Leaf).size
   }
 
-  /** Looks for the key that the records seek. */
-  #search(): number {
-    const { records } = this
-    let low = 0
-    let high = this.#leaves.length - 1
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1
-      if (records.compare(this.#firsts[middle] as number) >= 0) low = middle
-      else high = middle - 1
-    }
-    this.#leafAt = low
-    return this.#searchLeaf(this.#leaves[low] as Leaf)
-  }
-
+  /** Looks for the key that the records seek. It has to belong into this leaf. */
   #searchLeaf({ records: places, digests, size, sharedBytes }: Leaf): number {
     const { records } = this
-    if (size > 0 && !records.sharesStart(places[0] as number, sharedBytes)) {
-      this.#slot = records.compare(places[0] as number) < 0 ? 0 : size
-      return 0
-    }
     const sought = records.soughtDigest(sharedBytes)
     let low = 0
     let high = size
@@ -485,13 +470,11 @@ export class KeyIndex {
     return 0
   }
 
-  /** To be called when the first or the last key of a leaf may be another one. */
-  #edgesChanged(leafAt: number): void {
+  /** To be called when the separator before or after the leaf has changed. */
+  #renewDigests(leafAt: number): void {
     const { records } = this
     const leaf = this.#leaves[leafAt] as Leaf
-    const first = leaf.records[0] as number
-    this.#firsts[leafAt] = first
-    const sharedBytes = records.sharedBytes(first, leaf.records[leaf.size - 1] as number)
+    const sharedBytes = this.#separators.sharedBytes(leafAt)
     leaf.sharedBytes = sharedBytes
     for (let slot = 0; slot < leaf.size; slot++) {
       leaf.digests[slot] = records.digest(leaf.records[slot] as number, sharedBytes)
@@ -500,7 +483,7 @@ export class KeyIndex {
 
   /** Inserts the record where the last search ended. */
   #insert(record: number): void {
-    if ((this.#leaves[this.#leafAt] as Leaf).size === leafCapacity) this.#split()
+    if ((this.#leaves[this.#leafAt] as Leaf).size === leafCapacity) this.#split(record)
     const { records } = this
     const leaf = this.#leaves[this.#leafAt] as Leaf
     const slot = this.#slot
@@ -508,17 +491,11 @@ export class KeyIndex {
     leaf.digests.copyWithin(slot + 1, slot, leaf.size)
     leaf.records[slot] = record
     leaf.size++
-    const other = leaf.records[slot === 0 ? 1 : 0] as number
-    if (leaf.size === 1 || records.sharedBytes(record, other) < leaf.sharedBytes) {
-      this.#edgesChanged(this.#leafAt)
-      return
-    }
     leaf.digests[slot] = records.digest(record, leaf.sharedBytes)
-    if (slot === 0) this.#firsts[this.#leafAt] = record
   }
 
-  /** Makes room where the last search ended. A leaf stays full when keys are added in their order. */
-  #split(): void {
+  /** Makes room for the record where the last search ended. A leaf stays full when keys are added in their order. */
+  #split(record: number): void {
     const leaf = this.#leaves[this.#leafAt] as Leaf
     const next = new Leaf()
     const isAtEnd = this.#leafAt === this.#leaves.length - 1 && this.#slot === leafCapacity
@@ -528,22 +505,18 @@ export class KeyIndex {
     next.liveCount = this.#countIn(this.#leafAt, kept, leafCapacity)
     leaf.size = kept
     leaf.liveCount -= next.liveCount
-    this.#addLeaf(this.#leafAt + 1, next)
-    this.#edgesChanged(this.#leafAt)
-    if (next.size > 0) this.#edgesChanged(this.#leafAt + 1)
+    this.#addLeafAfter(this.#leafAt, next, isAtEnd ? record : (next.records[0] as number))
+    this.#renewDigests(this.#leafAt)
+    this.#renewDigests(this.#leafAt + 1)
     if (this.#slot < kept || (this.#slot === kept && !isAtEnd)) return
     this.#leafAt++
     this.#slot -= kept
   }
 
-  #addLeaf(at: number, leaf: Leaf): void {
-    this.#leaves.splice(at, 0, leaf)
-    if (this.#leaves.length > this.#firsts.length) {
-      const firsts = new Uint32Array(this.#firsts.length * 2)
-      firsts.set(this.#firsts)
-      this.#firsts = firsts
-    }
-    this.#firsts.copyWithin(at + 1, at)
+  /** `first`: the record with which the new leaf begins. */
+  #addLeafAfter(leafAt: number, leaf: Leaf, first: number): void {
+    this.#leaves.splice(leafAt + 1, 0, leaf)
+    this.#separators.addAfter(leafAt, this.records, first)
   }
 
   /** Removes a key that is deleted. */
@@ -554,7 +527,6 @@ export class KeyIndex {
     leaf.records.copyWithin(this.#slot, this.#slot + 1, leaf.size)
     leaf.digests.copyWithin(this.#slot, this.#slot + 1, leaf.size)
     leaf.size--
-    if (this.#slot === 0) this.#firsts[this.#leafAt] = leaf.records[0] as number
     this.#joinWithNext(this.#leafAt)
     if (this.#leafAt > 0) this.#joinWithNext(this.#leafAt - 1)
   }
@@ -570,8 +542,8 @@ export class KeyIndex {
     leaf.size += next.size
     leaf.liveCount += next.liveCount
     this.#leaves.splice(leafAt + 1, 1)
-    this.#firsts.copyWithin(leafAt + 1, leafAt + 2)
-    if (leaf.size > 0) this.#edgesChanged(leafAt)
+    this.#separators.removeAfter(leafAt)
+    this.#renewDigests(leafAt)
   }
 }
 

@@ -80,20 +80,6 @@ export class KeyRecords {
     return this.#soughtLength - length
   }
 
-  /** Whether the key sought and that of the record begin with the same `count` bytes. The record's has as many. */
-  sharesStart(record: number, count: number): boolean {
-    if (this.#soughtLength < count) return false
-    const words = this.#segments.words[record >>> segmentShift] as Uint32Array
-    const start = (record & (unitsPerSegment - 1)) * 2 + headWords
-    const whole = count >>> 2
-    for (let at = 0; at < whole; at++) if (this.#soughtWords[at] !== words[start + at]) return false
-    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
-    for (let at = whole * 4; at < count; at++) {
-      if (this.#soughtBytes[at] !== bytes[start * 4 + at]) return false
-    }
-    return true
-  }
-
   /** How many bytes the keys of two records begin with alike. */
   sharedBytes(record: number, other: number): number {
     const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array

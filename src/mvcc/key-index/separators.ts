@@ -1,0 +1,41 @@
+import { KeyRecords } from './key-records.js'
+
+/**
+ * The root of the index: the keys that separate its leaves. Separator n is above all keys of leaf n, and not above any key
+ * of leaf n + 1. They are copies that lie close together, so that they stay in the processor's cache.
+ */
+export class Separators {
+  readonly #copies = new KeyRecords()
+  /** Their records, in order. */
+  readonly #records: number[] = []
+
+  /** The leaf that the key belongs into. */
+  leafOf(key: Uint8Array): number {
+    this.#copies.seek(key)
+    let low = 0
+    let high = this.#records.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#copies.compare(this.#records[middle] as number) >= 0) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  /** The length of the prefix that all keys share which belong into the leaf. */
+  sharedBytes(leafAt: number): number {
+    if (leafAt === 0 || leafAt === this.#records.length) return 0
+    const records = this.#records
+    return this.#copies.sharedBytes(records[leafAt - 1] as number, records[leafAt] as number)
+  }
+
+  /** A new leaf follows `leafAt`, and begins with the key of `record`. */
+  addAfter(leafAt: number, records: KeyRecords, record: number): void {
+    this.#records.splice(leafAt, 0, this.#copies.copy(records, record))
+  }
+
+  /** The leaf has taken over the keys of the next one. */
+  removeAfter(leafAt: number): void {
+    for (const record of this.#records.splice(leafAt, 1)) this.#copies.remove(record)
+  }
+}
