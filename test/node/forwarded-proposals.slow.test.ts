@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.js'
-import { envelopeOf } from '../../src/node/index.js'
+import { envelopeOf, type PeerMessage } from '../../src/node/index.js'
+import { proposalIdOf } from '../../src/node/proposals.js'
 import { codeOf } from '../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
 import { SnapshotGroup } from './snapshot-group.js'
+import { recording } from './transports.js'
 
 function propose(group: RaftGroup, id: bigint, text: string, options = {}): Promise<unknown> {
   return group.member(id).node.propose(envelopeOf(Buffer.from(text)), undefined, options)
@@ -170,6 +172,18 @@ test('a proposal that was lost with the leader goes to the next one', async () =
   const answers = group.followers().map(({ id }) => propose(group, id, `of ${id}`))
   const texts = await group.clock.complete(Promise.all(answers))
   expect((await group.settled()).toSorted()).toEqual(texts)
+  await group.close()
+})
+
+test('the message to the old leader keeps its id when the proposal goes to the next one', async () => {
+  const group = await RaftGroup.start({}, 1, 3, [1n, 2n])
+  await group.leader()
+  const sent: PeerMessage[] = []
+  await group.open(3n, { transport: recording(group.network.transport(3n), sent) })
+  await group.kill((await group.leader()).id)
+  await group.clock.complete(propose(group, 3n, 'x'))
+  const [first] = sent.flatMap((message) => (message.type === 'proposals' ? message.payloads : []))
+  expect(first && proposalIdOf(first)).toMatchObject({ memberId: 3n, counter: 1 })
   await group.close()
 })
 
