@@ -18,8 +18,8 @@ export interface CompactionParts {
   readonly clock: Clock
   /** undefined: history is compacted only when somebody asks for it. */
   readonly autoCompaction: CompactionRetention | undefined
-  /** Lets other work of the process go on. */
-  readonly nextTurn: () => Promise<void>
+  /** The pause between two steps of housekeeping. It gives way to writes. */
+  readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
@@ -32,7 +32,7 @@ export class Compactions {
 
   constructor(parts: CompactionParts) {
     this.#parts = parts
-    this.#sweeper = new Sweeper(parts.engine, parts.state.keyValues, parts.nextTurn)
+    this.#sweeper = new Sweeper(parts.engine, parts.state.keyValues, parts.backgroundTurn)
     this.#stopAutomatic = this.#startAutomatic()
     parts.state.onCompacted(() => void this.#sweepBehind())
   }

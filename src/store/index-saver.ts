@@ -16,8 +16,8 @@ export interface IndexSaverParts {
   readonly state: ReplicatedState
   readonly saving: IndexSaving
   readonly clock: Clock
-  /** Lets other work of the process go on. */
-  readonly nextTurn: () => Promise<void>
+  /** The pause between two steps of housekeeping. It gives way to writes. */
+  readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
@@ -43,11 +43,11 @@ export function startIndexSaver(parts: IndexSaverParts): BackgroundTask {
 }
 
 async function save(
-  { state, nextTurn, onBackgroundError }: IndexSaverParts,
+  { state, backgroundTurn, onBackgroundError }: IndexSaverParts,
   closing: CancelSignal,
 ): Promise<void> {
   try {
-    await state.keyValues.saveIndex(nextTurn, () => !closing.aborted)
+    await state.keyValues.saveIndex(backgroundTurn, () => !closing.aborted)
   } catch (error) {
     onBackgroundError('saving the index of keys', error)
   }

@@ -139,6 +139,8 @@ export interface HashesParts {
   readonly headers: Headers
   /** Lets other work of the process go on. */
   readonly nextTurn: () => Promise<void>
+  /** The pause between two steps of housekeeping. It gives way to writes. */
+  readonly backgroundTurn: () => Promise<void>
 }
 
 /** Requested hashes at a time: each keeps a view of the engine open and takes some memory. */
@@ -252,14 +254,14 @@ export class Hashes {
    * after the other.
    */
   #hashCompaction(compaction: Compaction): void {
-    const { engine, state, nextTurn } = this.#parts
+    const { engine, state, backgroundTurn } = this.#parts
     const { revision } = compaction
     // In a request, revision 0 means the current revision.
     if (revision === 0) return
     const before = [...this.#compactions.values()].at(-1)
     const pause = async () => {
       await before
-      await nextTurn()
+      await backgroundTurn()
       const isWanted = this.#compactions.has(revision) && !this.#closed
       const isTooLarge = engine.sizes().inUseBytes > maxBytesAtCompaction
       if (!isWanted || isTooLarge) throw new MetastoreError('request-canceled')

@@ -1,4 +1,3 @@
-import type { BackgroundTask } from '../base/background-task.js'
 import type { Clock } from '../base/clock.js'
 import type { Random } from '../base/random.js'
 import type { ReplaceableEngine } from '../engine/index.js'
@@ -9,6 +8,7 @@ import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
+import { backgroundTurnOf } from './background-turn.js'
 import { ClusterService, encodeRemoval } from './cluster.js'
 import { type CompactionRetention, Compactions } from './compaction.js'
 import { type IndexSaving, startIndexSaver } from './index-saver.js'
@@ -184,10 +184,8 @@ function connect(
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
   const leases = startLeases({ ...options, state, node, headers, proposer, requestTimeoutMs })
-  const { nextTurn, autoCompaction } = options
-  const compactions = new Compactions({
-    ...{ engine, state, node, proposer, clock, autoCompaction, nextTurn, onBackgroundError },
-  })
+  const { nextTurn } = options
+  const housekeeping = startHousekeeping(options, { state, node, proposer })
   const cluster = openCluster(options, { state, node, proposer, headers, leases })
   const { members } = cluster
   const publisher = new SelfPublisher({
@@ -203,8 +201,9 @@ function connect(
   })
   return new ReplicatedStore({
     auth,
-    ...{ engine, state, node, hub, headers, proposer, leases, compactions },
-    ...{ indexSaver: saveIndex(options, state), cluster, operations, members, versions, publisher },
+    ...{ engine, state, node, hub, headers, proposer, leases },
+    ...housekeeping,
+    ...{ cluster, operations, members, versions, publisher },
     ...{
       maxTxnOperations,
       nextTurn,
@@ -214,9 +213,20 @@ function connect(
   })
 }
 
-function saveIndex(options: OpenStoreOptions, state: ReplicatedState): BackgroundTask | undefined {
-  const { indexSaving: saving, clock, nextTurn, onBackgroundError } = options
-  return saving && startIndexSaver({ state, saving, clock, nextTurn, onBackgroundError })
+/** Starts to remove what is compacted, and to save the index of keys. */
+function startHousekeeping(
+  options: OpenStoreOptions,
+  { state, node, proposer }: Pick<ClusterParts, 'state' | 'node' | 'proposer'>,
+) {
+  const { engine, clock, nextTurn, autoCompaction, indexSaving, onBackgroundError } = options
+  const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
+  const backgroundTurn = backgroundTurnOf({ clock, nextTurn, hasWrites })
+  const shared = { state, clock, backgroundTurn, onBackgroundError }
+  return {
+    backgroundTurn,
+    compactions: new Compactions({ ...shared, engine, node, proposer, autoCompaction }),
+    indexSaver: indexSaving && startIndexSaver({ ...shared, saving: indexSaving }),
+  }
 }
 
 interface ClusterParts {

@@ -92,6 +92,8 @@ export interface ReplicatedStoreParts {
   readonly maxTxnOperations: number
   /** Lets other work of the process go on. */
   readonly nextTurn: () => Promise<void>
+  /** The pause between two steps of housekeeping. It gives way to writes. */
+  readonly backgroundTurn: () => Promise<void>
 }
 
 /**
