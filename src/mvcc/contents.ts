@@ -3,7 +3,7 @@ import { type Alarm, KeyValue } from '../wire/index.js'
 import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
-import { encodeLease, type Lease, type LeaseTable } from './lease-table.js'
+import { encodeLease, type Lease } from './lease-table.js'
 import { OpenReads } from './reads/open-reads.js'
 import { readRows } from './rows/row-reader.js'
 import {
@@ -64,8 +64,8 @@ const changesPerCommit = 1024
 
 interface Tables {
   readonly index: KeyIndex
-  readonly leases: LeaseTable
-  readonly alarms: AlarmTable
+  readonly leaseCount: number
+  readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
 }
 
@@ -73,21 +73,22 @@ interface Tables {
 export function captureContents(
   engine: Engine,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { index, leases, alarms, auth }: Tables,
+  { index, leaseCount, alarms, auth }: Tables,
   pause: Pause,
 ): CapturedContents {
   const view = engine.view()
+  // A compacted deletion may be left out only when the put before it is gone too. Otherwise the key would come back.
+  const deletionsFrom = index.past.canSweep(compactedRevision) ? 0 : compactedRevision
   return {
     ...{ appliedIndex, appliedTerm, revision, compactedRevision },
     known: index.known,
-    leaseCount: leases.size,
-    alarms: alarms.all,
+    leaseCount,
+    alarms,
     auth: auth.contents,
     leases: () => read(view, rowsWithPrefix(leasePrefix), pause, leaseOf),
     async *changes() {
       for await (const changes of read(view, changeRows(0, revision + 1), pause, changeOf)) {
-        // The saved index of keys may still need the rows of such deletions, but nobody else does.
-        yield changes.filter(({ isDeletion, main }) => !isDeletion || main >= compactedRevision)
+        yield changes.filter(({ isDeletion, main }) => !isDeletion || main >= deletionsFrom)
       }
     },
     close: () => view.close(),
@@ -152,6 +153,8 @@ export async function restoreContents(
   for (const alarm of contents.alarms) alarms.raise(stage, alarm)
   new AuthTable().restore(stage, contents.auth)
   const { compactedRevision } = contents
+  // etcd may have removed the last change, if that was a deletion.
+  revision = Math.max(revision, compactedRevision)
   const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
   stage.set(metaRow, encodeMeta(meta))
   await commit()

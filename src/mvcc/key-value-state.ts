@@ -3,6 +3,7 @@ import { invariant } from '../base/errors.js'
 import { isOlder } from '../base/version.js'
 import type { Engine, EngineReplacement } from '../engine/index.js'
 import {
+  type Alarm,
   type Command,
   type RangeRequest,
   SetQuota,
@@ -96,6 +97,8 @@ export class KeyValueState implements History, SweepTarget {
   #requiredVersion!: string
   #staged!: Progress
   #committed!: Progress
+  /** For backups: {@link leases} and {@link alarms} also show what is only staged. */
+  #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
 
   private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {
     this.#engine = engine
@@ -148,6 +151,7 @@ export class KeyValueState implements History, SweepTarget {
     this.#requiredVersion = requiredVersion
     this.#staged = progress
     this.#committed = progress
+    this.#committedTables = { leaseCount: leases.length, alarms }
     this.alarms.replace(alarms)
     this.leases.replace(leases)
     this.auth.replace(auth)
@@ -226,6 +230,7 @@ export class KeyValueState implements History, SweepTarget {
     }
     this.#stage.commit(this.#staged.appliedIndex)
     this.#committed = this.#staged
+    this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
   }
 
   /**
@@ -311,8 +316,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /** All of the state as it is at the call, for backups. Close it. */
   capture(pause: Pause): CapturedContents {
-    const { leases, alarms, auth } = this
-    const tables = { index: this.#index, leases, alarms, auth }
+    const tables = { ...this.#committedTables, index: this.#index, auth: this.auth }
     return captureContents(this.#engine, this.#committed, tables, pause)
   }
 
