@@ -100,6 +100,9 @@ export class SavedIndex {
       await this.#files.removeAllBut(this.#row)
       const image = imageOf(index, revision)
       const row = await this.#files.write(revision, image, pause, goesOn)
+      // The file lacks details of keys that changed while it was written. It counts only with the rows of those changes.
+      const { newestRevision } = index
+      while (committed().revision < newestRevision && goesOn()) await pause()
       if (row === undefined || !goesOn()) return
       engine.commit(new Map([[savedIndexRow, row]]), committed().appliedIndex)
       this.#row = row

@@ -6,8 +6,10 @@ import { SimulatedClock } from '../sim/simulated-clock.js'
 import { failed, SimulatedDisk } from '../sim/simulated-disk.js'
 import type { SimulatedFile } from '../sim/simulated-file.js'
 import { cases, effort } from '../support/effort.js'
+import { applyAll } from './apply-commands.js'
 import { Commands } from './random-commands.js'
 import { RecordingEngine } from './recording-engine.js'
+import { operation } from './state-harness.js'
 
 const directory = '/data'
 const noPause = () => Promise.resolve()
@@ -142,6 +144,28 @@ describe('a saved index of keys', () => {
         await member.change(30)
       }
     }
+  })
+
+  test('gives the same state after a crash amid an entry that was applied during the save', async () => {
+    const member = new Member(1)
+    await member.start()
+    const { state, engine, clock } = member
+    await applyAll(state, operation.grant(7n), operation.put('a', '1', 7n))
+    const revoke = operation.revoke(7n)
+    await state.apply(3, 1, revoke)
+    const saving = state.saveIndex(
+      () => new Promise((goOn) => clock.schedule(10, goOn)),
+      () => true,
+    )
+    await clock.advance(5_000)
+    const crashed = copyOf(engine)
+    state.commit()
+    await clock.complete(saving)
+    const restarted = await clock.complete(openWithFile(crashed, member.disk))
+    await applyAll(restarted, revoke)
+    expect(await contentsOf(restarted)).toEqual(await contentsOf(state))
+    await member.start()
+    await expectSameAsFromRows(member)
   })
 
   test('comes with the state of a backup', async () => {
