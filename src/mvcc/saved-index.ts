@@ -59,7 +59,7 @@ export class SavedIndex {
     return this.#revision + 1
   }
 
-  /** The rows that the next start has to read. */
+  /** The changes that the next start has to read, or to remove once more because they are compacted. */
   get unsavedChanges(): number {
     return this.#parts.index.changes - this.#changes
   }

@@ -168,6 +168,17 @@ describe('a saved index of keys', () => {
     await expectSameAsFromRows(member)
   })
 
+  test('is out of date by what a compaction has removed since', async () => {
+    const member = new Member(1)
+    await member.start()
+    const { state } = member
+    await applyAll(state, ...['1', '2', '3'].map((value) => operation.put('a', value, 0n)))
+    await member.save()
+    await applyAll(state, operation.compact(state.revision))
+    await sweep(member.engine, state)
+    expect(state.unsavedChanges).toBe(2)
+  })
+
   test('comes with the state of a backup', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const [source, member] = [await savedMember(seed), new Member(seed)]

@@ -87,7 +87,7 @@ export class KeyIndex {
     return this.#newestRevision
   }
 
-  /** Changes that were made or restored one by one. */
+  /** Changes that were made, restored or forgotten one by one. */
   get changes(): number {
     return this.#changes
   }
@@ -290,11 +290,13 @@ export class KeyIndex {
   /** Forgets such changes once their rows are gone, so that `revision` and later ones can still be read. */
   forget(revision: number, limit: number): void {
     const { records } = this
+    const before = this.past.size + this.tombstones.size
     this.past.forget(revision, limit)
     this.tombstones.forget(revision, limit, (record, main, sub) => {
       this.#deletedBytes -= records.keyBytes(record)
       if (records.main(record) === main && records.sub(record) === sub) this.#remove(record)
     })
+    this.#changes += before - this.past.size - this.tombstones.size
   }
 
   canForget(revision: number): boolean {
