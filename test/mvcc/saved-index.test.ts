@@ -179,6 +179,17 @@ describe('a saved index of keys', () => {
     expect(state.unsavedChanges).toBe(2)
   })
 
+  test('holds keys that fill a segment of its memory, or more', async () => {
+    const member = new Member(1)
+    await member.start()
+    for (const bytes of [1_040_000, 1, 950_000, 1_500_000, 1_030_000]) {
+      await applyAll(member.state, operation.put('k'.repeat(bytes), 'v', 0n))
+    }
+    await member.save()
+    await member.start()
+    await expectSameAsFromRows(member)
+  })
+
   test('comes with the state of a backup', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const [source, member] = [await savedMember(seed), new Member(seed)]

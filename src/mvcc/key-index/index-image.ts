@@ -3,7 +3,7 @@ import { deletionAt, type KeyIndex, versionCost } from './key-index.js'
 import { KeyRecords } from './key-records.js'
 
 /** To be changed with the layout of the memory. All numbers have the byte order of the processor, this one too. */
-const layout = 1
+const layout = 2
 
 /** Keys that are looked at in one turn, at most. */
 const keysPerTurn = 16_384

@@ -1,8 +1,11 @@
+import { invariant } from '../../base/errors.js'
 import { Segments } from './segments.js'
 
 /** Segments have 2^17 units of 8 bytes: 1 MiB. */
 const segmentShift = 17
 const unitsPerSegment = 1 << segmentShift
+/** The place of a record has 32 bits. */
+const maxSegments = 2 ** (32 - segmentShift)
 
 /** A record begins with seven numbers, and goes on with the bytes of the key, filled up with zeros. */
 const mainUnit = 0
@@ -263,6 +266,7 @@ export class KeyRecords {
     }
     const { words } = this.#segments
     if (words.length * unitsPerSegment - this.#end < units) {
+      invariant(words.length < maxSegments, 'the keys of the index take no more than 32 GiB')
       if (words.length > 0) this.#end = words.length * unitsPerSegment
       this.#segments.add(Math.max(units + 1, unitsPerSegment))
     }
@@ -287,8 +291,11 @@ export class KeyRecords {
   }
 }
 
+/** Long keys are rounded up by less than an eighth. So there are few sizes, and a removed record is soon used again. */
 function unitsFor(keyBytes: number): number {
-  return headUnits + Math.ceil(keyBytes / 8)
+  const units = headUnits + Math.ceil(keyBytes / 8)
+  const step = 1 << Math.max(28 - Math.clz32(units), 0)
+  return Math.ceil(units / step) * step
 }
 
 /** The four bytes from `at` on, but those from `end` on as 0. */

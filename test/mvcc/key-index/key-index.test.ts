@@ -289,6 +289,18 @@ describe('the index of keys', () => {
     expect(index.past.main(index.versionAt(record, 50_001))).toBe(50_000)
   })
 
+  test('uses the memory of forgotten keys again, also for keys of other lengths', () => {
+    const index = new KeyIndex()
+    for (let main = 2; main < 400; main += 2) {
+      const key = Buffer.alloc(100_000 + 4 * main)
+      index.put(key, { main, sub: 0, lease: 0n, valueBytes: 0 })
+      index.delete(key, main + 1, 0)
+      index.sweep(main + 2, 2, () => {})
+      index.forget(main + 2, 2)
+    }
+    expect(index.records.memoryBytes).toBeLessThan(300_000)
+  })
+
   test('a walk sees its revision however much is changed between its steps', () => {
     const index = new KeyIndex()
     const put = (key: number, main: number) =>
