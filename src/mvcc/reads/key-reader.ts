@@ -13,7 +13,7 @@ type Rows = readonly (Buffer | undefined)[]
 export interface KeyReader {
   readonly index: KeyIndex
   readonly cache: RowCache
-  /** What is read for the answer draws on it. What applies the log has none. */
+  /** What is read for the answer draws on it. */
   readonly share?: ByteShare | undefined
   /** Lets other work go on amid many keys. */
   readonly pause?: Pause | undefined
@@ -25,6 +25,10 @@ export interface KeyReader {
 
 /** Keys read, or only looked at, in one turn: about a quarter of a millisecond's work. */
 const keysPerTurn = 1024
+/** With large values, a turn ends when so much is read. */
+export const bytesPerTurn = 4 * 1024 * 1024
+/** What the revisions, tags and lengths of a key take in a response; an estimate. */
+const fieldOverheadBytes = 24
 
 export interface Take {
   /** Keys are read as they were then. */
@@ -93,20 +97,25 @@ export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): 
   return count
 }
 
-/** Visits the keys of the span in order, and lets other work go on amid them. Answers the rest, if there is one. */
+/**
+ * Visits the keys of the span in order, and lets other work go on amid them. Answers the rest, if there is one. Values do
+ * not count towards `maxBytes`.
+ */
 export function* walkKeys(
   reader: KeyReader,
   span: KeySpan,
-  { revision, limit, reverse = false }: Take,
+  { revision, limit, maxBytes = Number.POSITIVE_INFINITY, reverse = false }: Take,
   visit: (record: number, version: number) => void,
 ): Steps<KeySpan | undefined> {
   let count = 0
+  let bytes = 0
   let isFull = false
   let rest = span
   for (;;) {
     const walk = { revision, reverse, limit: keysPerTurn }
     const next = reader.index.walk(rest, walk, (record, version) => {
-      isFull = limit > 0 && count === limit
+      bytes += reader.index.records.keyBytes(record)
+      isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
       if (isFull) return false
       count++
       visit(record, version)
@@ -134,10 +143,12 @@ export function* readKeys(
     const found = new FoundVersions(reader)
     let isFull = false
     const next = index.walk(rest, { revision, reverse, limit: keysPerTurn }, (record, version) => {
-      bytes += versionBytes(index, record, version)
+      if (found.bytes >= bytesPerTurn) return false
+      const ownBytes = versionBytes(index, record, version)
+      bytes += ownBytes
       isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
       if (isFull) return false
-      found.add(record, version)
+      found.add(record, version, ownBytes)
       count++
       return true
     })
@@ -173,6 +184,8 @@ interface Missing {
 
 /** Versions that were found in one turn, and whose rows are then read together. */
 class FoundVersions {
+  /** Of their keys and values. */
+  bytes = 0
   readonly #reader: KeyReader
   /** Where the cache has their rows; 0: nowhere. */
   readonly #cached: number[] = []
@@ -186,7 +199,8 @@ class FoundVersions {
     return this.#cached.length
   }
 
-  add(record: number, version: number): void {
+  add(record: number, version: number, bytes: number): void {
+    this.bytes += bytes
     const { index, cache } = this.#reader
     const isNewest = version === 0
     const place = isNewest ? index.records.cachedRow(record) : 0
@@ -201,6 +215,7 @@ class FoundVersions {
 
   /** The fields `kvs` of a RangeResponse. */
   *read(): Steps<Buffer> {
+    this.#reader.share?.take(this.bytes + this.size * fieldOverheadBytes)
     if (this.#missing.length === 0) return this.#copyCached()
     const { cache } = this.#reader
     // Others may fill the cache while this waits.
@@ -217,16 +232,14 @@ class FoundVersions {
   }
 
   #copyCached(): Buffer {
-    const { cache, share } = this.#reader
+    const { cache } = this.#reader
     const writer = new KeyValueFieldWriter(this.#cached.map((place) => cache.lengthOf(place)))
-    share?.take(writer.bytes.length)
     for (const place of this.#cached) cache.copyTo(writer.bytes, writer.next(), place)
     return writer.bytes
   }
 
   #join(rows: readonly Buffer[]): Buffer {
     const writer = new KeyValueFieldWriter(rows.map(({ length }) => length))
-    this.#reader.share?.take(writer.bytes.length)
     for (const row of rows) writer.bytes.set(row, writer.next())
     return writer.bytes
   }
