@@ -76,7 +76,7 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   if ((await DataDirectory.inspect({ dataDirectory, walDirectory, configured })) !== undefined) {
     throw directoryError(`data directory ${dataDirectory}: holds the data of a member already`)
   }
-  const revision = snapshot.revision + raisedBy
+  const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy
   const read = new ReadContents(snapshot, options)
   const created: string[] = []
   for (const folder of folders) if (!(await files.exists(folder))) created.push(folder)
