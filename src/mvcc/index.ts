@@ -1,5 +1,5 @@
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
-export { keysOf, type Right, rightsForRange, singleKey } from './auth/required-rights.js'
+export { type Right, rightsForRange } from './auth/required-rights.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
 export {
   type CapturedContents,
@@ -8,6 +8,7 @@ export {
   type StateContents,
 } from './contents.js'
 export type { StateHash } from './hash.js'
+export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
 export type { Lease, LeaseListener } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'

@@ -1,5 +1,6 @@
 import { type ByteString, toByteString } from '../base/bytes.js'
 import { MetastoreError } from '../base/errors.js'
+import { type KeyRange, KeySet, singleKey } from '../mvcc/index.js'
 import {
   type DeleteRangeRequest,
   type PutRequest,
@@ -10,6 +11,7 @@ import {
   type TxnRequest,
 } from '../wire/index.js'
 
+const defaultMaxOperations = 128
 const knownOrders = new Set<number>(Object.values(SortOrder))
 const knownTargets = new Set<number>(Object.values(SortTarget))
 
@@ -51,28 +53,36 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
  * @throws MetastoreError `too-many-operations`, `duplicate-key`, and the errors of its operations
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
-  checkOperations(request, maxOperations)
+  const total = checkOperations(request, maxOperations)
+  // Deep nesting could hold up every member for many seconds. All that fits into two levels stays below this bound.
+  if (total > 2 * Math.max(maxOperations, defaultMaxOperations) ** 2) {
+    throw new MetastoreError('too-many-operations')
+  }
   checkDuplicateKeys(request.success)
   checkDuplicateKeys(request.failure)
 }
 
-function checkOperations(request: TxnRequest, maxOperations: number): void {
+/** Answers the number of compares and operations on all levels. */
+function checkOperations(request: TxnRequest, maxOperations: number): number {
   const { compare, success, failure } = request
   const count = Math.max(compare.length, success.length, failure.length)
   if (count > maxOperations) throw new MetastoreError('too-many-operations')
   for (const { key } of compare) checkKey(key)
-  for (const operation of success) checkOperation(operation, maxOperations - count)
-  for (const operation of failure) checkOperation(operation, maxOperations - count)
+  let total = compare.length
+  for (const operation of success) total += checkOperation(operation, maxOperations - count)
+  for (const operation of failure) total += checkOperation(operation, maxOperations - count)
+  return total
 }
 
-function checkOperation(operation: RequestOp, operationsLeft: number): void {
-  if (operation.requestRange !== undefined) checkRange(operation.requestRange)
-  else if (operation.requestPut !== undefined) checkPut(operation.requestPut)
-  else if (operation.requestDeleteRange !== undefined) {
-    checkDeleteRange(operation.requestDeleteRange)
-  } else if (operation.requestTxn !== undefined) {
-    checkOperations(operation.requestTxn, operationsLeft)
-  } else throw new MetastoreError('key-not-found')
+/** Answers the number of operations: this one, and all in it. */
+function checkOperation(operation: RequestOp, operationsLeft: number): number {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation
+  if (requestRange !== undefined) checkRange(requestRange)
+  else if (requestPut !== undefined) checkPut(requestPut)
+  else if (requestDeleteRange !== undefined) checkDeleteRange(requestDeleteRange)
+  else if (requestTxn !== undefined) return 1 + checkOperations(requestTxn, operationsLeft)
+  else throw new MetastoreError('key-not-found')
+  return 1
 }
 
 export function checkKey(key: Uint8Array): void {
@@ -92,15 +102,9 @@ export function onlySerializableReads({ success, failure }: TxnRequest): boolean
   return success.every(isSerializable) && failure.every(isSerializable)
 }
 
-/** Keys from `start` on, below `end`. */
-interface Interval {
-  readonly start: ByteString
-  readonly end: ByteString
-}
-
 interface Touched {
   readonly puts: Set<ByteString>
-  readonly deletes: Interval[]
+  readonly deletes: KeySet
 }
 
 /**
@@ -116,9 +120,9 @@ function checkDuplicateKeys(operations: readonly RequestOp[]): void {
 
 function collect(operations: readonly RequestOp[]): Touched {
   const puts = new Set<ByteString>()
-  const deletes: Interval[] = []
+  const deletes = new KeySet()
   for (const { requestDeleteRange } of operations) {
-    if (requestDeleteRange !== undefined) deletes.push(intervalOf(requestDeleteRange))
+    if (requestDeleteRange !== undefined) deletes.add(deletedKeys(requestDeleteRange))
   }
   for (const { requestTxn } of operations) {
     if (requestTxn === undefined) continue
@@ -129,7 +133,8 @@ function collect(operations: readonly RequestOp[]): Touched {
       if (success.puts.has(key)) checkAgainst(deletes, key)
       else addPut(puts, deletes, key)
     }
-    deletes.push(...success.deletes, ...failure.deletes)
+    deletes.addAll(success.deletes)
+    deletes.addAll(failure.deletes)
   }
   for (const { requestPut } of operations) {
     if (requestPut !== undefined) addPut(puts, deletes, toByteString(requestPut.key))
@@ -137,20 +142,18 @@ function collect(operations: readonly RequestOp[]): Touched {
   return { puts, deletes }
 }
 
-function addPut(puts: Set<ByteString>, deletes: readonly Interval[], key: ByteString): void {
+function addPut(puts: Set<ByteString>, deletes: KeySet, key: ByteString): void {
   if (puts.has(key)) throw new MetastoreError('duplicate-key')
   checkAgainst(deletes, key)
   puts.add(key)
 }
 
-function checkAgainst(deletes: readonly Interval[], key: ByteString): void {
-  if (deletes.some(({ start, end }) => start <= key && key < end)) {
-    throw new MetastoreError('duplicate-key')
-  }
+function checkAgainst(deletes: KeySet, key: ByteString): void {
+  if (deletes.has(key)) throw new MetastoreError('duplicate-key')
 }
 
 /** An end of one zero byte is taken as written, so an open-ended delete overlaps nothing. */
-function intervalOf({ key, rangeEnd }: DeleteRangeRequest): Interval {
+function deletedKeys({ key, rangeEnd }: DeleteRangeRequest): KeyRange {
   const start = toByteString(key)
-  return { start, end: rangeEnd.length === 0 ? `${start}\x00` : toByteString(rangeEnd) }
+  return rangeEnd.length === 0 ? singleKey(start) : { start, end: toByteString(rangeEnd) }
 }

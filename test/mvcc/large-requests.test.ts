@@ -2,7 +2,8 @@ import { describe, expect, test, vi } from 'vitest'
 import { ByteBudget } from '../../src/base/byte-budget.js'
 import { MemoryEngine } from '../../src/engine/index.js'
 import { KeyValueState } from '../../src/mvcc/index.js'
-import { RangeRequest } from '../../src/wire/index.js'
+import { Command, RangeRequest, type RequestOp, TxnRequest } from '../../src/wire/index.js'
+import { putOp } from '../support/requests.js'
 import { applyAll } from './apply-commands.js'
 import { operation } from './state-harness.js'
 
@@ -41,5 +42,19 @@ describe('a range', () => {
     const pieces = state.rangePieces(request, size, new ByteBudget(0).share())
     expect((await pieces.next())?.keyValues).toHaveLength(2)
     expect((await pieces.next())?.end).toEqual({ more: false, count: 3 })
+  })
+})
+
+describe('a transaction', () => {
+  const txnOf = (success: RequestOp[]) => Command.create({ txn: TxnRequest.create({ success }) })
+
+  test('of many operations lets other work go on, which sees none of it', async () => {
+    const { state, pause } = await withLargeValues(0)
+    const seen: number[] = []
+    pause.mockImplementation(async () => {
+      seen.push((await state.range(RangeRequest.create(everything))).count)
+    })
+    await applyAll(state, txnOf(Array.from({ length: 1000 }, (_, at) => putOp(`${at}`, 'v'))))
+    expect([seen, state.keyCount]).toEqual([[0, 0, 0], 1000])
   })
 })

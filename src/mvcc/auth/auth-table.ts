@@ -16,13 +16,12 @@ import {
   User,
   UserAddOptions,
 } from '../../wire/index.js'
+import { type KeyRange, KeySet, keysOf, singleKey } from '../key-set.js'
 import { Refusal } from '../refusal.js'
 import { readTable } from '../rows/row-reader.js'
-import type { KeyRange } from '../rows/rows.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
-import { KeySet } from './key-set.js'
-import { keysOf, type Right, rightsForCommand, singleKey } from './required-rights.js'
+import { type Right, rightsForCommand } from './required-rights.js'
 
 /** The user and the role of whoever administers users and roles. */
 const root = 'root'

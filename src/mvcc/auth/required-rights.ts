@@ -1,4 +1,3 @@
-import { toByteString } from '../../base/bytes.js'
 import { MetastoreError } from '../../base/errors.js'
 import type {
   Command,
@@ -9,7 +8,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../../wire/index.js'
-import { type KeyRange, keyRange } from '../rows/rows.js'
+import { type KeyRange, keysOf } from '../key-set.js'
 
 /** One right that a request may need: to be some user, to have the role root, or to read or write keys. */
 export type Right = 'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
@@ -87,13 +86,3 @@ function rightsForDeleteRange({
 }
 
 const noRangeEnd = new Uint8Array()
-
-/** As a range also where it is a single key. */
-export function keysOf(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
-  const range = keyRange(key, rangeEnd)
-  return 'single' in range ? singleKey(toByteString(key)) : range
-}
-
-export function singleKey(key: string): KeyRange {
-  return { start: key, end: `${key}\0` }
-}

@@ -132,23 +132,6 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
   return modRevision === 0
 }
 
-/** The keys from `start` (included) to `end` (excluded). Without `end`, to the last key. */
-export interface KeyRange {
-  readonly start: ByteString
-  readonly end: ByteString | undefined
-}
-
-/**
- * Reads the range of a request as etcd does: an empty `range_end` means one key, and a single zero byte means all
- * keys from `key` on.
- */
-export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange | { single: ByteString } {
-  const start = toByteString(key)
-  if (rangeEnd.length === 0) return { single: start }
-  const openEnded = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return { start, end: openEnded ? undefined : toByteString(rangeEnd) }
-}
-
 /** The layout of rows that this code reads and writes. */
 const rowsFormatVersion = 3
 

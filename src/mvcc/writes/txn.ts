@@ -4,7 +4,6 @@ import {
   type Compare,
   CompareResult,
   CompareTarget,
-  type DeleteRangeRequest,
   DeleteRangeResponse,
   type KeyValue,
   PutResponse,
@@ -17,18 +16,34 @@ import {
   TxnResponse,
 } from '../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
-import { type KeyReader, readKeys, readVersion, spanOf, walkKeys } from '../reads/key-reader.js'
+import { KeySet, keysOf } from '../key-set.js'
+import {
+  type KeyReader,
+  otherWork,
+  readKeys,
+  readVersion,
+  spanOf,
+  walkKeys,
+} from '../reads/key-reader.js'
 import { executeRange, type Readable } from '../reads/range.js'
 import { Refusal } from '../refusal.js'
 import type { Steps } from '../steps.js'
 import type { WriteTransaction } from './write-transaction.js'
 
 /** What a transaction works on. `write` is undefined for one that only reads. */
-export interface TxnContext {
+export interface TxnParts {
   readonly reader: KeyReader
   readonly readable: Readable
   readonly write: WriteTransaction | undefined
 }
+
+interface TxnContext extends TxnParts {
+  /** The compares and operations that were begun. */
+  stepCount: number
+}
+
+/** Other work goes on after so many compares and operations. */
+const stepsPerTurn = 256
 
 /**
  * The branch that a transaction takes, and those of the transactions in it. All are decided before the first
@@ -45,15 +60,18 @@ interface Decision {
  * in order.
  * @throws Refusal of the first operation that cannot be done. Nothing is changed then.
  */
-export function* executeTxn(context: TxnContext, request: TxnRequest): Steps<TxnResponse> {
+export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
+  const { reader, readable, write } = parts
+  const context = { reader, readable, write, stepCount: 0 }
   const decision = yield* decide(context, request)
-  check(context, decision, [])
+  check(context, decision, new KeySet())
   return yield* run(context, decision, true)
 }
 
 function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   let succeeded = true
   for (const compare of request.compare) {
+    if (++context.stepCount % stepsPerTurn === 0) yield* otherWork(context.reader)
     if (!(yield* compareHolds(context.reader, compare, context.readable.revision))) {
       succeeded = false
       break
@@ -69,35 +87,18 @@ function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   return { succeeded, operations, nested }
 }
 
-/** `earlier`: the writes that come before, of which none is done yet. */
-function check(context: TxnContext, decision: Decision, earlier: RequestOp[]): void {
+/** `deleted`: the keys of the deletions that come before, of which none is done yet. */
+function check(context: TxnContext, decision: Decision, deleted: KeySet): void {
   for (const operation of decision.operations) {
+    const { requestRange, requestPut, requestDeleteRange } = operation
     const nested = decision.nested.get(operation)
-    if (nested !== undefined) check(context, nested, earlier)
-    else if (operation.requestRange !== undefined) {
-      checkRange(context.readable, operation.requestRange)
-    } else {
-      const put = operation.requestPut
-      if (put !== undefined) context.write?.checkPut(put, wasWritten(put.key, earlier))
-      earlier.push(operation)
+    if (nested !== undefined) check(context, nested, deleted)
+    else if (requestRange !== undefined) checkRange(context.readable, requestRange)
+    else if (requestPut !== undefined) context.write?.checkPut(requestPut, deleted)
+    else if (requestDeleteRange !== undefined) {
+      deleted.add(keysOf(requestDeleteRange.key, requestDeleteRange.rangeEnd))
     }
   }
-}
-
-/** Whether the key will be there after the writes; undefined: they leave it as it is. */
-function wasWritten(key: Buffer, writes: readonly RequestOp[]): boolean | undefined {
-  const last = writes.findLast(({ requestPut, requestDeleteRange }) =>
-    requestPut === undefined
-      ? requestDeleteRange !== undefined && deletes(requestDeleteRange, key)
-      : requestPut.key.equals(key),
-  )
-  return last && last.requestPut !== undefined
-}
-
-function deletes({ key: start, rangeEnd }: DeleteRangeRequest, key: Buffer): boolean {
-  if (rangeEnd.length === 0) return start.equals(key)
-  const { end } = spanOf(start, rangeEnd)
-  return start.compare(key) <= 0 && (end === undefined || key.compare(end) < 0)
 }
 
 /** In a transaction, a negative revision does not mean the current one, as it does elsewhere. */
@@ -110,6 +111,7 @@ function checkRange(readable: Readable, { revision }: RangeRequest): void {
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {
   const responses: ResponseOp[] = []
   for (const operation of decision.operations) {
+    if (++context.stepCount % stepsPerTurn === 0) yield* otherWork(context.reader)
     responses.push(yield* runOperation(context, decision, operation))
   }
   const header = ResponseHeader.create(outermost ? { revision: revisionOf(context) } : {})

@@ -1,3 +1,4 @@
+import { toByteString } from '../../base/bytes.js'
 import {
   type DeleteRangeRequest,
   Event,
@@ -6,6 +7,7 @@ import {
   type PutRequest,
 } from '../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
+import type { KeySet } from '../key-set.js'
 import type { LeaseTable } from '../lease-table.js'
 import {
   findVersion,
@@ -104,13 +106,13 @@ export class WriteTransaction implements KeyReader {
   }
 
   /**
-   * The checks of a put in etcd's order. `isThere`: whether the key will be there by then; undefined: as it is now.
+   * The checks of a put in etcd's order. `deleted`: keys that will be deleted before it.
    * @throws Refusal `lease-not-found`, `key-not-found`
    */
-  checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest, isThere?: boolean): void {
+  checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest, deleted?: KeySet): void {
     if (lease !== 0n) this.#parts.leases.require(lease)
     if (!ignoreValue && !ignoreLease) return
-    if (!(isThere ?? this.index.has(key))) throw new Refusal('key-not-found')
+    if (!this.index.has(key) || deleted?.has(toByteString(key))) throw new Refusal('key-not-found')
   }
 
   /** Deletes the keys of the range in order, with pauses. What they held is read where the request asks for it. */

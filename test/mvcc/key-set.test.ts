@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KeySet } from '../../../src/mvcc/auth/key-set.js'
-import { cases } from '../../support/effort.js'
+import { KeySet } from '../../src/mvcc/key-set.js'
+import { cases } from '../support/effort.js'
 
 const letters = 'abcdefgh'
 const place = fc.integer({ min: 0, max: letters.length - 1 })

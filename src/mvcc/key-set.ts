@@ -1,0 +1,84 @@
+import { type ByteString, toByteString } from '../base/bytes.js'
+
+/** The keys from `start` (included) to `end` (excluded). Without `end`, to the last key. */
+export interface KeyRange {
+  readonly start: ByteString
+  readonly end: ByteString | undefined
+}
+
+/**
+ * Reads the range of a request as etcd does: an empty `range_end` means one key, and a single zero byte means all
+ * keys from `key` on.
+ */
+export function keysOf(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
+  const start = toByteString(key)
+  if (rangeEnd.length === 0) return singleKey(start)
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0
+  return { start, end: isOpen ? undefined : toByteString(rangeEnd) }
+}
+
+export function singleKey(key: ByteString): KeyRange {
+  return { start: key, end: `${key}\x00` }
+}
+
+/** A set of keys, made of ranges. Ranges that touch are one: `a` to `b` and `b` to `c` cover `a` to `c`. */
+export class KeySet {
+  /** In order, and with room between them. */
+  readonly #ranges: KeyRange[] = []
+
+  constructor(ranges: readonly KeyRange[] = []) {
+    for (const range of ranges) this.add(range)
+  }
+
+  /** A range that ends before it begins has no keys. */
+  add({ start, end }: KeyRange): void {
+    if (!isBefore(start, end)) return
+    const ranges = this.#ranges
+    const below = this.#countUpTo(start)
+    const before = ranges[below - 1]
+    const joinsBefore = before !== undefined && reaches(before, start)
+    const from = joinsBefore ? below - 1 : below
+    const to = end === undefined ? ranges.length : this.#countUpTo(end)
+    const last = ranges[to - 1]
+    ranges.splice(from, to - from, {
+      start: joinsBefore ? before.start : start,
+      end: last !== undefined && reaches(last, end) ? last.end : end,
+    })
+  }
+
+  addAll(other: KeySet): void {
+    for (const range of other.#ranges) this.add(range)
+  }
+
+  has(key: ByteString): boolean {
+    return this.covers({ start: key, end: key })
+  }
+
+  /** Whether every key of the range is in the set. As in etcd, a range without keys has to begin inside. */
+  covers({ start, end }: KeyRange): boolean {
+    const range = this.#ranges[this.#countUpTo(start) - 1]
+    if (range === undefined) return false
+    return isBefore(start, range.end) && reaches(range, end)
+  }
+
+  /** The number of ranges that begin at `start` or before it. */
+  #countUpTo(start: ByteString): number {
+    let low = 0
+    let high = this.#ranges.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((this.#ranges[middle] as KeyRange).start <= start) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+/** Whether the range goes on at least until `place`; undefined is the end of all keys. */
+function reaches({ end }: KeyRange, place: ByteString | undefined): boolean {
+  return end === undefined || (place !== undefined && place <= end)
+}
+
+function isBefore(key: ByteString, end: ByteString | undefined): boolean {
+  return end === undefined || key < end
+}
