@@ -131,6 +131,10 @@ export const errorCatalogue = {
   'lease-ttl-too-large': row('OutOfRange', 'etcdserver: too large lease TTL'),
   'no-space': row('ResourceExhausted', 'etcdserver: mvcc: database space exceeded'),
   'too-many-requests': row('ResourceExhausted', 'etcdserver: too many requests'),
+  'response-too-large': row(
+    'ResourceExhausted',
+    'the write was done, but its response would take more than 256 MiB: read fewer keys in it',
+  ),
   'leader-changed': row('Unavailable', 'etcdserver: leader changed'),
   'no-leader': row('Unavailable', 'etcdserver: no leader'),
   'request-timed-out': row('Unavailable', 'etcdserver: request timed out'),

@@ -1,5 +1,5 @@
 import type { ByteShare } from '../base/byte-budget.js'
-import { invariant } from '../base/errors.js'
+import { invariant, MetastoreError } from '../base/errors.js'
 import { isOlder } from '../base/version.js'
 import type { Engine, EngineReplacement } from '../engine/index.js'
 import {
@@ -188,7 +188,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Stages one entry; undefined is an entry without a command. One call at a time, in log order.
+   * Stages one entry; undefined is an entry without a command. One call at a time, in log order. Unless a caller on
+   * this member waits for the response (`isAwaited`), its ranges are left empty.
    * @throws MetastoreError when stored data is damaged, an invariant broken, or this program too old to know
    *   what the entry asks: stop then
    */
@@ -196,6 +197,7 @@ export class KeyValueState implements History, SweepTarget {
     index: number,
     term: number,
     command: Command | undefined,
+    isAwaited = true,
   ): ApplyOutcome | undefined | Promise<ApplyOutcome> {
     const { appliedIndex } = this.#staged
     invariant(index === appliedIndex + 1, `entry ${index} follows entry ${appliedIndex}`)
@@ -207,7 +209,7 @@ export class KeyValueState implements History, SweepTarget {
     if (header !== undefined && header.requiredVersion !== '') {
       this.#require(header.requiredVersion, index)
     }
-    const context = this.#newContext(index)
+    const context = this.#newContext(index, isAwaited)
     try {
       this.auth.admit(command, (lease) => this.attachedKeys(lease))
       const refusal = refusalOf(context, command)
@@ -234,7 +236,7 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Answers from the state as it is at the call. What it collects of several keys draws on `share`.
+   * Answers from the state as it is at the call. What it collects draws on `share`.
    * @throws MetastoreError `future-revision`, `compacted`, and as {@link ByteShare.take}
    */
   range(request: RangeRequest, share?: ByteShare): RangeResult | Promise<RangeResult> {
@@ -256,7 +258,7 @@ export class KeyValueState implements History, SweepTarget {
     return new RangePieces(reader, this.#committed, request, size)
   }
 
-  /** A transaction of ranges alone. What it collects of several keys draws on `share`. */
+  /** A transaction of ranges alone. What it collects draws on `share`. */
   readTxn(request: TxnRequest, share?: ByteShare): TxnResponse | Promise<TxnResponse> {
     const reader = this.#reader(share)
     const context = { reader, readable: this.#committed, write: undefined }
@@ -415,11 +417,11 @@ export class KeyValueState implements History, SweepTarget {
     }
   }
 
-  #newContext(index: number): CommandContext {
+  #newContext(index: number, isAwaited: boolean): CommandContext {
     const readable = this.#staged
     const stage = this.#stage
     const { leases, alarms, auth } = this
-    const write = new WriteTransaction(this.#writeParts, readable.revision)
+    const write = new WriteTransaction(this.#writeParts, readable.revision, isAwaited)
     return { stage, leases, alarms, auth, index, write, readable, quota: readable.quota }
   }
 
@@ -437,6 +439,8 @@ export class KeyValueState implements History, SweepTarget {
       compactedRevision: compactedRevision ?? previousRevision,
       quota,
     }
+    if (write.isResponseTooLarge)
+      return new Outcome(new MetastoreError('response-too-large'), revision, write)
     if (compactedRevision === undefined) return new Outcome(response, revision, write)
     const compaction = { revision: compactedRevision, previousRevision }
     return new Outcome(response, revision, write, compaction)

@@ -15,7 +15,6 @@ import {
   kindOf,
   type ReadMethod,
   type ReceivedState,
-  Refusal,
   snapshotMetadataRow,
   thisRelease,
 } from '../mvcc/index.js'
@@ -194,7 +193,8 @@ export class ReplicatedState implements StateMachine {
     this.#counts?.applying()
     for (const entry of entries) {
       const command = commandOf(entry)
-      const outcome = this.#state.apply(entry.index, entry.term, command)
+      const isAwaited = entry.attachment !== undefined
+      const outcome = this.#state.apply(entry.index, entry.term, command, isAwaited)
       done++
       if (outcome instanceof Promise) {
         return this.#applyRest(applied, entry, command, outcome, entries.slice(done))
@@ -248,7 +248,7 @@ export class ReplicatedState implements StateMachine {
       if (outcome === undefined) continue
       const { response, compaction } = outcome
       if (compaction !== undefined) this.#compactionListener(compaction, entry.index)
-      if (response instanceof Refusal) {
+      if (response instanceof MetastoreError) {
         entry.refuse(response)
         continue
       }

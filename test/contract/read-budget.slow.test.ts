@@ -84,6 +84,13 @@ for (const kind of storeKindsOfReads) {
         expect((await store.deleteRange({ ...everything, prevKv: true })).prevKvs).toHaveLength(41)
       }))
 
+    test('leaves a write done whose own response would be too large', () =>
+      withBudget(50_000, async (store) => {
+        const success = [...new Array(70).fill(allKeys()), putOp('done', '')]
+        expect(await refusal(store.txn({ success }))).toBe('response-too-large')
+        expect((await store.range({ key: bytes('done') })).count).toBe(1)
+      }))
+
     test('applies to all ranges of a transaction together', () =>
       withBudget(2_500_000, async (store) => {
         const thirteen = allKeys({ limit: 13 })

@@ -2,8 +2,15 @@ import { describe, expect, test, vi } from 'vitest'
 import { ByteBudget } from '../../src/base/byte-budget.js'
 import { MemoryEngine } from '../../src/engine/index.js'
 import { KeyValueState } from '../../src/mvcc/index.js'
-import { Command, RangeRequest, type RequestOp, TxnRequest } from '../../src/wire/index.js'
-import { putOp } from '../support/requests.js'
+import {
+  Command,
+  Compare,
+  CompareTarget,
+  RangeRequest,
+  type RequestOp,
+  TxnRequest,
+} from '../../src/wire/index.js'
+import { putOp, rangeOp } from '../support/requests.js'
 import { applyAll } from './apply-commands.js'
 import { operation } from './state-harness.js'
 
@@ -56,5 +63,37 @@ describe('a transaction', () => {
     })
     await applyAll(state, txnOf(Array.from({ length: 1000 }, (_, at) => putOp(`${at}`, 'v'))))
     expect([seen, state.keyCount]).toEqual([[0, 0, 0], 1000])
+  })
+
+  test('whose response is too large is done, and says so', async () => {
+    const { state } = await withLargeValues(1)
+    const outcome = await applyAll(
+      state,
+      txnOf([...new Array(300).fill(rangeOp('k0')), putOp('a', 'v')]),
+    )
+    expect(outcome?.response).toHaveProperty('code', 'response-too-large')
+    expect(outcome?.events).toHaveLength(1)
+    expect(state.keyCount).toBe(2)
+  })
+
+  test('reads no ranges on a member where nobody waits for them', async () => {
+    const { state } = await withLargeValues(1)
+    const outcome = await state.apply(2, 1, txnOf([rangeOp('k0'), putOp('a', 'v')]), false)
+    expect(outcome?.response).toHaveProperty('responses.0.responseRange.kvs.length', 0)
+    expect(state.keyCount).toBe(2)
+  })
+
+  test('compares large values part by part, until one differs', async () => {
+    const { state } = await withLargeValues(9)
+    const value = Buffer.alloc(mebibyte, 'v')
+    const compare = [Compare.create({ ...everything, target: CompareTarget.VALUE, value })]
+    const holds = async (maxBytes: number) =>
+      (await state.readTxn(TxnRequest.create({ compare }), new ByteBudget(maxBytes).share()))
+        .succeeded
+    expect(await holds(10 * mebibyte)).toBe(true)
+    await applyAll(state, operation.put('k8', 'other', 0n))
+    expect(await holds(10 * mebibyte)).toBe(false)
+    await applyAll(state, operation.put('k0', 'other', 0n))
+    expect(await holds(5 * mebibyte)).toBe(false)
   })
 })

@@ -94,6 +94,7 @@ export function rangeOfKey(
   if (keyValue === undefined) return { keyValues: [], more: false, count: 0 }
   const isWanted = !request.countOnly && (!isFiltered(request) || passes(request)(keyValue))
   const shown = request.keysOnly ? keysOnly(request)(keyValue) : keyValue
+  if (isWanted) reader.share?.take(shown.encoded.length)
   return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
 }
 

@@ -342,7 +342,8 @@ export interface Compaction {
 
 /** The effect of one entry. */
 export interface ApplyOutcome {
-  readonly response: CommandResponse | Refusal
+  /** An error is a {@link Refusal}, or `response-too-large` for a write that was done. */
+  readonly response: CommandResponse | MetastoreError
   /** The current revision after the entry. */
   readonly revision: number
   /** The number of {@link events}. */
@@ -356,14 +357,14 @@ export interface ApplyOutcome {
 }
 
 export class Outcome implements ApplyOutcome {
-  readonly response: CommandResponse | Refusal
+  readonly response: CommandResponse | MetastoreError
   readonly revision: number
   readonly compaction: Compaction | undefined
   private made: readonly Event[] | undefined = undefined
   private readonly write: WriteTransaction | undefined
 
   constructor(
-    response: CommandResponse | Refusal,
+    response: CommandResponse | MetastoreError,
     revision: number,
     write: WriteTransaction | undefined,
     compaction?: Compaction,

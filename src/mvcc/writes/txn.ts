@@ -18,6 +18,7 @@ import {
 import type { KeySpan } from '../key-index/key-index.js'
 import { KeySet, keysOf } from '../key-set.js'
 import {
+  bytesPerTurn,
   type KeyReader,
   otherWork,
   readKeys,
@@ -147,7 +148,9 @@ function* runOperation(
 function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeResponse> {
   const revision = revisionOf(context)
   const readable = { revision, compactedRevision: context.readable.compactedRevision }
-  const result = yield* executeRange(context.reader, readable, request)
+  const read = executeRange(context.reader, readable, request)
+  const result = yield* context.write?.forResponse(read) ?? read
+  if (result === undefined) return RangeResponse.create()
   return RangeResponse.create({
     header: ResponseHeader.create({ revision }),
     kvs: result.keyValues,
@@ -188,8 +191,7 @@ function* holdsForAll(
   revision: number,
 ): Steps<boolean> {
   if (compare.target === CompareTarget.VALUE) {
-    const { keyValues } = yield* readKeys(reader, span, { revision, limit: 0 })
-    return keyValues.count > 0 && keyValues.keyValues.every(({ value }) => hasValue(compare, value))
+    return yield* allHaveValue(reader, compare, span, revision)
   }
   let count = 0
   let holdsSoFar = true
@@ -198,6 +200,23 @@ function* holdsForAll(
     holdsSoFar &&= holds(compare, factsOf(reader, record, version))
   })
   return count === 0 ? holdsForMissing(compare) : holdsSoFar
+}
+
+/** Reads the values part by part, because all of them may not fit into memory. */
+function* allHaveValue(
+  reader: KeyReader,
+  compare: Compare,
+  span: KeySpan,
+  revision: number,
+): Steps<boolean> {
+  const take = { revision, limit: 0, maxBytes: bytesPerTurn }
+  for (let unread = span; ; ) {
+    const { keyValues, rest } = yield* readKeys(reader, unread, take)
+    if (!keyValues.keyValues.every(({ value }) => hasValue(compare, value))) return false
+    if (rest === undefined) return keyValues.count > 0
+    unread = rest
+    yield* otherWork(reader)
+  }
 }
 
 /** Of the newest version the index knows all of it. */

@@ -1,4 +1,6 @@
+import { ByteBudget, type ByteShare } from '../../base/byte-budget.js'
 import { toByteString } from '../../base/bytes.js'
+import { hasCode } from '../../base/errors.js'
 import {
   type DeleteRangeRequest,
   Event,
@@ -10,6 +12,7 @@ import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import type { KeySet } from '../key-set.js'
 import type { LeaseTable } from '../lease-table.js'
 import {
+  bytesPerTurn,
   findVersion,
   type KeyReader,
   otherWork,
@@ -25,6 +28,8 @@ import type { Stage } from './stage.js'
 
 /** Deletions made in one turn: about a millisecond's work. */
 const deletionsPerTurn = 1024
+/** What the ranges and deleted keys in the response to one write may take. */
+const maxResponseBytes = 256 * 1024 * 1024
 
 export interface WriteParts {
   readonly index: KeyIndex
@@ -43,12 +48,20 @@ export interface WriteParts {
  * of the revisions that are committed, and so see none of it.
  */
 export class WriteTransaction implements KeyReader {
+  /** Set only in {@link forResponse}. Other reads decide what is written, and so must not be refused. */
+  share: ByteShare | undefined
+  /** Whether keys are missing from the response. The changes are made all the same. */
+  isResponseTooLarge = false
+  readonly #isAwaited: boolean
+  #responseShare: ByteShare | undefined
   readonly #parts: WriteParts
   readonly #base: number
   /** The changes, as they stand in their rows. */
   readonly #changes: KeyValue[] = []
 
-  constructor(parts: WriteParts, base: number) {
+  /** `isAwaited`: whether a caller on this member waits for the response. */
+  constructor(parts: WriteParts, base: number, isAwaited: boolean) {
+    this.#isAwaited = isAwaited
     this.#parts = parts
     this.#base = base
   }
@@ -79,6 +92,24 @@ export class WriteTransaction implements KeyReader {
   /** The revision as this request sees it: moved as soon as it has written. */
   get revision(): number {
     return this.#changes.length === 0 ? this.#base : this.#base + 1
+  }
+
+  /** Runs a read that only the response needs. Answers undefined if nobody waits for that, or it is too large. */
+  *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
+    if (!this.#isAwaited || this.isResponseTooLarge) return undefined
+    this.#responseShare ??= new ByteBudget(maxResponseBytes).share()
+    this.share = this.#responseShare
+    try {
+      const result = yield* read
+      if (this.share.sizeBytes > bytesPerTurn) yield* otherWork(this)
+      return result
+    } catch (error) {
+      if (!hasCode(error, 'too-many-requests')) throw error
+      this.isResponseTooLarge = true
+      return undefined
+    } finally {
+      this.share = undefined
+    }
   }
 
   /**
@@ -129,7 +160,8 @@ export class WriteTransaction implements KeyReader {
     }
     const span = spanOf(key, rangeEnd)
     const take = { revision: this.revision, limit: 0 }
-    const prevKvs = prevKv ? (yield* readKeys(this, span, take)).keyValues.keyValues : []
+    const before = prevKv ? yield* this.forResponse(readKeys(this, span, take)) : undefined
+    const prevKvs = before?.keyValues.keyValues ?? []
     return { deleted: yield* this.#deleteSpan(span), prevKvs }
   }
 
