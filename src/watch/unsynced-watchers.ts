@@ -100,8 +100,10 @@ export class UnsyncedWatchers {
     const { budget, clock } = this.options
     let turnStartMs = clock.nowMs()
     while (!this.closed) {
-      this.queue.readyResumed()
-      this.endCompacted()
+      do {
+        this.queue.readyResumed()
+        this.endCompacted()
+      } while (!this.queue.hasReady && this.queue.hasResumed)
       const next = this.queue.nextRead()
       if (next === undefined) break
       if (this.lastChunk?.hasEventsFor(next) !== true) this.lastChunk = await this.read(next)
@@ -355,6 +357,11 @@ class UnsyncedQueue {
 
   get hasReady(): boolean {
     return this.ready.size > 0
+  }
+
+  /** Whether {@link readyResumed} may find more watchers. */
+  get hasResumed(): boolean {
+    return this.resumed.size > 0
   }
 
   isReady(watcher: Watcher): boolean {

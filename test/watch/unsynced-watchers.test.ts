@@ -238,6 +238,20 @@ describe('a compaction', () => {
     expect(sink.news()).toEqual(['0 @6 created', compacted, '1 @7 created'])
   })
 
+  test('ends all such watches of a slow client when it reads again, however many they are', async () => {
+    const setup = new WatchSetup()
+    const { sink, stream } = setup.open()
+    for (let count = 0; count < 1000; count++) stream.create(watchRequest({}))
+    sink.makeRoom(1)
+    for (const value of '1234') setup.put('a', value)
+    await setup.clock.advance(100)
+    setup.history.compact(5)
+    sink.makeRoom(Number.POSITIVE_INFINITY)
+    stream.drained()
+    await setup.clock.advance(100)
+    expect(sink.responses.filter(({ canceled }) => canceled)).toHaveLength(1000)
+  })
+
   test('leaves the id of such a watch in use until the client cancels it', async () => {
     const setup = setupWithHistory()
     setup.history.compact(4)
