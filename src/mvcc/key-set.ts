@@ -61,6 +61,10 @@ export class KeySet {
     return isBefore(start, range.end) && reaches(range, end)
   }
 
+  coversAll(other: KeySet): boolean {
+    return other.#ranges.every((range) => this.covers(range))
+  }
+
   /** The number of ranges that begin at `start` or before it. */
   #countUpTo(start: ByteString): number {
     let low = 0

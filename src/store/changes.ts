@@ -133,7 +133,7 @@ interface Part {
   readonly seen: number
 }
 
-const readOptions = { withPrevious: false, maxRows: 512, maxBytes: 4 * 1024 * 1024 }
+const readOptions = { maxRows: 512, maxBytes: 4 * 1024 * 1024 }
 
 function eventFilter({ key, rangeEnd, deletionsOnly }: ChangesRequest): (event: Event) => boolean {
   const { start, end } = keysOf(key, rangeEnd)

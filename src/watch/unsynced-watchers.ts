@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode } from '../base/errors.js'
+import { type KeyRange, KeySet, singleKey } from '../mvcc/key-set.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import type { Event } from '../wire/index.js'
 import {
@@ -106,7 +107,7 @@ export class UnsyncedWatchers {
       } while (!this.queue.hasReady && this.queue.hasResumed)
       const next = this.queue.nextRead()
       if (next === undefined) break
-      if (this.lastChunk?.hasEventsFor(next) !== true) this.lastChunk = await this.read(next)
+      if (this.lastChunk?.serves(next) !== true) this.lastChunk = await this.read(next)
       if (this.lastChunk !== undefined) await this.send(this.lastChunk)
       // The memory engine answers without waiting for the disk, so other work would not run until the end.
       if (clock.nowMs() - turnStartMs < maxTurnMs) continue
@@ -118,14 +119,14 @@ export class UnsyncedWatchers {
   }
 
   /** Returns `undefined` if the read has to be tried again. */
-  private async read({ fromRevision, withPrevKv }: NextRead): Promise<EventChunk | undefined> {
+  private async read({ fromRevision, previousOf }: NextRead): Promise<EventChunk | undefined> {
     const { history, publishedRevision } = this.options
     const toRevision = publishedRevision()
     const newEvents = new NewEvents()
     this.newEvents = newEvents
     try {
       const chunk = await history.read(fromRevision, toRevision, {
-        withPrevious: withPrevKv,
+        previousOf,
         maxRows: this.rowsPerRead,
         maxBytes: largeReadBytes,
       })
@@ -133,11 +134,11 @@ export class UnsyncedWatchers {
       const { revisions } = newEvents
       const isUpToDate = chunk.nextRevision > toRevision && revisions !== undefined
       return isUpToDate
-        ? new EventChunk(fromRevision, publishedRevision(), withPrevKv, [
+        ? new EventChunk(fromRevision, publishedRevision(), previousOf, [
             ...chunk.batches,
             ...revisions,
           ])
-        : new EventChunk(fromRevision, chunk.nextRevision - 1, withPrevKv, chunk.batches)
+        : new EventChunk(fromRevision, chunk.nextRevision - 1, previousOf, chunk.batches)
     } catch (error) {
       // If the revision was compacted meanwhile, the watchers that need it are ended before the next read.
       const wasCompacted = hasCode(error, 'compacted') && fromRevision < history.compactedRevision
@@ -232,6 +233,10 @@ async function matchInSteps(
   return [...found].map(([members, matched]) => ({ members, events: matched }))
 }
 
+function rangeOf({ interval }: Watcher): KeyRange {
+  return interval.end === undefined ? singleKey(interval.start) : interval
+}
+
 /** The events that a watcher gets of a chunk; `undefined`: none. */
 interface WatcherBatch {
   readonly watcher: Watcher
@@ -243,13 +248,21 @@ class EventChunk {
   constructor(
     readonly firstRevision: number,
     readonly lastRevision: number,
-    readonly withPrevKv: boolean,
+    private readonly previousOf: KeySet,
     private readonly revisions: readonly RevisionEvents[],
   ) {}
 
-  hasEventsFor({ fromRevision, withPrevKv }: NextRead): boolean {
-    const isInside = this.firstRevision <= fromRevision && fromRevision <= this.lastRevision
-    return isInside && (this.withPrevKv || !withPrevKv)
+  serves({ fromRevision, previousOf }: NextRead): boolean {
+    return this.includes(fromRevision) && this.previousOf.coversAll(previousOf)
+  }
+
+  private hasEventsFor(watcher: Watcher): boolean {
+    if (!this.includes(watcher.nextRevision)) return false
+    return !wantsPrevKv(watcher.filter) || this.previousOf.covers(rangeOf(watcher))
+  }
+
+  private includes(revision: number): boolean {
+    return this.firstRevision <= revision && revision <= this.lastRevision
   }
 
   /**
@@ -281,8 +294,7 @@ class EventChunk {
     for (const batch of batches.values()) batch.extendTo(this.lastRevision)
     const found: WatcherBatch[] = []
     for (const watcher of present) {
-      const { nextRevision: fromRevision, filter } = watcher
-      if (!this.hasEventsFor({ fromRevision, withPrevKv: wantsPrevKv(filter) })) continue
+      if (!this.hasEventsFor(watcher)) continue
       const group = index.groupOf(watcher)
       found.push({ watcher, batch: group && batches.get(group) })
     }
@@ -323,8 +335,8 @@ const maxReadyTogether = 256
 /** The part of the history that should be read next. */
 export interface NextRead {
   readonly fromRevision: number
-  /** Whether a watcher wants `prevKv`. */
-  readonly withPrevKv: boolean
+  /** The keys of which a watcher wants `prevKv`. */
+  readonly previousOf: KeySet
 }
 
 /**
@@ -433,9 +445,9 @@ class UnsyncedQueue {
   nextRead(): NextRead | undefined {
     this.readSmallest = !this.readSmallest
     let fromRevision: number | undefined
-    let withPrevKv = false
+    const previousOf = new KeySet()
     for (const watcher of this.ready) {
-      withPrevKv ||= wantsPrevKv(watcher.filter)
+      if (wantsPrevKv(watcher.filter)) previousOf.add(rangeOf(watcher))
       if (
         fromRevision === undefined ||
         (this.readSmallest && watcher.nextRevision < fromRevision)
@@ -443,7 +455,7 @@ class UnsyncedQueue {
         fromRevision = watcher.nextRevision
       }
     }
-    return fromRevision === undefined ? undefined : { fromRevision, withPrevKv }
+    return fromRevision === undefined ? undefined : { fromRevision, previousOf }
   }
 
   private wait(watcher: Watcher): void {

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { ByteBudget } from '../../src/base/byte-budget.js'
 import { MemoryEngine } from '../../src/engine/index.js'
-import { KeyValueState } from '../../src/mvcc/index.js'
+import { KeySet, KeyValueState } from '../../src/mvcc/index.js'
 import {
   Command,
   Compare,
@@ -96,4 +96,17 @@ describe('a transaction', () => {
     await applyAll(state, operation.put('k0', 'other', 0n))
     expect(await holds(5 * mebibyte)).toBe(false)
   })
+})
+
+test('a read of the history takes only the previous values that are asked for, and counts their bytes', async () => {
+  const { state } = await withLargeValues(3)
+  await applyAll(state, ...['k0', 'k1', 'k2'].map((key) => operation.deleteRange(key, '')))
+  const previousOf = new KeySet([{ start: 'k1', end: undefined }])
+  const { batches, nextRevision } = await state.read(5, 7, {
+    previousOf,
+    maxRows: 10,
+    maxBytes: mebibyte,
+  })
+  expect(batches.map(({ events }) => events[0]?.prevKv?.valueBytes)).toEqual([undefined, mebibyte])
+  expect(nextRevision).toBe(7)
 })

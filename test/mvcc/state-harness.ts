@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Engine, LevelEngine, MemoryEngine } from '../../src/engine/index.js'
-import { type ApplyOutcome, encodeRows, KeyValueState, Sweeper } from '../../src/mvcc/index.js'
+import {
+  type ApplyOutcome,
+  encodeRows,
+  KeySet,
+  KeyValueState,
+  Sweeper,
+} from '../../src/mvcc/index.js'
 import {
   Command,
   CompactionRequest,
@@ -165,7 +171,11 @@ export class StateHarness {
     const events: PastEvent[] = []
     let next = from
     while (next <= to) {
-      const options = { withPrevious: true, maxRows: 2, maxBytes: 1000 }
+      const options = {
+        previousOf: new KeySet([{ start: '', end: undefined }]),
+        maxRows: 2,
+        maxBytes: 1000,
+      }
       const chunk = await this.#state.read(next, to, options)
       for (const { revision, events: found } of chunk.batches) {
         for (const { type, kv, prevKv } of found) {

@@ -223,7 +223,7 @@ test('who holds the state across a snapshot is told of its compaction, and gets 
   const { keyValues } = state
   const chunks = streamOf(await piecesOf(source))
   await (await state.restore({ index: 4, term: 1, chunks })).install()
-  const reading = keyValues.read(2, 3, { withPrevious: false, maxRows: 10, maxBytes: 1000 })
+  const reading = keyValues.read(2, 3, { maxRows: 10, maxBytes: 1000 })
   await expect(reading).rejects.toMatchObject({ code: 'compacted' })
 })
 

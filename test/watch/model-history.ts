@@ -86,7 +86,7 @@ export class ModelHistory implements History {
   private chunk(
     from: number,
     to: number,
-    { withPrevious, maxRows }: HistoryReadOptions,
+    { previousOf, maxRows }: HistoryReadOptions,
   ): HistoryChunk {
     const batches: RevisionEvents[] = []
     let rows = 0
@@ -94,11 +94,12 @@ export class ModelHistory implements History {
       if (revision < from || revision > to) continue
       if (rows >= maxRows) return { batches, nextRevision: revision }
       rows += events.length
-      const hasPrevious = withPrevious && revision - 1 >= this.compactedRevision
+      const hasPrevious = revision - 1 >= this.compactedRevision
       batches.push({
         revision,
         events: events.map(
-          ({ type, kv, prevKv }) => new Event(type, kv, hasPrevious ? prevKv : undefined),
+          ({ type, kv, prevKv }) =>
+            new Event(type, kv, hasPrevious && previousOf?.has(kv.byteKey) ? prevKv : undefined),
         ),
       })
     }

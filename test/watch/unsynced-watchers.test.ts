@@ -194,14 +194,29 @@ describe('many watches from old revisions', () => {
     expect(all.eventsOf(0n).length).toBe(20_000)
   })
 
-  test('read previous values only if one of them wants these', async () => {
+  test('read previous values only of keys for which one of them wants these', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     for (const prevKv of [false, true]) {
       setup.watch({ startRevision: 1, prevKv })
       await settled()
     }
-    expect(setup.history.reads.map(({ withPrevious }) => withPrevious)).toEqual([false, true])
+    const asked = setup.history.reads.map(({ previousOf }) =>
+      ['a', 'b'].filter((key) => previousOf?.has(key)),
+    )
+    expect(asked).toEqual([[], ['a']])
+  })
+
+  test('get previous values also if a read for those of another key is under way', async () => {
+    const setup = new WatchSetup()
+    for (const value of ['1', '2']) setup.put('b', value)
+    setup.history.hold()
+    setup.watch({ key: 'a', startRevision: 3, prevKv: true })
+    await settled()
+    const { sink } = setup.watch({ key: 'b', startRevision: 3, prevKv: true })
+    setup.history.release()
+    await settled()
+    expect(sink.eventsOf(0n)).toEqual(['put b=2 at 3 (was 1)'])
   })
 
   test('get previous values also if only a later one wants these', async () => {

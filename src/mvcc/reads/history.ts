@@ -2,6 +2,7 @@ import { emptyBuffer } from '../../base/bytes.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { Row } from '../../engine/engine.js'
 import { Event, EventType, KeyValue } from '../../wire/index.js'
+import type { KeySet } from '../key-set.js'
 import { readRows } from '../rows/row-reader.js'
 import { changeRows, isTombstone, mainOf } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
@@ -17,11 +18,11 @@ export interface RevisionEvents {
 }
 
 export interface HistoryReadOptions {
-  /** Whether events carry `prevKv` where there is one and it is not compacted. */
-  readonly withPrevious: boolean
+  /** The events of these keys carry `prevKv`, where there is one and it is not compacted. Default: none. */
+  readonly previousOf?: KeySet
   /** At least 1. A revision with more rows than this comes whole, alone. */
   readonly maxRows: number
-  /** At least 1; counts the stored bytes of rows, as `maxRows` counts rows. */
+  /** At least 1; counts the bytes of rows and previous values, as `maxRows` counts rows. */
   readonly maxBytes: number
 }
 
@@ -41,8 +42,8 @@ export interface History {
   /**
    * Events of the revisions `fromRevision` to `toRevision` (both included; `toRevision` at most the
    * current revision), whole revisions only, as many as `maxRows` and `maxBytes` allow and at least one.
-   * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. Where a compaction passes
-   * `fromRevision` while the read is under way, the read rejects; it never answers with a gap.
+   * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. It never answers with a gap,
+   * also when a compaction passes `fromRevision` meanwhile.
    * @throws MetastoreError `compacted` when `fromRevision` is below the compacted revision
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
@@ -63,13 +64,18 @@ export async function readHistory(
     if (!rows.every((row) => collector.add(row))) break
   }
   const batches: RevisionEvents[] = []
+  let count = 0
+  let bytes = 0
   for (const { revision, rows } of collector.revisions) {
-    const hasPrevious = options.withPrevious && revision - 1 >= compactedRevision
+    if (bytes >= options.maxBytes) return { batches, nextRevision: revision }
+    const previousOf = revision > compactedRevision ? options.previousOf : undefined
     const events: Event[] = []
     for (const { value } of rows) {
       const change = KeyValue.fromEncoded(value)
-      events.push(eventOf(change, revision, hasPrevious ? reader : undefined))
-      if (events.length % eventsPerTurn === 0) await reader.pause?.()
+      const event = eventOf(change, revision, previousOf?.has(change.byteKey) ? reader : undefined)
+      events.push(event)
+      bytes += event.sizeBytes
+      if (++count % eventsPerTurn === 0) await reader.pause?.()
     }
     batches.push({ revision, events })
   }
