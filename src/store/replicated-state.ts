@@ -61,6 +61,8 @@ export class ReplicatedState implements StateMachine {
   #alarmListener: (alarms: readonly AlarmMember[]) => void = () => {}
   #membersListener: () => void = () => {}
   #membersChanged = false
+  /** The reads of {@link betweenEntries}. Undefined: no entry is half applied. */
+  #waitingReads: (() => void)[] | undefined
   #topicsListener: () => void = () => {}
   /** The alarms that the listener was told last. */
   #alarms: readonly unknown[] = []
@@ -97,6 +99,17 @@ export class ReplicatedState implements StateMachine {
   readsOf(caller: Caller = program): Pick<KeyValueState, ReadMethod> {
     const state = this.#state
     return state.auth.isEnabled ? new AuthorizedReads(state, caller) : state
+  }
+
+  /**
+   * Runs `read` when no entry is half applied. For the keys of a lease: they cannot be read as of a revision, as other
+   * keys can.
+   */
+  async betweenEntries<Result>(read: () => Result): Promise<Result> {
+    const waiting = this.#waitingReads
+    if (waiting === undefined) return read()
+    // The call inside turns an error of `read` into a rejection.
+    return new Promise((resolve) => waiting.push(() => resolve(this.betweenEntries(read))))
   }
 
   /** From now on, `counts` hears of every command that is applied. */
@@ -215,10 +228,14 @@ export class ReplicatedState implements StateMachine {
     pending: Promise<ApplyOutcome>,
     rest: readonly AppliedEntry[],
   ): Promise<void> {
+    const reads: (() => void)[] = []
+    this.#waitingReads = reads
     const outcome = await pending
     this.#commandApplied(command, outcome, waiting)
     applied.push({ entry: waiting, outcome })
     this.#finish(applied)
+    this.#waitingReads = undefined
+    for (const read of reads) read()
     await this.apply(rest)
   }
 

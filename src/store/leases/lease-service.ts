@@ -178,8 +178,9 @@ export class LeaseService {
     options: CallOptions | undefined,
   ): void {
     const { caller = program } = options ?? {}
-    const rights = keys.map((key) => ({ access, keys: singleKey(toByteString(key)) }))
-    this.#parts.state.keyValues.auth.require(caller, 'user', ...rights)
+    const { auth } = this.#parts.state.keyValues
+    auth.require(caller, 'user')
+    for (const key of keys) auth.require(caller, { access, keys: singleKey(toByteString(key)) })
   }
 
   /**
@@ -367,6 +368,7 @@ class LeaderLeases {
     { id }: LeaseKeepAliveRequest,
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
+    this.#parts.lessor.renewalArrived(id)
     await this.#confirm(options)
     const ttl = (await this.#parts.lessor.renew(id, options)) ?? 0
     return LeaseKeepAliveResponse.create({ id, ttl })
@@ -374,10 +376,15 @@ class LeaderLeases {
 
   /** An unknown lease answers TTL -1. */
   async timeToLive(
-    { id, keys }: LeaseTimeToLiveRequest,
+    request: LeaseTimeToLiveRequest,
     options?: CallOptions,
   ): Promise<LeaseTimeToLiveResponse> {
     await this.#confirm(options)
+    const reading = this.#parts.state.betweenEntries(() => this.#timeToLive(request))
+    return abortable(reading, this.#leadership)
+  }
+
+  #timeToLive({ id, keys }: LeaseTimeToLiveRequest): LeaseTimeToLiveResponse {
     const { keyValues } = this.#parts.state
     const lease = keyValues.leases.get(id)
     const ttl = this.#parts.lessor.remainingSeconds(id)

@@ -161,6 +161,17 @@ export class Lessor {
   }
 
   /**
+   * A renewal has arrived, but has to wait before {@link renew}, maybe for a long entry. The lease must not expire
+   * because of that wait.
+   */
+  renewalArrived(id: bigint): void {
+    const lease = this.leases.get(id)
+    const nowMs = this.nowMs()
+    if (lease === undefined || lease.deadlineMs <= nowMs) return
+    lease.deadlineMs = Math.max(lease.deadlineMs, nowMs + lease.ttlSeconds * 1000)
+  }
+
+  /**
    * Gives a lease its whole time again, and resolves with that time; undefined: there is no such
    * lease. An expired lease cannot be renewed: as in etcd, this resolves with undefined when the
    * lease and its keys are deleted. A checkpoint of the lease is deleted first. The caller has made
