@@ -88,8 +88,9 @@ export class Changes {
       const events = deletionsOnly ? [] : [new Event(EventType.PUT, put)]
       return { events, first: put.modRevision, seen: 1 }
     }
-    const deletedAt = state.keyValues.lastChange(key, last)
-    if (deletedAt < this.#oldest) return { events: [], first: 0, seen: 1 }
+    // The index may have forgotten a deletion at the compacted revision, whose row is still there.
+    const deletedAt = Math.max(state.keyValues.lastChange(key, last), this.#oldest)
+    if (deletedAt > last) return { events: [], first: 0, seen: 1 }
     return this.#readPart(request, deletedAt, deletedAt, options)
   }
 

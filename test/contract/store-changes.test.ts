@@ -122,3 +122,16 @@ test('nobody sees changes of keys that he may not read', async () => {
   }
   await fixture.dispose()
 })
+
+test('the changes of a key include its deletion at the compacted revision', async ({
+  onTestFinished,
+}) => {
+  const fixture = await StoreFixture.create('level')
+  onTestFinished(() => fixture.dispose())
+  const { store } = fixture
+  for (const each of [putOp('a', '1'), deleteOp('a'), putOp('a', '2')])
+    await store.txn({ success: [each] })
+  await store.compact({ revision: 3, physical: true })
+  await fixture.restart()
+  expect(await changesOf(fixture.store, { key: bytes('a') })).toEqual(['4 a=2', '3 -a'])
+})
