@@ -125,13 +125,16 @@ export class ScheduledBackups {
     }
   }
 
-  /** The oldest first. Other files in the directory are left alone. */
+  /** The oldest first. Other files are left alone, and so are backups that a wrong clock has dated far ahead. */
   async #list(): Promise<Backup[]> {
-    const names = await this.#options.files.list(this.#options.configuration.directory)
+    const { files, configuration } = this.#options
+    const names = await files.list(configuration.directory)
+    const latestMs = this.#options.dateMs() + configuration.everyMs
     return names.flatMap((name) => {
       const [, hour, minute, second, part] = namePattern.exec(name) ?? []
       if (hour === undefined) return []
-      return { name, dateMs: Date.parse(`${hour}:${minute}:${second}`), isPart: part !== undefined }
+      const dateMs = Date.parse(`${hour}:${minute}:${second}`)
+      return dateMs <= latestMs ? { name, dateMs, isPart: part !== undefined } : []
     })
   }
 }

@@ -1,4 +1,4 @@
-import { readdir, writeFile } from 'node:fs/promises'
+import { readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { systemFileSystem as files } from '../../src/base/file-system.js'
 import { WorkCounts } from '../../src/http/index.js'
@@ -93,10 +93,13 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   expect(await readdir(directory)).toEqual([nameAt(0)])
   await writeFile(`${directory}/${nameAt(0)}.1234.part`, 'left by a crash')
   await writeFile(`${directory}/notes.txt`, 'of somebody else')
+  const farAhead = 'metastore-1999-01-01T00-00-00.000Z.db'
+  await writeFile(`${directory}/${farAhead}`, 'dated by a wrong clock')
   await passMinute()
   expect(first.work.lastBackupMs).toBe(0)
   await passMinute()
-  expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), 'notes.txt'])
+  expect(await readdir(directory)).toEqual([nameAt(0), nameAt(2), farAhead, 'notes.txt'])
+  await rm(`${directory}/${farAhead}`)
   await first.backups.close()
   expect(clock.timerCount).toBe(0)
 
