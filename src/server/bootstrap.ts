@@ -6,7 +6,7 @@ import { MetastoreError } from '../base/errors.js'
 import { clusterIdOf, foundingMemberId, toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import type { NodeStorage, PeerReceiver, Transport } from '../node/index.js'
-import type { CallOptions } from '../store/index.js'
+import type { HashOptions } from '../store/index.js'
 import { HashKVResponse, MemberStatus, ProcessRequest, TakenPartResponse } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import {
@@ -176,7 +176,7 @@ export interface BootstrapCheckOptions {
 export interface MemberHistory {
   /** Whether the member has run in this cluster before. */
   hasTakenPart(memberId: bigint): boolean
-  comparableHash(revision: number, options: CallOptions): Promise<HashKVResponse>
+  comparableHash(revision: number, options: HashOptions): Promise<HashKVResponse>
 }
 
 /** A peer by its id, and the URLs at which it is reached. */
@@ -249,8 +249,13 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   /** The hash of another member's data at a revision. */
-  async hashOf(id: bigint, revision: number, signal: CancelSignal): Promise<HashKVResponse> {
-    const request = ProcessRequest.create({ hashKv: { revision } })
+  async hashOf(
+    id: bigint,
+    revision: number,
+    anew: boolean,
+    signal: CancelSignal,
+  ): Promise<HashKVResponse> {
+    const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: anew })
     const { transport } = this.#options
     const answer = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
     return HashKVResponse.decode(answer)
@@ -270,9 +275,11 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const { takenPart, hashKv, memberStatus } = ProcessRequest.decode(request)
+    const { takenPart, hashKv, hashAnew: anew, memberStatus } = ProcessRequest.decode(request)
     if (hashKv !== undefined && this.#history !== undefined) {
-      return HashKVResponse.encode(await this.#history.comparableHash(hashKv.revision, { signal }))
+      return HashKVResponse.encode(
+        await this.#history.comparableHash(hashKv.revision, { signal, anew }),
+      )
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {
       return MemberStatus.encode(this.#statuses.own())

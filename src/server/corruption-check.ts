@@ -14,8 +14,13 @@ export interface CorruptionCheckOptions {
   readonly memberId: bigint
   /** The other members. */
   readonly peerIds: () => readonly bigint[]
-  /** Asks another member for its hash. */
-  readonly hashOf: (id: bigint, revision: number, signal: CancelSignal) => Promise<HashKVResponse>
+  /** Asks another member for its hash. `anew`: not for the one that it has kept of a compaction. */
+  readonly hashOf: (
+    id: bigint,
+    revision: number,
+    anew: boolean,
+    signal: CancelSignal,
+  ) => Promise<HashKVResponse>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -171,7 +176,7 @@ export class CorruptionCheck {
     const asked = peerIds().map(async (id) => {
       hashes.set(id, undefined)
       try {
-        const { hash, compactRevision } = await hashOf(id, own.hashRevision, signal)
+        const { hash, compactRevision } = await hashOf(id, own.hashRevision, revision === 0, signal)
         hashes.set(id, compactRevision === own.compactRevision ? String(hash) : incomparable)
       } catch (error) {
         if (hasCode(error, 'data-corrupt')) hashes.set(id, damaged)

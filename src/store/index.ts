@@ -1,5 +1,6 @@
 export { BcryptPasswords } from './auth/passwords.js'
 export type { CompactionRetention } from './compaction.js'
+export type { HashOptions } from './maintenance.js'
 export { type MemberLimits, requireFreeName } from './member-rules.js'
 export { type MemberInfo, wireMember } from './members.js'
 export { type OpenStoreOptions, openStore, type StoreLimits } from './open-store.js'

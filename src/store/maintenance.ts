@@ -132,6 +132,11 @@ export class Downgrades {
   }
 }
 
+export interface HashOptions extends CallOptions {
+  /** Reads the rows, also where the hash of a compaction at that revision is kept. */
+  readonly anew?: boolean
+}
+
 export interface HashesParts {
   readonly engine: Engine
   readonly state: ReplicatedState
@@ -186,7 +191,7 @@ export class Hashes {
    * The hash that a compaction at this revision has made, or would make. That of HashKV is no good for comparing members:
    * where no key lives, it changes when the compaction is applied, and nothing in the response tells.
    */
-  comparableHash(asked: number, options?: CallOptions): Promise<HashKVResponse> {
+  comparableHash(asked: number, options?: HashOptions): Promise<HashKVResponse> {
     return this.#hashAt(asked, options, (pause) => {
       const { keyValues } = this.#parts.state
       const previousRevision = keyValues.compactedRevision
@@ -200,10 +205,10 @@ export class Hashes {
   /** Answers the hash of a compaction at this revision where one is kept. */
   async #hashAt(
     revision: number,
-    options: CallOptions | undefined,
+    options: HashOptions | undefined,
     compute: (pause: Pause) => Promise<StateHash>,
   ): Promise<HashKVResponse> {
-    const compacted = this.#compactions.get(revision)
+    const compacted = options?.anew === true ? undefined : this.#compactions.get(revision)
     const known = compacted && (await abortable(compacted, options?.signal))
     const { keyValues } = this.#parts.state
     const found = known ?? (await this.#run(options, compute))

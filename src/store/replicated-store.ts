@@ -53,7 +53,7 @@ import type { ClusterService } from './cluster.js'
 import type { Compactions } from './compaction.js'
 import type { LeaseService } from './leases/lease-service.js'
 import { readLeased } from './leases/leased-keys.js'
-import { Alarms, Downgrades, Hashes, Snapshots } from './maintenance.js'
+import { Alarms, Downgrades, Hashes, type HashOptions, Snapshots } from './maintenance.js'
 import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './members.js'
 import type { OperationCounts } from './operation-counts.js'
 import type { Proposer } from './proposer.js'
@@ -331,7 +331,7 @@ export class ReplicatedStore implements Store {
   }
 
   /** As {@link hashKv}, but equal on all members with the same history that answer the same `compactRevision`. */
-  comparableHash(revision: number, options?: CallOptions): Promise<HashKVResponse> {
+  comparableHash(revision: number, options?: HashOptions): Promise<HashKVResponse> {
     return this.#hashes.comparableHash(revision, options)
   }
 

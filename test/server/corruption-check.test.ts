@@ -47,9 +47,9 @@ async function startChecked(everythingMs = 3_600_000) {
       ...{ store, memberId: idOf(store), clock: cluster.clock, logger: silentLogger },
       configuration: { beforeServing: false, compactionMs, everythingMs },
       peerIds: () => cluster.others(store),
-      hashOf: (id, revision) => {
+      hashOf: (id, revision, anew) => {
         askedRevisions.push(revision)
-        return cluster.store(id).comparableHash(revision)
+        return cluster.store(id).comparableHash(revision, { anew })
       },
     })
   const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]
@@ -83,6 +83,16 @@ test('the leader compares each compaction once, and stops a member that differs'
   await cluster.clock.until(() => stopped.length > 0, 2 * compactionMs)
   expect(stopped).toEqual([idOf(follower)])
   await cluster.wait(leader.put({ key }))
+})
+
+test('a member that differs is found also when nothing was written since the last compaction', async () => {
+  await using checked = await startChecked(10_000)
+  const { cluster, leader, follower, stopped } = checked
+  await cluster.wait(leader.compact({ revision: 4 }))
+  await cluster.clock.advance(2 * compactionMs)
+  damage(follower)
+  await cluster.clock.advance(10_000)
+  expect(stopped).toEqual([idOf(follower)])
 })
 
 test('a member that has not applied a compaction yet does not differ, also when no key is left', async () => {

@@ -306,6 +306,7 @@ export interface ProcessRequest {
   takenPart: TakenPartRequest | undefined
   hashKv: HashKVRequest | undefined
   memberStatus: MemberStatusRequest | undefined
+  hashAnew: boolean
 }
 
 export const ProcessRequest: MessageCodec<ProcessRequest> = {
@@ -314,6 +315,7 @@ export const ProcessRequest: MessageCodec<ProcessRequest> = {
     takenPart: init.takenPart,
     hashKv: init.hashKv,
     memberStatus: init.memberStatus,
+    hashAnew: init.hashAnew ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -329,6 +331,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
   let takenPart: TakenPartRequest | undefined
   let hashKv: HashKVRequest | undefined
   let memberStatus: MemberStatusRequest | undefined
+  let hashAnew = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -359,6 +362,9 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         reader.leave(outer)
         break
       }
+      case 32:
+        hashAnew = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -367,10 +373,12 @@ function readProcessRequest(reader: Reader): ProcessRequest {
     takenPart,
     hashKv,
     memberStatus,
+    hashAnew,
   }
 }
 
 function writeProcessRequest(message: ProcessRequest, writer: Writer): void {
+  if (message.hashAnew) writer.bool(32, message.hashAnew)
   if (message.memberStatus !== undefined) writer.message(26, writer.mark())
   if (message.hashKv !== undefined) {
     const mark = writer.mark()

@@ -33,19 +33,19 @@ export class CorruptionChecks {
     const check = new CorruptionCheck({
       ...{ configuration, store, memberId, clock: process, logger },
       peerIds: () => membersOf(node.configuration).filter((id) => id !== memberId),
-      hashOf: (id, revision, signal) =>
-        abortable(this.ask(id, revision), signal).finally(process.nextTurn),
+      hashOf: (id, revision, anew, signal) =>
+        abortable(this.ask(id, revision, anew), signal).finally(process.nextTurn),
     })
     check.checkAfterStart()
   }
 
-  private async ask(id: bigint, revision: number): Promise<HashKVResponse> {
+  private async ask(id: bigint, revision: number, anew: boolean): Promise<HashKVResponse> {
     const { world } = this
     await world.wait(world.random.below(maxDelayMs))
     const member = world.members.find((each) => each.id === id)
     if (member?.serving === undefined) throw new MetastoreError('server-stopped')
     const { outcome, error } = await world.call(member, member.serving, (store) =>
-      store.comparableHash(revision),
+      store.comparableHash(revision, { anew }),
     )
     if (outcome === undefined) throw error ?? new MetastoreError('server-stopped')
     this.answered++
