@@ -61,6 +61,8 @@ import { type WriteParts, WriteTransaction } from './writes/write-transaction.js
 export interface KeyValueStateOptions {
   /** Lets other work go on amid an entry that changes many keys, or a range that reads them. */
   readonly pause?: Pause | undefined
+  /** So many keys are read or changed between two pauses. Default: 1,024, which take about a millisecond. */
+  readonly keysPerTurn?: number | undefined
   /** Memory for the rows that were written or read last; 0: none. Default: 64 MiB. */
   readonly rowCacheBytes?: number | undefined
   /** Where the index of keys is saved. Default: nowhere, and each start makes it from all rows. */
@@ -69,6 +71,7 @@ export interface KeyValueStateOptions {
   readonly release?: Release | undefined
 }
 
+const defaultKeysPerTurn = 1024
 const defaultRowCacheBytes = 64 * 1024 * 1024
 /** The bytes that a row usually takes on the disk in addition to its key and value. */
 const rowOverheadBytes = 48
@@ -88,6 +91,7 @@ export class KeyValueState implements History, SweepTarget {
   readonly #reads = new OpenReads()
   readonly #stage: Stage
   readonly #pause: Pause | undefined
+  readonly #keysPerTurn: number
   readonly #release: Release
   readonly #indexFolder: IndexFolder | undefined
   // The constructor sets these through `install`.
@@ -105,6 +109,7 @@ export class KeyValueState implements History, SweepTarget {
     this.#cache = new RowCache(options.rowCacheBytes ?? defaultRowCacheBytes)
     this.#stage = new Stage(engine)
     this.#pause = options.pause
+    this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
     this.#release = options.release ?? thisRelease
     this.#indexFolder = options.indexFolder
     this.install({ ...stored, index: new KeyIndex() })
@@ -146,6 +151,7 @@ export class KeyValueState implements History, SweepTarget {
       stage: this.#stage,
       leases: this.leases,
       pause: this.#pause,
+      keysPerTurn: this.#keysPerTurn,
       handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
     }
     this.#requiredVersion = requiredVersion
@@ -385,6 +391,7 @@ export class KeyValueState implements History, SweepTarget {
       cache: this.#cache,
       reads: this.#reads,
       pause: this.#pause,
+      keysPerTurn: this.#keysPerTurn,
     }
     return new CommittedReader(parts, compactedRevision, share)
   }

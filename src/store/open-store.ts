@@ -50,6 +50,8 @@ export interface StoreLimits {
   readonly maxReadBytes?: number
   /** Memory for the keys and values that were written or read last. 0: none. Default: 64 MiB. */
   readonly rowCacheBytes?: number
+  /** Keys that a request reads or changes before other work goes on. Default: 1,024. */
+  readonly keysPerTurn?: number | undefined
 }
 
 export interface OpenStoreOptions {
@@ -126,6 +128,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
     const state = await ReplicatedState.open(engine, {
       pause: options.nextTurn,
       rowCacheBytes: options.limits.rowCacheBytes,
+      keysPerTurn: options.limits.keysPerTurn,
       release: options.release,
       indexFolder: options.indexSaving,
     })

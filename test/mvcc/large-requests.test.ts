@@ -61,8 +61,8 @@ describe('a transaction', () => {
     pause.mockImplementation(async () => {
       seen.push((await state.range(RangeRequest.create(everything))).count)
     })
-    await applyAll(state, txnOf(Array.from({ length: 1000 }, (_, at) => putOp(`${at}`, 'v'))))
-    expect([seen, state.keyCount]).toEqual([[0, 0, 0], 1000])
+    await applyAll(state, txnOf(Array.from({ length: 4000 }, (_, at) => putOp(`${at}`, 'v'))))
+    expect([seen, state.keyCount]).toEqual([[0, 0, 0], 4000])
   })
 
   test('whose response is too large is done, and says so', async () => {

@@ -13,6 +13,7 @@ export interface CommittedReaderParts {
   readonly cache: RowCache
   readonly reads: OpenReads
   readonly pause: Pause | undefined
+  readonly keysPerTurn: number
 }
 
 /** Reads keys as they were committed at the time of the call. Its owner closes it. */
@@ -20,6 +21,7 @@ export class CommittedReader implements KeyReader {
   readonly index: KeyIndex
   readonly cache: RowCache
   readonly pause: Pause | undefined
+  readonly keysPerTurn: number
   readonly share: ByteShare | undefined
   readonly #engine: Engine
   readonly #reads: OpenReads
@@ -32,6 +34,7 @@ export class CommittedReader implements KeyReader {
     this.index = parts.index
     this.cache = parts.cache
     this.pause = parts.pause
+    this.keysPerTurn = parts.keysPerTurn
     this.share = share
     this.#engine = parts.engine
     this.#reads = parts.reads

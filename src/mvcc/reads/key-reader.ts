@@ -17,14 +17,14 @@ export interface KeyReader {
   readonly share?: ByteShare | undefined
   /** Lets other work go on amid many keys. */
   readonly pause?: Pause | undefined
+  /** So many keys are read or deleted between two pauses. */
+  readonly keysPerTurn: number
   get(row: ByteString): Buffer | undefined
   getMany(rows: readonly ByteString[]): Rows | Promise<Rows>
   /** To be called before waiting: what can be read now has to stay readable. */
   hold(): void
 }
 
-/** Keys read, or only looked at, in one turn: about a quarter of a millisecond's work. */
-const keysPerTurn = 1024
 /** With large values, a turn ends when so much is read. */
 export const bytesPerTurn = 4 * 1024 * 1024
 /** What the revisions, tags and lengths of a key take in a response; an estimate. */
@@ -112,7 +112,7 @@ export function* walkKeys(
   let isFull = false
   let rest = span
   for (;;) {
-    const walk = { revision, reverse, limit: keysPerTurn }
+    const walk = { revision, reverse, limit: reader.keysPerTurn }
     const next = reader.index.walk(rest, walk, (record, version) => {
       bytes += reader.index.records.keyBytes(record)
       isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
@@ -134,7 +134,7 @@ export function* readKeys(
   span: KeySpan,
   { revision, limit, maxBytes = Number.POSITIVE_INFINITY, reverse = false }: Take,
 ): Steps<Taken> {
-  const { index } = reader
+  const { index, keysPerTurn } = reader
   const fields: Buffer[] = []
   let count = 0
   let bytes = 0

@@ -43,9 +43,6 @@ interface TxnContext extends TxnParts {
   stepCount: number
 }
 
-/** Other work goes on after so many compares and operations. */
-const stepsPerTurn = 256
-
 /**
  * The branch that a transaction takes, and those of the transactions in it. All are decided before the first
  * write.
@@ -72,7 +69,7 @@ export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResp
 function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   let succeeded = true
   for (const compare of request.compare) {
-    if (++context.stepCount % stepsPerTurn === 0) yield* otherWork(context.reader)
+    if (isTurnOver(context)) yield* otherWork(context.reader)
     if (!(yield* compareHolds(context.reader, compare, context.readable.revision))) {
       succeeded = false
       break
@@ -112,7 +109,7 @@ function checkRange(readable: Readable, { revision }: RangeRequest): void {
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {
   const responses: ResponseOp[] = []
   for (const operation of decision.operations) {
-    if (++context.stepCount % stepsPerTurn === 0) yield* otherWork(context.reader)
+    if (isTurnOver(context)) yield* otherWork(context.reader)
     responses.push(yield* runOperation(context, decision, operation))
   }
   const header = ResponseHeader.create(outermost ? { revision: revisionOf(context) } : {})
@@ -157,6 +154,11 @@ function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeRespo
     more: result.more,
     count: result.count,
   })
+}
+
+/** Counts one more compare or operation, and answers whether other work should go on before it. */
+function isTurnOver(context: TxnContext): boolean {
+  return ++context.stepCount % context.reader.keysPerTurn === 0
 }
 
 function revisionOf(context: TxnContext): number {

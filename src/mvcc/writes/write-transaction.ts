@@ -26,8 +26,6 @@ import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
 import type { Stage } from './stage.js'
 
-/** Deletions made in one turn: about a millisecond's work. */
-const deletionsPerTurn = 1024
 /** What the ranges and deleted keys in the response to one write may take. */
 const maxResponseBytes = 256 * 1024 * 1024
 
@@ -38,6 +36,7 @@ export interface WriteParts {
   readonly leases: LeaseTable
   /** Lets other work go on amid many deletions. */
   readonly pause: Pause | undefined
+  readonly keysPerTurn: number
   /** See {@link Stage.handOverChanges}. */
   readonly handOverChanges: () => void
 }
@@ -76,6 +75,10 @@ export class WriteTransaction implements KeyReader {
 
   get pause(): Pause | undefined {
     return this.#parts.pause
+  }
+
+  get keysPerTurn(): number {
+    return this.#parts.keysPerTurn
   }
 
   get(row: string): Buffer | undefined {
@@ -170,7 +173,7 @@ export class WriteTransaction implements KeyReader {
     const main = this.#base + 1
     for (let rest = span; ; ) {
       const sub = this.#changes.length
-      const next = this.index.deleteSpan(rest, main, sub, deletionsPerTurn, (record) => {
+      const next = this.index.deleteSpan(rest, main, sub, this.keysPerTurn, (record) => {
         this.#addTombstone(record)
       })
       if (next === undefined) return this.#changes.length - before
@@ -182,7 +185,7 @@ export class WriteTransaction implements KeyReader {
   /** Deletes those of the keys that are there, with pauses. */
   *deleteKeys(keys: readonly Buffer[]): Steps<void> {
     for (const [at, key] of keys.entries()) {
-      if (at > 0 && at % deletionsPerTurn === 0) yield* this.#otherWork()
+      if (at > 0 && at % this.keysPerTurn === 0) yield* this.#otherWork()
       this.#deleteKey(key)
     }
   }

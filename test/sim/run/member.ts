@@ -200,7 +200,12 @@ export class SimulatedMember {
     return openStore({
       engine,
       clusterId: 1n,
-      limits: { maxTxnOperations: 128, maxRequestBytes: 100_000, rowCacheBytes },
+      limits: {
+        maxTxnOperations: 128,
+        maxRequestBytes: 100_000,
+        rowCacheBytes,
+        keysPerTurn: scenario.pausesAmidRequests ? 1 : undefined,
+      },
       clock: process,
       random,
       electionTimeoutMs,
@@ -236,7 +241,7 @@ export class SimulatedMember {
         this.engineKind === 'memory'
           ? undefined
           : { fileSystem: this.disk, directory: '/data/member', intervalMs: 500, leastChanges: 10 },
-      nextTurn: process.nextTurn,
+      nextTurn: scenario.pausesAmidRequests ? () => this.slowTurn(process) : process.nextTurn,
       onBackgroundError: (what, error) => {
         if (isExpected(error) || this.diskFaulty) return
         // A snapshot fails here when the disk of the one who takes it does.
@@ -246,6 +251,13 @@ export class SimulatedMember {
         broken(new Violation(`${this.id} has trouble ${what}: ${describe(error)}`))
       },
     })
+  }
+
+  /** Now and then a turn takes long enough for messages, writes to the disk and crashes. */
+  private slowTurn(process: SimulatedProcess): Promise<void> {
+    const { random } = this.world
+    if (random.below(20) > 0) return process.nextTurn()
+    return new Promise((resolve) => process.schedule(random.below(200), resolve))
   }
 
   /** The server ends its process when the member was removed. */

@@ -77,6 +77,8 @@ export interface Scenario {
   readonly checksCorruption: boolean
   /** Whether one member loses its disk and is replaced. Not beside other changes of members: they may leave it no majority. */
   readonly losesDisk: boolean
+  /** Whether requests pause after each key, as large ones do after a thousand. Anything may happen in such a pause. */
+  readonly pausesAmidRequests: boolean
 }
 
 export const electionTimeoutMs = 1000
@@ -125,6 +127,7 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     mixedVersions: random.below(4) === 0,
     checksCorruption: random.below(2) === 0,
     losesDisk: count >= 3 && random.below(4) === 0,
+    pausesAmidRequests: random.below(3) === 0,
   }
 }
 
