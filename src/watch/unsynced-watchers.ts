@@ -331,6 +331,9 @@ class NewEvents {
 
 /** Watchers of one stream that become ready together when its client reads again. */
 const maxReadyTogether = 256
+/** For more watchers that want `prevKv`, all previous values are read: that is faster than to collect their keys. */
+const maxPrevKvRanges = 200
+const allKeys: KeyRange = { start: '', end: undefined }
 
 /** The part of the history that should be read next. */
 export interface NextRead {
@@ -445,9 +448,9 @@ class UnsyncedQueue {
   nextRead(): NextRead | undefined {
     this.readSmallest = !this.readSmallest
     let fromRevision: number | undefined
-    const previousOf = new KeySet()
+    const withPrevKv: Watcher[] = []
     for (const watcher of this.ready) {
-      if (wantsPrevKv(watcher.filter)) previousOf.add(rangeOf(watcher))
+      if (wantsPrevKv(watcher.filter)) withPrevKv.push(watcher)
       if (
         fromRevision === undefined ||
         (this.readSmallest && watcher.nextRevision < fromRevision)
@@ -455,7 +458,9 @@ class UnsyncedQueue {
         fromRevision = watcher.nextRevision
       }
     }
-    return fromRevision === undefined ? undefined : { fromRevision, previousOf }
+    if (fromRevision === undefined) return undefined
+    const ranges = withPrevKv.length > maxPrevKvRanges ? [allKeys] : withPrevKv.map(rangeOf)
+    return { fromRevision, previousOf: new KeySet(ranges) }
   }
 
   private wait(watcher: Watcher): void {

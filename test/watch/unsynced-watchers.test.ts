@@ -207,6 +207,19 @@ describe('many watches from old revisions', () => {
     expect(asked).toEqual([[], ['a']])
   })
 
+  test('of many keys share one read of previous values, also if their client is slow', async () => {
+    const setup = new WatchSetup()
+    const { sink, stream } = setup.open()
+    const keys = Array.from({ length: 1000 }, (_, at) => `${at}`)
+    for (const key of keys) setup.put(key, 'v')
+    sink.makeRoom(1)
+    for (const key of keys) stream.create(watchRequest({ key, startRevision: 1001, prevKv: true }))
+    sink.makeRoom(Number.POSITIVE_INFINITY)
+    stream.drained()
+    await setup.clock.advance(100)
+    expect([setup.hub.unsyncedCount, setup.history.reads.length]).toEqual([0, 1])
+  })
+
   test('get previous values also if a read for those of another key is under way', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2']) setup.put('b', value)
