@@ -24,7 +24,7 @@ export function singleKey(key: ByteString): KeyRange {
 /** A set of keys, made of ranges. Ranges that touch are one: `a` to `b` and `b` to `c` cover `a` to `c`. */
 export class KeySet {
   /** In order, and with room between them. */
-  readonly #ranges: KeyRange[] = []
+  #ranges: KeyRange[] = []
 
   constructor(ranges: readonly KeyRange[] = []) {
     for (const range of ranges) this.add(range)
@@ -46,8 +46,13 @@ export class KeySet {
     })
   }
 
-  addAll(other: KeySet): void {
-    for (const range of other.#ranges) this.add(range)
+  /** Moves all keys of `other` into this set. It takes as long as adding the ranges of the smaller one. */
+  takeAll(other: KeySet): void {
+    const isOtherLarger = other.#ranges.length > this.#ranges.length
+    const fewer = isOtherLarger ? this.#ranges : other.#ranges
+    if (isOtherLarger) this.#ranges = other.#ranges
+    other.#ranges = []
+    for (const range of fewer) this.add(range)
   }
 
   has(key: ByteString): boolean {

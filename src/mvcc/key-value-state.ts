@@ -195,7 +195,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /**
    * Stages one entry; undefined is an entry without a command. One call at a time, in log order. Unless a caller on
-   * this member waits for the response (`isAwaited`), its ranges are left empty.
+   * this member waits for the response (`isAwaited`), keys are left out of it.
    * @throws MetastoreError when stored data is damaged, an invariant broken, or this program too old to know
    *   what the entry asks: stop then
    */
@@ -242,7 +242,7 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Answers from the state as it is at the call. What it collects draws on `share`.
+   * Answers from the state as it is at the call. What it collects counts against `share`.
    * @throws MetastoreError `future-revision`, `compacted`, and as {@link ByteShare.take}
    */
   range(request: RangeRequest, share?: ByteShare): RangeResult | Promise<RangeResult> {
@@ -255,7 +255,7 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * The state as it is at the call, piece by piece. What is sorted draws on `share`.
+   * The state as it is at the call, piece by piece. What is sorted counts against `share`.
    * @throws as {@link RangePieces}; close it
    */
   rangePieces(request: RangeRequest, size: PieceSize, share: ByteShare): RangePieces {
@@ -264,7 +264,7 @@ export class KeyValueState implements History, SweepTarget {
     return new RangePieces(reader, this.#committed, request, size)
   }
 
-  /** A transaction of ranges alone. What it collects draws on `share`. */
+  /** A transaction of ranges alone. What it collects counts against `share`. */
   readTxn(request: TxnRequest, share?: ByteShare): TxnResponse | Promise<TxnResponse> {
     const reader = this.#reader(share)
     const context = { reader, readable: this.#committed, write: undefined }

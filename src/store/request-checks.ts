@@ -54,7 +54,7 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
   const total = checkOperations(request, maxOperations)
-  // Deep nesting could hold up every member for many seconds. All that fits into two levels stays below this bound.
+  // Deep nesting could hold up every member for many seconds. One or two levels never reach this limit.
   if (total > 2 * Math.max(maxOperations, defaultMaxOperations) ** 2) {
     throw new MetastoreError('too-many-operations')
   }
@@ -133,8 +133,8 @@ function collect(operations: readonly RequestOp[]): Touched {
       if (success.puts.has(key)) checkAgainst(deletes, key)
       else addPut(puts, deletes, key)
     }
-    deletes.addAll(success.deletes)
-    deletes.addAll(failure.deletes)
+    deletes.takeAll(success.deletes)
+    deletes.takeAll(failure.deletes)
   }
   for (const { requestPut } of operations) {
     if (requestPut !== undefined) addPut(puts, deletes, toByteString(requestPut.key))

@@ -6,11 +6,12 @@ import {
   Command,
   Compare,
   CompareTarget,
+  PutRequest,
   RangeRequest,
-  type RequestOp,
+  RequestOp,
   TxnRequest,
 } from '../../src/wire/index.js'
-import { putOp, rangeOp } from '../support/requests.js'
+import { deleteOp, putOp, rangeOp } from '../support/requests.js'
 import { applyAll } from './apply-commands.js'
 import { operation } from './state-harness.js'
 
@@ -33,6 +34,17 @@ describe('a range', () => {
     const share = new ByteBudget(mebibyte).share()
     expect(() => state.range(RangeRequest.create(everything), share)).toThrow('too many requests')
     expect(view).not.toHaveBeenCalled()
+  })
+
+  test('of the past takes as much memory as it did then', async () => {
+    const { state } = await withLargeValues(1)
+    const request = RangeRequest.create({ ...everything, revision: 2 })
+    const budget = new ByteBudget(4 * mebibyte)
+    const [then, now] = [budget.share(), budget.share()]
+    await state.range(request, then)
+    await applyAll(state, operation.deleteRange('k0', ''))
+    await state.range(request, now)
+    expect(now.sizeBytes).toBe(then.sizeBytes)
   })
 
   test('of a few large values lets other work go on', async () => {
@@ -74,6 +86,20 @@ describe('a transaction', () => {
     expect(outcome?.response).toHaveProperty('code', 'response-too-large')
     expect(outcome?.events).toHaveLength(1)
     expect(state.keyCount).toBe(2)
+  })
+
+  test('counts previous values towards the size of its response', async () => {
+    const { state } = await withLargeValues(1)
+    const requestPut = PutRequest.create({ key: Buffer.from('k0'), prevKv: true })
+    const operations = [...new Array(255).fill(rangeOp('k0')), RequestOp.create({ requestPut })]
+    const outcome = await applyAll(state, txnOf(operations))
+    expect(outcome?.response).toHaveProperty('code', 'response-too-large')
+  })
+
+  test('of many ranges lets other work go on', async () => {
+    const { state, pause } = await withLargeValues(0)
+    await applyAll(state, txnOf(new Array(16).fill(deleteOp('a', 'b'))))
+    expect(pause).toHaveBeenCalledTimes(2)
   })
 
   test('reads no ranges on a member where nobody waits for them', async () => {

@@ -2,7 +2,7 @@ import type { ByteShare } from '../../base/byte-budget.js'
 import type { ByteString } from '../../base/bytes.js'
 import { invariant } from '../../base/errors.js'
 import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../wire/index.js'
-import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
+import { type KeyIndex, type KeySpan, versionCost } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { changeRow } from '../rows/rows.js'
 import { type Pause, type Steps, settled } from '../steps.js'
@@ -13,7 +13,7 @@ type Rows = readonly (Buffer | undefined)[]
 export interface KeyReader {
   readonly index: KeyIndex
   readonly cache: RowCache
-  /** What is read for the answer draws on it. */
+  /** What is read counts against this memory limit. */
   readonly share?: ByteShare | undefined
   /** Lets other work go on amid many keys. */
   readonly pause?: Pause | undefined
@@ -169,7 +169,8 @@ export function* otherWork(reader: KeyReader): Steps<void> {
 
 /** Of the key and its value. */
 function versionBytes({ records, past }: KeyIndex, record: number, version: number): number {
-  return version === 0 ? records.keyBytes(record) + records.valueBytes(record) : past.bytes(version)
+  if (version > 0) return past.bytes(version) - versionCost(0, 0)
+  return records.keyBytes(record) + records.valueBytes(record)
 }
 
 /** A version whose row is not in the cache. */

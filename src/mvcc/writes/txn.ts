@@ -39,9 +39,12 @@ export interface TxnParts {
 }
 
 interface TxnContext extends TxnParts {
-  /** The compares and operations that were begun. */
-  stepCount: number
+  /** The keys of compares and operations since the last pause. */
+  keysInTurn: number
 }
+
+/** A range counts as so many keys. A much larger one pauses by itself. */
+const keysPerRange = 128
 
 /**
  * The branch that a transaction takes, and those of the transactions in it. All are decided before the first
@@ -60,7 +63,7 @@ interface Decision {
  */
 export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
   const { reader, readable, write } = parts
-  const context = { reader, readable, write, stepCount: 0 }
+  const context = { reader, readable, write, keysInTurn: 0 }
   const decision = yield* decide(context, request)
   check(context, decision, new KeySet())
   return yield* run(context, decision, true)
@@ -69,7 +72,7 @@ export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResp
 function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   let succeeded = true
   for (const compare of request.compare) {
-    if (isTurnOver(context)) yield* otherWork(context.reader)
+    if (isTurnOver(context, compare.rangeEnd)) yield* otherWork(context.reader)
     if (!(yield* compareHolds(context.reader, compare, context.readable.revision))) {
       succeeded = false
       break
@@ -85,7 +88,7 @@ function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   return { succeeded, operations, nested }
 }
 
-/** `deleted`: the keys of the deletions that come before, of which none is done yet. */
+/** `deleted`: the keys that earlier operations of the transaction will delete. */
 function check(context: TxnContext, decision: Decision, deleted: KeySet): void {
   for (const operation of decision.operations) {
     const { requestRange, requestPut, requestDeleteRange } = operation
@@ -109,7 +112,8 @@ function checkRange(readable: Readable, { revision }: RangeRequest): void {
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {
   const responses: ResponseOp[] = []
   for (const operation of decision.operations) {
-    if (isTurnOver(context)) yield* otherWork(context.reader)
+    const range = operation.requestRange ?? operation.requestDeleteRange
+    if (isTurnOver(context, range?.rangeEnd)) yield* otherWork(context.reader)
     responses.push(yield* runOperation(context, decision, operation))
   }
   const header = ResponseHeader.create(outermost ? { revision: revisionOf(context) } : {})
@@ -157,8 +161,11 @@ function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeRespo
 }
 
 /** Counts one more compare or operation, and answers whether other work should go on before it. */
-function isTurnOver(context: TxnContext): boolean {
-  return ++context.stepCount % context.reader.keysPerTurn === 0
+function isTurnOver(context: TxnContext, rangeEnd: Buffer = emptyBuffer): boolean {
+  context.keysInTurn += rangeEnd.length > 0 ? keysPerRange : 1
+  if (context.keysInTurn < context.reader.keysPerTurn) return false
+  context.keysInTurn = 0
+  return true
 }
 
 function revisionOf(context: TxnContext): number {

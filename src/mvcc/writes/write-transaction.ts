@@ -26,7 +26,7 @@ import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
 import type { Stage } from './stage.js'
 
-/** What the ranges and deleted keys in the response to one write may take. */
+/** The most bytes of keys and values in the response to one write. */
 const maxResponseBytes = 256 * 1024 * 1024
 
 export interface WriteParts {
@@ -49,10 +49,8 @@ export interface WriteParts {
 export class WriteTransaction implements KeyReader {
   /** Set only in {@link forResponse}. Other reads decide what is written, and so must not be refused. */
   share: ByteShare | undefined
-  /** Whether keys are missing from the response. The changes are made all the same. */
-  isResponseTooLarge = false
   readonly #isAwaited: boolean
-  #responseShare: ByteShare | undefined
+  #responseBytes = 0
   readonly #parts: WriteParts
   readonly #base: number
   /** The changes, as they stand in their rows. */
@@ -99,20 +97,35 @@ export class WriteTransaction implements KeyReader {
 
   /** Runs a read that only the response needs. Answers undefined if nobody waits for that, or it is too large. */
   *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
-    if (!this.#isAwaited || this.isResponseTooLarge) return undefined
-    this.#responseShare ??= new ByteBudget(maxResponseBytes).share()
-    this.share = this.#responseShare
+    if (!this.#responds) return undefined
+    const share = new ByteBudget(maxResponseBytes - this.#responseBytes).share()
+    this.share = share
     try {
-      const result = yield* read
-      if (this.share.sizeBytes > bytesPerTurn) yield* otherWork(this)
-      return result
+      if (this.#responseBytes > bytesPerTurn) yield* otherWork(this)
+      return yield* read
     } catch (error) {
-      if (!hasCode(error, 'too-many-requests')) throw error
-      this.isResponseTooLarge = true
-      return undefined
+      if (hasCode(error, 'too-many-requests')) return undefined
+      throw error
     } finally {
+      this.#responseBytes += share.sizeBytes
       this.share = undefined
     }
+  }
+
+  /** Whether keys are missing from the response. The changes are made all the same. */
+  get isResponseTooLarge(): boolean {
+    return this.#responseBytes > maxResponseBytes
+  }
+
+  get #responds(): boolean {
+    return this.#isAwaited && !this.isResponseTooLarge
+  }
+
+  /** As {@link forResponse}, for one key. */
+  #keyForResponse(key: Uint8Array): KeyValue | undefined {
+    const keyValue = this.#responds ? readKey(this, key, this.revision) : undefined
+    this.#responseBytes += keyValue?.encoded.length ?? 0
+    return keyValue
   }
 
   /**
@@ -123,8 +136,8 @@ export class WriteTransaction implements KeyReader {
     this.checkPut(request)
     const { index } = this.#parts
     const { key, prevKv, ignoreValue, ignoreLease } = request
-    const asks = prevKv || ignoreValue || ignoreLease
-    const before = asks ? readKey(this, key, this.revision) : undefined
+    const previous = prevKv ? this.#keyForResponse(key) : undefined
+    const before = ignoreValue || ignoreLease ? readKey(this, key, this.revision) : undefined
     const value = ignoreValue && before !== undefined ? before.value : request.value
     const lease = ignoreLease && before !== undefined ? before.lease : request.lease
     const main = this.#base + 1
@@ -136,7 +149,7 @@ export class WriteTransaction implements KeyReader {
     const keyValue = KeyValue.of({ key, value, createRevision, modRevision: main, version, lease })
     records.setCachedRow(record, this.#parts.cache.add(keyValue.encoded))
     this.#add(keyValue)
-    return prevKv ? before : undefined
+    return previous
   }
 
   /**
@@ -155,7 +168,7 @@ export class WriteTransaction implements KeyReader {
   ): Steps<{ deleted: number; prevKvs: readonly KeyValue[] }> {
     const { key, rangeEnd, prevKv } = request
     if (rangeEnd.length === 0) {
-      const before = prevKv ? readKey(this, key, this.revision) : undefined
+      const before = prevKv ? this.#keyForResponse(key) : undefined
       return {
         deleted: this.#deleteKey(key) ? 1 : 0,
         prevKvs: before === undefined ? [] : [before],
