@@ -25,9 +25,15 @@ async function fill(cluster: StoreCluster) {
 test('the keys of a lease never show half of a deletion', async () => {
   await using cluster = await StoreCluster.start()
   const store = await fill(cluster)
-  const calls = [store.deleteRange(allKeys), store.leaseTimeToLive({ id: 1n, keys: true })] as const
-  const [, { keys }] = await cluster.wait(Promise.all(calls))
+  const [, { keys }, { leases }] = await cluster.wait(
+    Promise.all([
+      store.deleteRange(allKeys),
+      store.leaseTimeToLive({ id: 1n, keys: true }),
+      store.leased(1),
+    ]),
+  )
   expect([0, keyCount]).toContain(keys.length)
+  expect([0, keyCount]).toContain(leases[0]?.count)
 })
 
 test('a lease does not expire while its renewal waits for a long deletion', async () => {

@@ -13,7 +13,7 @@ const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
 
 export interface LeasedKeysParts {
-  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf'>
+  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf' | 'betweenEntries'>
   readonly node: Pick<RaftNode, 'readIndex'>
   readonly headers: Headers
   /** Lets other work of the process go on. */
@@ -34,7 +34,7 @@ export async function readLeased(
   let count = 0
   let seen = 0
   for (const lease of state.keyValues.leases.ids()) {
-    const attached = state.readsOf(program).attachedKeys(lease)
+    const attached = await state.betweenEntries(() => state.readsOf(program).attachedKeys(lease))
     const keys = visibleKeys(state, caller, attached)
     if (keys !== undefined && ++count <= limit) {
       leases.push(
