@@ -9,10 +9,10 @@ export interface Row {
 }
 
 /**
- * Which scan reads from the disk first. `apply`: the scan is needed to apply a log entry, so it goes first and
+ * Which scan reads from the disk first. `start`: the member cannot start without it, so it goes first and
  * never pauses for other work. `read`: a client waits for it. `background`: nobody waits for it.
  */
-export type ScanPriority = 'apply' | 'read' | 'background'
+export type ScanPriority = 'start' | 'read' | 'background'
 
 /** Which rows to scan: from `gte` (included) to `lt` (excluded). Without `lt`, to the last row. */
 export interface RowRange {

@@ -157,7 +157,7 @@ class MemoryView implements EngineView {
   scan(range: RowRange): RowScan {
     this.#mustBeOpen()
     const cursor = this.#rows.cursor(range.gte, range.lt)
-    const pacer = range.priority === 'apply' ? undefined : this.#pacer
+    const pacer = range.priority === 'start' ? undefined : this.#pacer
     const scan = new MemoryScan(cursor, pacer, (closed) => this.#scans.delete(closed))
     this.#scans.add(scan)
     return scan

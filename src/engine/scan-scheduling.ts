@@ -35,7 +35,7 @@ export class ScanPacer {
 export class TaskQueue {
   #busy = false
   #overtakes = 0
-  readonly #waiting: Record<ScanPriority, (() => void)[]> = { apply: [], read: [], background: [] }
+  readonly #waiting: Record<ScanPriority, (() => void)[]> = { start: [], read: [], background: [] }
 
   async run<T>(task: () => Promise<T>, priority: ScanPriority = 'read'): Promise<T> {
     if (this.#busy) await new Promise<void>((resolve) => this.#waiting[priority].push(resolve))
@@ -50,8 +50,8 @@ export class TaskQueue {
   }
 
   #next(): (() => void) | undefined {
-    const { apply, read, background } = this.#waiting
-    const foreground = apply.length > 0 ? apply : read
+    const { start, read, background } = this.#waiting
+    const foreground = start.length > 0 ? start : read
     if (foreground.length === 0 || (background.length > 0 && this.#overtakes >= maxOvertakes)) {
       this.#overtakes = 0
       return background.shift() ?? foreground.shift()

@@ -59,7 +59,7 @@ export class SavedIndex {
     return this.#revision + 1
   }
 
-  /** The changes that the next start has to read, or to remove once more because they are compacted. */
+  /** How many changes were made or compacted since the last save. */
   get unsavedChanges(): number {
     return this.#parts.index.changes - this.#changes
   }
@@ -100,7 +100,8 @@ export class SavedIndex {
       await this.#files.removeAllBut(this.#row)
       const image = imageOf(index, revision)
       const row = await this.#files.write(revision, image, pause, goesOn)
-      // The file lacks details of keys that changed while it was written. It counts only with the rows of those changes.
+      // The file lacks details of keys that changed while it was written. A start needs the rows of those changes,
+      // so wait until they are committed.
       const { newestRevision } = index
       while (committed().revision < newestRevision && goesOn()) await pause()
       if (row === undefined || !goesOn()) return

@@ -71,7 +71,7 @@ export async function recoverChanges(
 ): Promise<void> {
   const view = engine.view()
   const read = (from: number, end: number) =>
-    readRows(view, { ...changeRows(from, end), priority: 'apply' })
+    readRows(view, { ...changeRows(from, end), priority: 'start' })
   try {
     for await (const rows of read(savedRevision + 1, meta.revision + 1)) {
       for (const row of rows) indexChange(index, row)

@@ -312,7 +312,7 @@ export const changeRefusals: Readonly<
   'change-invalid': 'too-few-started-members',
 }
 
-/** What a pending proposal counts for besides its envelope. */
+/** The estimated memory of a pending proposal, without its envelope. */
 const proposalOverheadBytes = 48
 const noEnvelope: Envelope = { bytes: emptyBuffer }
 /** The part of its timeout that a proposal may wait until it is submitted. */

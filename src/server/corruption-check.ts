@@ -14,7 +14,7 @@ export interface CorruptionCheckOptions {
   readonly memberId: bigint
   /** The other members. */
   readonly peerIds: () => readonly bigint[]
-  /** Asks another member for its hash. `anew`: not for the one that it has kept of a compaction. */
+  /** Asks another member for its hash. `anew`: it must not answer with a stored one. */
   readonly hashOf: (
     id: bigint,
     revision: number,

@@ -133,7 +133,7 @@ export class Downgrades {
 }
 
 export interface HashOptions extends CallOptions {
-  /** Reads the rows, also where the hash of a compaction at that revision is kept. */
+  /** Computes the hash again, even if one is stored for this revision. */
   readonly anew?: boolean
 }
 

@@ -55,7 +55,7 @@ function isTooLarge(envelope: Envelope, { header }: Command, maxBytes: number): 
 export class Proposer {
   readonly #parts: ProposerParts
   readonly #throttle: WriteThrottle
-  /** Entries stay in memory for a while. With the writer of all messages they would keep responses there too. */
+  /** A separate writer: entries live long, and would keep responses in the same buffer from being freed. */
   readonly #writer = new Writer(chunkBytes)
 
   constructor(parts: ProposerParts) {

@@ -108,7 +108,7 @@ export class ReplicatedState implements StateMachine {
   async betweenEntries<Result>(read: () => Result): Promise<Result> {
     const waiting = this.#waitingReads
     if (waiting === undefined) return read()
-    // The call inside turns an error of `read` into a rejection.
+    // It calls itself, so that an error of `read` rejects this promise and does not stop `apply`.
     return new Promise((resolve) => waiting.push(() => resolve(this.betweenEntries(read))))
   }
 

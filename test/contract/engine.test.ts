@@ -250,7 +250,7 @@ function describeScans(under: EngineUnderTest): void {
       expect(turns).toBeGreaterThan(10)
       isReading = false
       if (under.engine.kind === 'memory') {
-        const scan = view.scan({ ...range, priority: 'apply' })
+        const scan = view.scan({ ...range, priority: 'start' })
         for (let rows = 0; rows < count; rows += 50) expect(scan.next(50)).toHaveLength(50)
       }
       const closed = view.scan(range)

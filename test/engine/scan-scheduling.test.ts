@@ -21,7 +21,7 @@ describe('a task queue', () => {
   test('runs tasks for the log first and background tasks last, but some of them in between', async () => {
     const queue = new TaskQueue()
     const seen: string[] = []
-    const enter = (name: string, priority: 'apply' | 'read' | 'background') =>
+    const enter = (name: string, priority: 'start' | 'read' | 'background') =>
       queue.run(async () => void seen.push(name), priority)
     const all = [
       enter('first', 'background'),
@@ -29,7 +29,7 @@ describe('a task queue', () => {
       enter('hash', 'background'),
     ]
     for (let index = 0; index < 20; index++) all.push(enter(`range ${index}`, 'read'))
-    all.push(enter('entry', 'apply'))
+    all.push(enter('entry', 'start'))
     await Promise.all(all)
     expect(seen.slice(0, 3)).toEqual(['first', 'entry', 'range 0'])
     expect(seen.indexOf('sweep')).toBe(17)

@@ -24,8 +24,8 @@ import { getFromLayers, type OverlayLayers } from './overlay.js'
 /** Rows that are read from LevelDB at once. They are few, so that other work can run during long scans. */
 const maxChunkRows = 64
 const maxBackgroundChunkRows = 256
-/** The log waits for these scans, so they read more at once. It takes about 2 ms. */
-const maxAppliedChunkRows = 1024
+/** A start waits for these scans, so they read more at once. It takes about 2 ms. */
+const maxStartChunkRows = 1024
 /** So few single rows are read at once: that takes less time than to wait for another thread. */
 const maxBlockingRows = 16
 /** Single rows that another thread reads before other scans have their turn. */
@@ -216,7 +216,7 @@ class LevelScan implements RowScan {
     const layers = overlay.map((layer) => layer.cursor(range.gte, range.lt))
     this.#rows = new MergingCursor([...layers, disk])
     this.#disk = disk
-    this.#pacer = range.priority === 'apply' ? undefined : pacer
+    this.#pacer = range.priority === 'start' ? undefined : pacer
     this.#onClose = onClose
   }
 
@@ -394,7 +394,7 @@ class DiskCursor implements RowCursor {
 }
 
 function maxChunkOf({ priority }: RowRange): number {
-  if (priority === 'apply') return maxAppliedChunkRows
+  if (priority === 'start') return maxStartChunkRows
   return priority === 'background' ? maxBackgroundChunkRows : maxChunkRows
 }
 
@@ -407,7 +407,7 @@ function sizeOf(entries: readonly Entry[]): number {
 
 /** LevelDB returns fewer rows than it was asked for when they have more bytes than this. */
 function chunkBytesOf({ priority }: RowRange): number {
-  if (priority === 'apply') return 1024 * 1024
+  if (priority === 'start') return 1024 * 1024
   return priority === 'background' ? 256 * 1024 : 64 * 1024
 }
 

@@ -451,7 +451,7 @@ export class KeyIndex {
     this.#slot = (this.#leaves[this.#leafAt] as Leaf).size
   }
 
-  /** Looks for the key that the records seek. It has to belong into this leaf. */
+  /** Finds the key that was last given to {@link KeyRecords.seek}. It must belong in this leaf. */
   #searchLeaf({ records: places, digests, size, sharedBytes }: Leaf): number {
     const { records } = this
     const sought = records.soughtDigest(sharedBytes)

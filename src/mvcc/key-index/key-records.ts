@@ -291,7 +291,7 @@ export class KeyRecords {
   }
 }
 
-/** Long keys are rounded up by less than an eighth. So there are few sizes, and a removed record is soon used again. */
+/** Large records are made up to an eighth larger. So there are few sizes, and a removed one is soon used again. */
 function unitsFor(keyBytes: number): number {
   const units = headUnits + Math.ceil(keyBytes / 8)
   const step = 1 << Math.max(28 - Math.clz32(units), 0)

@@ -1,15 +1,15 @@
 import { KeyRecords } from './key-records.js'
 
 /**
- * The root of the index: the keys that separate its leaves. Separator n is above all keys of leaf n, and not above any key
- * of leaf n + 1. They are copies that lie close together, so that they stay in the processor's cache.
+ * The root of the index: the keys that separate its leaves. Keys of leaf n < separator n <= keys of leaf n + 1.
+ * Separators are copies that lie close together, so that they stay in the processor's cache.
  */
 export class Separators {
   readonly #copies = new KeyRecords()
   /** Their records, in order. */
   readonly #records: number[] = []
 
-  /** The leaf that the key belongs into. */
+  /** The leaf that the key belongs in. */
   leafOf(key: Uint8Array): number {
     this.#copies.seek(key)
     let low = 0
@@ -22,7 +22,7 @@ export class Separators {
     return low
   }
 
-  /** The length of the prefix that all keys share which belong into the leaf. */
+  /** The length of the common prefix of all possible keys of the leaf. */
   sharedBytes(leafAt: number): number {
     if (leafAt === 0 || leafAt === this.#records.length) return 0
     const records = this.#records

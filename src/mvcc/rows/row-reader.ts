@@ -5,7 +5,7 @@ import { rowsWithPrefix } from './rows.js'
  * Rows that are read at once. 256 take the process half a millisecond. With fewer, work in the background would have to
  * wait more often for its turn.
  */
-const chunkRows = { apply: 1024, read: 64, background: 256 }
+const chunkRows = { start: 1024, read: 64, background: 256 }
 
 /** Reads the rows of a range in chunks. The next chunk is read while the caller works on the last one. */
 export async function* readRows(

@@ -161,8 +161,8 @@ export class Lessor {
   }
 
   /**
-   * A renewal has arrived, but has to wait before {@link renew}, maybe for a long entry. The lease must not expire
-   * because of that wait.
+   * A renewal has arrived, but has to wait before {@link renew}, maybe for a long entry. The lease gets its whole
+   * time now, so it expires only if the wait is longer than that.
    */
   renewalArrived(id: bigint): void {
     const lease = this.leases.get(id)
