@@ -232,7 +232,7 @@ function describeScans(under: EngineUnderTest): void {
       expect(await keysOf(under.engine, everything)).toEqual(['key0000', 'key0499'])
     })
 
-    test('a long scan lets other work run, unless it is for applying the log', async () => {
+    test('a long scan lets other work run, unless a start waits for it', async () => {
       const count = 20_000
       under.commit(
         Object.fromEntries(Array.from({ length: count }, (_, index) => [`long${index}`, 'x'])),

@@ -29,9 +29,9 @@ describe('a task queue', () => {
       enter('hash', 'background'),
     ]
     for (let index = 0; index < 20; index++) all.push(enter(`range ${index}`, 'read'))
-    all.push(enter('entry', 'start'))
+    all.push(enter('recovery', 'start'))
     await Promise.all(all)
-    expect(seen.slice(0, 3)).toEqual(['first', 'entry', 'range 0'])
+    expect(seen.slice(0, 3)).toEqual(['first', 'recovery', 'range 0'])
     expect(seen.indexOf('sweep')).toBe(17)
     expect(seen.slice(-2)).toEqual(['range 19', 'hash'])
   })

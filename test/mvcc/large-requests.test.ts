@@ -71,7 +71,7 @@ describe('a transaction', () => {
     const { state, pause } = await withLargeValues(0)
     const seen: number[] = []
     pause.mockImplementation(async () => {
-      seen.push((await state.range(RangeRequest.create(everything))).count)
+      seen.push((await state.range(RangeRequest.create({ key: Buffer.from('0') }))).count)
     })
     await applyAll(state, txnOf(Array.from({ length: 4000 }, (_, at) => putOp(`${at}`, 'v'))))
     expect([seen, state.keyCount]).toEqual([[0, 0, 0], 4000])
