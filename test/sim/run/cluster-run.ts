@@ -98,7 +98,14 @@ export class ClusterRun {
     const shared = { scenario, clock, random, network, note, broken }
     const newMember = (id: bigint) => {
       const engine = scenario.engines[scenario.members.indexOf(id)] ?? 'own'
-      return new SimulatedMember(id, engine, { ...shared, serves, processEnded, anyDiskFaulty })
+      const pauses = (durationMs: number) => this.nemesis.pauses(id, durationMs)
+      return new SimulatedMember(id, engine, {
+        ...shared,
+        serves,
+        pauses,
+        processEnded,
+        anyDiskFaulty,
+      })
     }
     this.members = scenario.members.map(newMember)
     this.roster = new Roster({ members: this.members, newMember, broken })

@@ -28,6 +28,7 @@ export interface MemberContext {
   readonly broken: (error: unknown) => void
   readonly anyDiskFaulty: () => boolean
   readonly serves: (member: bigint, serving: Serving) => void
+  readonly pauses: (durationMs: number) => void
   readonly processEnded: (member: bigint) => void
 }
 
@@ -257,7 +258,9 @@ export class SimulatedMember {
   private slowTurn(process: SimulatedProcess): Promise<void> {
     const { random } = this.world
     if (random.below(20) > 0) return process.nextTurn()
-    return new Promise((resolve) => process.schedule(random.below(200), resolve))
+    const durationMs = random.below(200)
+    this.world.pauses(durationMs)
+    return new Promise((resolve) => process.schedule(durationMs, resolve))
   }
 
   /** The server ends its process when the member was removed. */

@@ -21,12 +21,14 @@ interface NemesisContext {
 
 /** Does harm to a cluster, one fault after another, each for a while. */
 export class Nemesis {
+  private hasBegun = false
   private over = false
   private crashesVoters = false
 
   constructor(private readonly world: NemesisContext) {}
 
   begin(): void {
+    this.hasBegun = true
     this.world.network.conditions = this.world.scenario.conditions
     this.next()
   }
@@ -50,13 +52,24 @@ export class Nemesis {
     }
   }
 
-  /** In an crashesVoters, whoever has just promised something may end, and come back before it is forgotten. */
+  /** During the fault `crash-after-vote`, whoever has just promised something may crash, and is back at once. */
   sent({ type, from }: PeerMessage): void {
     if (!this.crashesVoters || this.over || !promises.has(type)) return
+    if (this.world.random.below(type === 'append-response' ? 40 : 3) === 0)
+      this.crashBriefly(from, 0)
+  }
+
+  /** A member pauses amid its work for so long. It may crash before it goes on. */
+  pauses(memberId: bigint, durationMs: number): void {
+    const { scenario, random } = this.world
+    if (!this.hasBegun || !scenario.faults.includes('crash')) return
+    if (random.below(10) === 0) this.crashBriefly(memberId, 0.8 * durationMs)
+  }
+
+  private crashBriefly(memberId: bigint, delayMs: number): void {
     const { random, clock, members } = this.world
-    if (random.below(type === 'append-response' ? 40 : 3) > 0) return
-    const member = members.find(({ id }) => id === from)
-    clock.schedule(0, () => {
+    const member = members.find(({ id }) => id === memberId)
+    clock.schedule(delayMs, () => {
       if (this.over) return
       member?.end(random.below(2) === 0 ? 'process' : 'power')
       this.later(random.below(30), () => member?.start())
