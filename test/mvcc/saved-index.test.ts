@@ -41,8 +41,7 @@ class Member {
   async change(count: number): Promise<void> {
     for (let done = 0; done < count; done++) {
       const { state } = this
-      await state.apply(state.appliedIndex + 1, 1, this.#commands.any(state.revision))
-      state.commit()
+      await applyAll(state, this.#commands.any(state.revision))
     }
   }
 

@@ -1,5 +1,5 @@
 import { emptyBuffer } from '../../base/bytes.js'
-import { deletionAt, type KeyIndex, versionCost } from './key-index.js'
+import { deletionAt, type KeyIndex } from './key-index.js'
 import { KeyRecords } from './key-records.js'
 
 /** To be changed with the layout of the memory. All numbers have the byte order of the processor, this one too. */
@@ -70,12 +70,8 @@ function* savedRecords(index: KeyIndex, revision: number): Generator<Uint8Array,
  * Copies what a key that has changed since was at `revision`. What only its row tells stays open: the changes that follow
  * say it anew.
  */
-function copyAsOf(
-  revision: number,
-  { records, past }: KeyIndex,
-  record: number,
-  copies: KeyRecords,
-): void {
+function copyAsOf(revision: number, index: KeyIndex, record: number, copies: KeyRecords): void {
+  const { records, past } = index
   const version = past.lastPut(records.past(record), revision)
   if (version === 0) return
   const copy = copies.copy(records, record)
@@ -86,7 +82,7 @@ function copyAsOf(
     return
   }
   const main = past.main(version)
-  const valueBytes = past.bytes(version) - versionCost(records.keyBytes(record), 0)
+  const valueBytes = index.pastBytes(version) - records.keyBytes(record)
   copies.setPast(copy, past.previous(version))
   copies.change(copy, {
     ...{ main, sub: past.sub(version), createRevision: main, version: 1 },

@@ -188,6 +188,11 @@ export class KeyIndex {
     return version === 0 ? this.records.sub(record) : this.past.sub(version)
   }
 
+  /** The bytes of key and value of a version in {@link past}. */
+  pastBytes(version: number): number {
+    return this.past.bytes(version) - versionOverheadBytes
+  }
+
   /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
   lastChange(key: Uint8Array, revision: number): number {
     const { records } = this
@@ -274,7 +279,7 @@ export class KeyIndex {
   ): void {
     const { past, records } = this
     const count = past.sweep(revision, limit, (version) => {
-      visit(past.main(version), past.sub(version), past.bytes(version) - versionOverheadBytes)
+      visit(past.main(version), past.sub(version), this.pastBytes(version))
     })
     const before = Math.min(revision, deletionsBefore)
     this.tombstones.sweep(before, limit - count, (record, main, sub) => {

@@ -2,7 +2,7 @@ import type { ByteShare } from '../../base/byte-budget.js'
 import type { ByteString } from '../../base/bytes.js'
 import { invariant } from '../../base/errors.js'
 import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../wire/index.js'
-import { type KeyIndex, type KeySpan, versionCost } from '../key-index/key-index.js'
+import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { changeRow } from '../rows/rows.js'
 import { type Pause, type Steps, settled } from '../steps.js'
@@ -168,9 +168,9 @@ export function* otherWork(reader: KeyReader): Steps<void> {
 }
 
 /** Of the key and its value. */
-function versionBytes({ records, past }: KeyIndex, record: number, version: number): number {
-  if (version > 0) return past.bytes(version) - versionCost(0, 0)
-  return records.keyBytes(record) + records.valueBytes(record)
+function versionBytes(index: KeyIndex, record: number, version: number): number {
+  if (version > 0) return index.pastBytes(version)
+  return index.records.keyBytes(record) + index.records.valueBytes(record)
 }
 
 /** A version whose row is not in the cache. */

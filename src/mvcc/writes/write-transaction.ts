@@ -137,7 +137,8 @@ export class WriteTransaction implements KeyReader {
     const { index } = this.#parts
     const { key, prevKv, ignoreValue, ignoreLease } = request
     const previous = prevKv ? this.#keyForResponse(key) : undefined
-    const before = ignoreValue || ignoreLease ? readKey(this, key, this.revision) : undefined
+    const before =
+      ignoreValue || ignoreLease ? (previous ?? readKey(this, key, this.revision)) : undefined
     const value = ignoreValue && before !== undefined ? before.value : request.value
     const lease = ignoreLease && before !== undefined ? before.lease : request.lease
     const main = this.#base + 1
