@@ -46,7 +46,7 @@ export class KeySet {
     })
   }
 
-  /** Moves all keys of `other` into this set. It takes as long as adding the ranges of the smaller one. */
+  /** Moves all keys of `other` into this set. To save time, only the ranges of the smaller set are copied. */
   takeAll(other: KeySet): void {
     const isOtherLarger = other.#ranges.length > this.#ranges.length
     const fewer = isOtherLarger ? this.#ranges : other.#ranges

@@ -101,7 +101,7 @@ export class KeyValueState implements History, SweepTarget {
   #requiredVersion!: string
   #staged!: Progress
   #committed!: Progress
-  /** For backups: {@link leases} and {@link alarms} also show what is only staged. */
+  /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
   #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
 
   private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {

@@ -13,8 +13,8 @@ export interface BackgroundTurnParts {
 }
 
 /**
- * Makes the pause between two steps of housekeeping. A write needs several turns of the event loop, and would wait for a
- * step in each of them. So the pause is longer while there are writes. It ends even if the writes never do.
+ * Makes the pause between two steps of background work, such as removing compacted rows. Each step delays the writes in
+ * progress, so the pause is longer while there are some. It has a fixed length, so the work goes on under constant writes.
  */
 export function backgroundTurnOf({ clock, nextTurn, hasWrites }: BackgroundTurnParts): Pause {
   return async () => {

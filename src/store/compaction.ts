@@ -18,7 +18,7 @@ export interface CompactionParts {
   readonly clock: Clock
   /** undefined: history is compacted only when somebody asks for it. */
   readonly autoCompaction: CompactionRetention | undefined
-  /** The pause between two steps of housekeeping. It gives way to writes. */
+  /** Waits between two steps of background work. It waits longer while writes are in progress. */
   readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }

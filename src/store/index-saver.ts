@@ -16,7 +16,7 @@ export interface IndexSaverParts {
   readonly state: ReplicatedState
   readonly saving: IndexSaving
   readonly clock: Clock
-  /** The pause between two steps of housekeeping. It gives way to writes. */
+  /** Waits between two steps of background work. It waits longer while writes are in progress. */
   readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }

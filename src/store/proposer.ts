@@ -55,7 +55,10 @@ function isTooLarge(envelope: Envelope, { header }: Command, maxBytes: number): 
 export class Proposer {
   readonly #parts: ProposerParts
   readonly #throttle: WriteThrottle
-  /** A separate writer: entries live long, and would keep responses in the same buffer from being freed. */
+  /**
+   * Log entries stay in memory for a long time, and so does the whole buffer that they are part of. So they do not share
+   * buffers with responses.
+   */
   readonly #writer = new Writer(chunkBytes)
 
   constructor(parts: ProposerParts) {

@@ -92,7 +92,7 @@ export interface ReplicatedStoreParts {
   readonly maxTxnOperations: number
   /** Lets other work of the process go on. */
   readonly nextTurn: () => Promise<void>
-  /** The pause between two steps of housekeeping. It gives way to writes. */
+  /** Waits between two steps of background work. It waits longer while writes are in progress. */
   readonly backgroundTurn: () => Promise<void>
 }
 

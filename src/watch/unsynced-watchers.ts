@@ -331,7 +331,7 @@ class NewEvents {
 
 /** Watchers of one stream that become ready together when its client reads again. */
 const maxReadyTogether = 256
-/** For more watchers that want `prevKv`, all previous values are read: that is faster than to collect their keys. */
+/** If more watchers than this want `prevKv`, it is read for all keys. That is faster than collecting their ranges. */
 const maxPrevKvRanges = 200
 const allKeys: KeyRange = { start: '', end: undefined }
 
@@ -374,7 +374,7 @@ class UnsyncedQueue {
     return this.ready.size > 0
   }
 
-  /** Whether {@link readyResumed} may find more watchers. */
+  /** Whether watchers still wait on a stream whose client has begun to read again. */
   get hasResumed(): boolean {
     return this.resumed.size > 0
   }

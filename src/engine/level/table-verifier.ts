@@ -61,7 +61,7 @@ export class TableVerifier {
   }
 
   /**
-   * Goes on with the tables until `sizeBytes` more are verified, or all of them.
+   * Verifies at least `sizeBytes` more of the tables, or all that is left.
    * @throws MetastoreError `data-corrupt`
    */
   async verify(sizeBytes: number): Promise<void> {

@@ -42,8 +42,8 @@ export interface History {
   /**
    * Events of the revisions `fromRevision` to `toRevision` (both included; `toRevision` at most the
    * current revision), whole revisions only, as many as `maxRows` and `maxBytes` allow and at least one.
-   * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. It never answers with a gap,
-   * also when a compaction passes `fromRevision` meanwhile.
+   * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. No event is missing from the
+   * result, even if its revision is compacted during the read.
    * @throws MetastoreError `compacted` when `fromRevision` is below the compacted revision
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>

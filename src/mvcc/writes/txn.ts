@@ -43,7 +43,7 @@ interface TxnContext extends TxnParts {
   keysInTurn: number
 }
 
-/** A range counts as so many keys. A much larger one pauses by itself. */
+/** To decide when a transaction pauses, each range in it is counted as this many keys. */
 const keysPerRange = 128
 
 /**
