@@ -96,12 +96,12 @@ export interface Engine {
   /** Resolves when every commit until now is durable. The memory engine resolves at once. */
   flush(): Promise<void>
   /**
-   * Frees the disk space of deleted and replaced rows in the range, in small steps. It first waits for the views that
+   * Frees the disk space of deleted and replaced rows, in small steps. It first waits for the views that
    * are open, which may show such rows. `signal` ends it after the current step.
    * @throws MetastoreError `request-timed-out` if one of the views is still open after 30 s, `request-canceled`,
    *   `server-stopped` if the engine is closed meanwhile, or {@link failure}
    */
-  reclaim(range: RowRange, signal?: CancelSignal): Promise<void>
+  reclaim(signal?: CancelSignal): Promise<void>
   /** Makes all commits durable and releases all resources. Idempotent. */
   close(): Promise<void>
 }

@@ -87,7 +87,7 @@ export class Sweeper {
     if (this.#wasteBytes < Math.max(threshold, leastWasteBytes)) return
     this.#mustGoOn()
     try {
-      await this.#engine.reclaim({ gte: '', lt: undefined }, this.#stop)
+      await this.#engine.reclaim(this.#stop)
       this.#wasteBytes = 0
     } catch (error) {
       this.#mustGoOn()

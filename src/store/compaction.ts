@@ -52,8 +52,7 @@ export class Compactions {
 
   /** See {@link Store.defragment}. Who asks while one is under way waits for that one. */
   async defragment(options?: CallOptions): Promise<void> {
-    const everything = { gte: '', lt: undefined }
-    this.#defragmenting ??= this.#parts.engine.reclaim(everything).finally(() => {
+    this.#defragmenting ??= this.#parts.engine.reclaim().finally(() => {
       this.#defragmenting = undefined
     })
     await abortable(this.#defragmenting, options?.signal, writeCanceledError)

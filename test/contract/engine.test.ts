@@ -84,8 +84,7 @@ function describeRows(under: EngineUnderTest): void {
     test('reclaiming disk space does not change any row', async () => {
       under.commit({ a: '1', b: '2', c: '3' })
       under.commit({ b: undefined, c: '4' })
-      await under.engine.reclaim({ gte: 'b', lt: 'c' })
-      await under.engine.reclaim(everything)
+      await under.engine.reclaim()
       expect(await keysOf(under.engine, everything)).toEqual(['a', 'c'])
       expect(textAt(under.engine, 'c')).toBe('4')
     })

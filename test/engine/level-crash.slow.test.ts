@@ -204,7 +204,7 @@ describe('a copy of the folder, as after a crash', () => {
       (_, at) => [`${at}`, Buffer.alloc(1000, at)] as const,
     )
     engine.commit(new Map(values), 1)
-    await engine.reclaim({ gte: '', lt: undefined })
+    await engine.reclaim()
     await engine.close()
     const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb'))
     expect(tables).toHaveLength(1)

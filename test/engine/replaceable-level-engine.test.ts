@@ -63,7 +63,7 @@ describe('replacing all rows', () => {
   test('ends the reclaiming of the old rows without an error', async () => {
     const engine = await filled(await folders.make())
     const view = engine.view()
-    const reclaiming = engine.reclaim({ gte: '', lt: undefined })
+    const reclaiming = engine.reclaim()
     await engine.replaceBy(await finished(engine))
     view.close()
     await expect(reclaiming).resolves.toBeUndefined()

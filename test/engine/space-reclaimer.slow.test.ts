@@ -13,7 +13,6 @@ import { readAll, TemporaryFolders } from '../support/level-engine.js'
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
 
-const everything = { gte: '', lt: undefined }
 const rowCount = 20_000
 const value = Buffer.alloc(500, 'v')
 const name = (index: number) => `key/with/a/common/start/${String(index).padStart(6, '0')}`
@@ -70,7 +69,7 @@ describe('reclaiming disk space', () => {
     const { engine, folder, steps } = await openCounting()
     await fillAndDelete(engine)
     const before = await sizeOf(folder)
-    await Promise.all([engine.reclaim(everything), engine.reclaim(everything)])
+    await Promise.all([engine.reclaim(), engine.reclaim()])
     expect(await sizeOf(folder)).toBeLessThan(before / 5)
     expect((await readAll(engine)).size).toBe(rowCount / 100)
     expect(steps.most).toBe(1)
@@ -84,7 +83,7 @@ describe('reclaiming disk space', () => {
     await fillAndDelete(engine, [100])
     await compactAll()
     const before = await sizeOf(folder)
-    const reclaiming = engine.reclaim(everything)
+    const reclaiming = engine.reclaim()
     await compactAll()
     expect(view.get(name(1))).toEqual(value)
     view.close()
@@ -99,7 +98,7 @@ describe('reclaiming disk space', () => {
     const { engine, steps } = await openCounting(clock)
     engine.view()
     const onRefused = vi.fn()
-    engine.reclaim(everything).catch(onRefused)
+    engine.reclaim().catch(onRefused)
     await vi.waitUntil(async () => {
       await clock.advance(30_000)
       return onRefused.mock.calls.length > 0
@@ -112,7 +111,7 @@ describe('reclaiming disk space', () => {
   test('is done in several steps', async () => {
     const { engine, steps } = await openCounting()
     await fillAndDelete(engine, [1])
-    await engine.reclaim(everything)
+    await engine.reclaim()
     expect(steps.begun).toBeGreaterThan(10)
     await engine.close()
   })
@@ -124,7 +123,7 @@ describe('reclaiming disk space', () => {
     steps.hold = new Promise((resolve) => {
       release = resolve
     })
-    const reclaiming = engine.reclaim(everything)
+    const reclaiming = engine.reclaim()
     await vi.waitUntil(() => steps.underWay === 1)
     engine.commit(new Map([['new', value]]), 2)
     await engine.flush()
@@ -142,8 +141,8 @@ describe('reclaiming disk space', () => {
       release = resolve
     })
     const signal = new CancelSource()
-    const cancelled = engine.reclaim(everything, signal)
-    const stopped = engine.reclaim(everything)
+    const cancelled = engine.reclaim(signal)
+    const stopped = engine.reclaim()
     await vi.waitUntil(() => steps.underWay === 1)
     signal.abort(undefined)
     const closing = engine.close()

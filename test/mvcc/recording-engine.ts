@@ -1,5 +1,5 @@
 import type { ByteString } from '../../src/base/bytes.js'
-import type { Engine, EngineView, RowChanges, RowRange } from '../../src/engine/index.js'
+import type { Engine, EngineView, RowChanges } from '../../src/engine/index.js'
 import { MemoryEngine } from '../../src/engine/index.js'
 
 /**
@@ -10,7 +10,7 @@ export class RecordingEngine implements Engine {
   readonly kind = 'level'
   readonly failure = undefined
   readonly commits: (readonly [changes: RowChanges, position: number])[] = []
-  readonly reclaimed: RowRange[] = []
+  reclaims = 0
   /** Commits that no flush has waited for yet, and the most there ever were. */
   unflushed = 0
   mostUnflushed = 0
@@ -54,9 +54,9 @@ export class RecordingEngine implements Engine {
     this.unflushed = 0
   }
 
-  async reclaim(range: RowRange): Promise<void> {
+  async reclaim(): Promise<void> {
     await this.hold
-    this.reclaimed.push(range)
+    this.reclaims++
   }
 
   close(): Promise<void> {

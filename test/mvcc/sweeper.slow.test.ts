@@ -147,7 +147,7 @@ describe('giving space back', () => {
     for (let round = 0; round < rounds; round++) {
       await driven.apply(put, put, put, operation.compact(driven.state.revision + 3))
       await sweeper.sweep()
-      counts.push(driven.engine.reclaimed.length)
+      counts.push(driven.engine.reclaims)
     }
     return counts
   }
@@ -165,7 +165,7 @@ describe('giving space back', () => {
     await driven.apply(...Array.from({ length: 20 }, () => put))
     driven.engine.totalBytes = totalMib * mebibyte
     await driven.sweeper().sweep()
-    expect(driven.engine.reclaimed).toHaveLength(times)
+    expect(driven.engine.reclaims).toBe(times)
   })
 
   test('waits until it is worth the work', async () => {

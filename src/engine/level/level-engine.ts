@@ -8,11 +8,10 @@ import {
   type EngineSizes,
   type EngineView,
   type RowChanges,
-  type RowRange,
 } from '../engine.js'
 import type { OrderedMap } from '../ordered-map.js'
 import { ScanPacer, TaskQueue } from '../scan-scheduling.js'
-import { type BatchId, BatchWriter, internalPrefix, readLastBatch } from './batch-writer.js'
+import { type BatchId, BatchWriter, readLastBatch } from './batch-writer.js'
 import {
   createLevelDatabase,
   type LevelDatabase,
@@ -204,10 +203,10 @@ export class LevelEngine implements Engine {
     await this.#writer.flush()
   }
 
-  async reclaim(range: RowRange, signal: CancelSignal = new CancelSource()): Promise<void> {
+  async reclaim(signal: CancelSignal = new CancelSource()): Promise<void> {
     await this.flush()
     await this.#untilViewsClose(signal)
-    await this.#reclaimer.reclaim(range.gte, range.lt ?? internalPrefix, signal)
+    await this.#reclaimer.reclaim(signal)
   }
 
   close(): Promise<void> {

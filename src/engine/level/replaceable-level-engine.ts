@@ -8,7 +8,6 @@ import {
   type EngineView,
   type ReplaceableEngine,
   type RowChanges,
-  type RowRange,
 } from '../engine.js'
 import { ReusableBatch, writeFailure, writeFirstSequenceRows } from './batch-writer.js'
 import {
@@ -108,10 +107,10 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     return this.#current.flush()
   }
 
-  async reclaim(range: RowRange, signal?: CancelSignal): Promise<void> {
+  async reclaim(signal?: CancelSignal): Promise<void> {
     const engine = this.#current
     try {
-      await engine.reclaim(range, signal)
+      await engine.reclaim(signal)
     } catch (error) {
       // A database that was replaced meanwhile is removed as a whole.
       if (engine === this.#current) throw error

@@ -45,20 +45,20 @@ export class SpaceReclaimer {
   }
 
   /** @throws MetastoreError `request-canceled`, `server-stopped`, `disk-failed` */
-  async reclaim(low: ByteString, high: ByteString, signal?: CancelSignal): Promise<void> {
-    const parts = await this.#partsOf(low, high)
+  async reclaim(signal: CancelSignal): Promise<void> {
+    const parts = await this.#partsOf('', internalPrefix)
     // LevelDB leaves the tables of its last level alone, unless a newer write falls into their range of keys. So one
     // write is made in each part. It deletes a row that does not exist, and so changes no data.
     await this.#write(new Map(parts.map(({ end }) => [end + internalPrefix, undefined])))
-    let from = low
+    let from = ''
     let bytesInStep = 0
     for (const { end: to, bytes } of parts) {
       bytesInStep += bytes
-      if (bytesInStep < this.#stepBytes && to !== high) continue
+      if (bytesInStep < this.#stepBytes && to !== internalPrefix) continue
       bytesInStep = 0
       await this.#tasks.run(async () => {
         if (this.#closed) throw closedError('engine')
-        if (signal?.aborted === true) throw new MetastoreError('request-canceled')
+        if (signal.aborted) throw new MetastoreError('request-canceled')
         await this.#database.compactRange(from, to).catch(rejectRead)
       })
       from = to
