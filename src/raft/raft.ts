@@ -138,6 +138,13 @@ export class Raft {
     leaderState?.commitUpdates.markUrgent(log.commit, log.commit)
   }
 
+  /** Whether this member leads, and has committed a configuration change that it has not applied yet. */
+  get leadsWithUnappliedChange(): boolean {
+    const { leaderState, log } = this.#member
+    if (leaderState === undefined || leaderState.pendingChangeIndex <= log.applied) return false
+    return log.hasUnappliedChange
+  }
+
   /** Lets a follower vote as if it had no leader, until it hears from the leader again. */
   forgetLeader(): void {
     this.#member.forgetLeader()

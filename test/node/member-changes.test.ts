@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { envelopeOf } from '../../src/node/index.js'
 import type { MemberChange } from '../../src/raft/index.js'
+import type { SimulatedDisk } from '../sim/simulated-disk.js'
 import { RaftGroup } from './raft-group.js'
 
 let group: RaftGroup
@@ -90,4 +91,26 @@ test('only a leader changes the members, and only in the term that was asked for
   const onlyInTerm = node.status().term - 1
   const late = node.changeMembers(changes, envelopeOf(Buffer.from('x')), undefined, { onlyInTerm })
   await expect(late).rejects.toMatchObject({ code: 'not-leader' })
+})
+
+test('one of two voters learns of its removal only when the other one cannot forget it', async () => {
+  const [first = 0n, second = 0n] = group.followers().map(({ id }) => id)
+  await change('remove the first', { kind: 'remove', id: first })
+  await group.kill(first)
+  const { id, node } = await group.leader()
+  const disk = group.disks.get(id) as SimulatedDisk
+  const stalled = new Promise<void>((resolve) => group.clock.schedule(600, resolve))
+  // The entry is synced, and its commit is not.
+  disk.failure = (operation) => {
+    if (operation === 'sync') disk.hung = stalled
+    return undefined
+  }
+  const { commit } = node.status()
+  const payload = envelopeOf(Buffer.from('remove the second'))
+  const removing = node.changeMembers([{ kind: 'remove', id: second }], payload, undefined)
+  await group.clock.advance(500)
+  expect(node.status().commit).toBe(commit + 1)
+  expect(group.removed).not.toContain(second)
+  await group.clock.complete(removing)
+  await group.clock.until(() => group.removed.includes(second))
 })
