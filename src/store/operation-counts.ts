@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { doubled, Histogram } from '../base/histogram.js'
 import type { RequestTiming } from '../base/request-timing.js'
-import { type ApplyOutcome, type CommandKind, kindOf } from '../mvcc/index.js'
+import { type ApplyOutcome, type CommandKind, kindOf, Refusal } from '../mvcc/index.js'
 import type { Command, TxnResponse } from '../wire/index.js'
 
 /** Seconds, as etcd counts how long it applies: from 0.1 ms, each bound twice the last one. */
@@ -88,18 +88,24 @@ export class OperationCounts {
     const kind = command && kindOf(command)
     if (kind === undefined || outcome === undefined) return
     const { response } = outcome
-    const succeeded = !(response instanceof MetastoreError)
+    const succeeded = !(response instanceof Refusal)
     this.#untimed.push(this.#secondsOf(kind, succeeded))
     if (timing !== undefined) this.#timings.push(timing)
     if (!succeeded) return
     if (kind === 'put') this.#puts++
     else if (kind === 'deleteRange') this.#deletes++
-    else if (kind === 'txn') this.transactionDone(response as TxnResponse)
+    else if (kind === 'txn') this.#writeTransactionDone(response as TxnResponse | MetastoreError)
   }
 
   /** Counts a transaction with the operations that it has done. */
   transactionDone(response: TxnResponse): void {
     if (this.#operationsOf(response) > 1) this.#transactions++
+  }
+
+  /** A response that was too large does not tell which operations were done. */
+  #writeTransactionDone(response: TxnResponse | MetastoreError): void {
+    if (response instanceof MetastoreError) this.#transactions++
+    else this.transactionDone(response)
   }
 
   #operationsOf({ responses }: TxnResponse): number {

@@ -41,6 +41,13 @@ interface Applied {
   readonly outcome: ApplyOutcome | undefined
 }
 
+/** An entry that is half applied. If applying fails, it stays so. */
+interface PausedEntry {
+  readonly ended: Promise<void>
+  /** To be run when its changes are visible. */
+  readonly reads: (() => void)[]
+}
+
 /**
  * The state machine behind the Raft log. It applies committed commands to the key-value state. When
  * their changes are visible, it hands the events to the watches and the responses to the callers
@@ -61,8 +68,7 @@ export class ReplicatedState implements StateMachine {
   #alarmListener: (alarms: readonly AlarmMember[]) => void = () => {}
   #membersListener: () => void = () => {}
   #membersChanged = false
-  /** The reads of {@link betweenEntries}. Undefined: no entry is half applied. */
-  #waitingReads: (() => void)[] | undefined
+  #pausedEntry: PausedEntry | undefined
   #topicsListener: () => void = () => {}
   /** The alarms that the listener was told last. */
   #alarms: readonly unknown[] = []
@@ -104,12 +110,16 @@ export class ReplicatedState implements StateMachine {
   /**
    * Runs `read` when no entry is half applied. For the keys of a lease: they cannot be read as of a revision, as other
    * keys can.
+   * @throws what `read` throws, and the error of an entry that could not be applied
    */
   async betweenEntries<Result>(read: () => Result): Promise<Result> {
-    const waiting = this.#waitingReads
-    if (waiting === undefined) return read()
-    // It calls itself, so that an error of `read` rejects this promise and does not stop `apply`.
-    return new Promise((resolve) => waiting.push(() => resolve(this.betweenEntries(read))))
+    const paused = this.#pausedEntry
+    if (paused === undefined) return read()
+    return new Promise((resolve, reject) => {
+      // It calls itself, so that an error of `read` rejects this promise and does not stop `apply`.
+      paused.reads.push(() => resolve(this.betweenEntries(read)))
+      paused.ended.catch(reject)
+    })
   }
 
   /** From now on, `counts` hears of every command that is applied. */
@@ -229,13 +239,15 @@ export class ReplicatedState implements StateMachine {
     rest: readonly AppliedEntry[],
   ): Promise<void> {
     const reads: (() => void)[] = []
-    this.#waitingReads = reads
-    const outcome = await pending
-    this.#commandApplied(command, outcome, waiting)
-    applied.push({ entry: waiting, outcome })
-    this.#finish(applied)
-    this.#waitingReads = undefined
-    for (const read of reads) read()
+    const ended = pending.then((outcome) => {
+      this.#commandApplied(command, outcome, waiting)
+      applied.push({ entry: waiting, outcome })
+      this.#finish(applied)
+      this.#pausedEntry = undefined
+      for (const read of reads) read()
+    })
+    this.#pausedEntry = { ended, reads }
+    await ended
     await this.apply(rest)
   }
 

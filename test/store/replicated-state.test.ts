@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { MemoryEngine } from '../../src/engine/index.js'
+import type { AppliedEntry } from '../../src/node/index.js'
+import { OperationCounts } from '../../src/store/operation-counts.js'
+import { ReplicatedState } from '../../src/store/replicated-state.js'
+import { Command, type RequestOp, TxnRequest } from '../../src/wire/index.js'
+import { SimulatedClock } from '../sim/simulated-clock.js'
+import { putOp, rangeOp } from '../support/requests.js'
+
+/** The first entry of the log: a transaction that was proposed on this member. */
+function txnEntry(success: RequestOp[]): AppliedEntry {
+  const command = Command.create({ txn: TxnRequest.create({ success }) })
+  const payload = Command.encode(command)
+  return { index: 1, term: 1, payload, attachment: { command }, respond() {}, refuse() {} }
+}
+
+test('reads that wait for the end of an entry fail with that entry', async () => {
+  const pause = () => Promise.reject(new Error('broken'))
+  const state = await ReplicatedState.open(new MemoryEngine(), { pause, keysPerTurn: 1 })
+  const applying = state.apply([txnEntry([putOp('a', ''), putOp('b', ''), putOp('c', '')])])
+  const reading = state.betweenEntries(() => 'read')
+  await expect(applying).rejects.toThrow('broken')
+  await expect(reading).rejects.toThrow('broken')
+  await expect(state.betweenEntries(() => 'read')).rejects.toThrow('broken')
+})
+
+test('a write whose response is too large counts as done', async () => {
+  const state = await ReplicatedState.open(new MemoryEngine())
+  const counts = new OperationCounts(new SimulatedClock())
+  state.countIn(counts)
+  const ranges = new Array<RequestOp>(300).fill(rangeOp('a'))
+  await state.apply([txnEntry([putOp('a', 'v'.repeat(1024 * 1024)), ...ranges])])
+  expect([counts.succeeded('txn'), counts.transactions]).toEqual([1, 1])
+})
