@@ -66,6 +66,13 @@ export class KeySet {
     return isBefore(start, range.end) && reaches(range, end)
   }
 
+  /** Whether any key of the range is in the set. */
+  overlaps({ start, end }: KeyRange): boolean {
+    if (!isBefore(start, end)) return false
+    const next = this.#ranges[this.#countUpTo(start)]
+    return this.has(start) || (next !== undefined && isBefore(next.start, end))
+  }
+
   coversAll(other: KeySet): boolean {
     return other.#ranges.every((range) => this.covers(range))
   }

@@ -1,3 +1,4 @@
+import type { KeySet } from '../mvcc/key-set.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'
 import {
   EventBatch,
@@ -6,7 +7,7 @@ import {
   type TurnBudget,
 } from './event-batch.js'
 import { IntervalIndex } from './interval-index.js'
-import type { Watcher } from './watcher.js'
+import { rangeOf, type Watcher } from './watcher.js'
 
 /** When more events than this wait to be sent, watchers read them from the history instead. */
 const maxWaitingEvents = 4096
@@ -84,10 +85,14 @@ export class SyncedWatchers {
     return watchers !== undefined && this.pending.has(watchers)
   }
 
-  /** Lets all watchers read the revisions from `firstRevision` to `lastRevision` from the history. */
-  unsyncAll(firstRevision: number, lastRevision: number): void {
+  /**
+   * Lets all watchers read the revisions from `firstRevision` to `lastRevision` from the history. With `keys`,
+   * these revisions have no events for watchers of other keys.
+   */
+  unsyncAll(firstRevision: number, lastRevision: number, keys?: KeySet): void {
     this.dropPending()
     for (const watcher of [...this.index.members()]) {
+      if (keys !== undefined && !keys.overlaps(rangeOf(watcher))) continue
       const nextRevision = Math.max(watcher.nextRevision, firstRevision)
       if (nextRevision <= lastRevision) this.unsync(watcher, nextRevision)
     }

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode } from '../base/errors.js'
-import { type KeyRange, KeySet, singleKey } from '../mvcc/key-set.js'
+import { type KeyRange, KeySet } from '../mvcc/key-set.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import type { Event } from '../wire/index.js'
 import {
@@ -11,7 +11,7 @@ import {
 } from './event-batch.js'
 import { IntervalIndex, type Matched } from './interval-index.js'
 import { compactedResponse } from './watch-stream.js'
-import { type Watcher, type WatcherStream, wantsPrevKv } from './watcher.js'
+import { rangeOf, type Watcher, type WatcherStream, wantsPrevKv } from './watcher.js'
 
 /** The bounds for the number of rows in a read. It is halved after a large read and doubled after a small one. */
 const minRows = 16
@@ -231,10 +231,6 @@ async function matchInSteps(
     }
   }
   return [...found].map(([members, matched]) => ({ members, events: matched }))
-}
-
-function rangeOf({ interval }: Watcher): KeyRange {
-  return interval.end === undefined ? singleKey(interval.start) : interval
 }
 
 /** The events that a watcher gets of a chunk; `undefined`: none. */

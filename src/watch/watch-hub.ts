@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.js'
 import { invariant, MetastoreError } from '../base/errors.js'
+import type { KeySet } from '../mvcc/key-set.js'
 import type { History, RevisionEvents } from '../mvcc/reads/history.js'
 import type { ResponseHeader } from '../wire/index.js'
 import { TurnBudget } from './event-batch.js'
@@ -25,6 +26,8 @@ const maxEventsAtOnce = 10_000
 interface PublishedEvents extends RevisionEvents {
   /** Known before the events are made. */
   readonly eventCount?: number
+  /** No event is of another key. Default: all keys. */
+  readonly affectedKeys?: KeySet
 }
 
 export interface WatchHubOptions {
@@ -122,7 +125,7 @@ export class WatchHub {
     this.publishedRevision = revision
     if (events.eventCount !== undefined && events.eventCount > maxEventsAtOnce) {
       this.unsynced.revisionsSkipped()
-      this.synced.unsyncAll(revision, revision)
+      this.synced.unsyncAll(revision, revision, events.affectedKeys)
       return
     }
     this.unsynced.published(events)

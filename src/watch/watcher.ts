@@ -1,3 +1,4 @@
+import { type KeyRange, singleKey } from '../mvcc/key-set.js'
 import {
   type Event,
   EventType,
@@ -66,6 +67,10 @@ export class Watcher {
     this.startRevision = options.startRevision
     this.nextRevision = options.nextRevision
   }
+}
+
+export function rangeOf({ interval }: Watcher): KeyRange {
+  return interval.end === undefined ? singleKey(interval.start) : interval
 }
 
 /** Which events a watcher wants, and whether with `prevKv`. It is a bit set, so that equal filters are easy to find. */

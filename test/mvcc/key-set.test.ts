@@ -12,9 +12,10 @@ const range = fc
     end: length === null ? undefined : letters[start + length],
   }))
 
+const isIn = ({ start, end }: { start: string; end: string | undefined }, key: string) =>
+  start <= key && (end === undefined || key < end)
+
 test('a set covers a range if it has each of its keys, by whichever ranges', () => {
-  const isIn = ({ start, end }: { start: string; end: string | undefined }, key: string) =>
-    start <= key && (end === undefined || key < end)
   fc.assert(
     fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, asked) => {
       // Behind the last letter there are more keys, which only a range without an end has.
@@ -30,4 +31,15 @@ test('a range whose end stands before its start is covered where it begins', () 
   const set = new KeySet([{ start: 'a', end: 'b' }])
   expect(set.covers({ start: 'ab', end: 'aa' })).toBe(true)
   expect(set.covers({ start: 'b', end: 'a' })).toBe(false)
+})
+
+test('a set overlaps a range if it has any of its keys', () => {
+  fc.assert(
+    fc.property(fc.array(range, { maxLength: 3 }), range, (ranges, asked) => {
+      const keys = [...letters].filter((key) => isIn(asked, key))
+      const hasAny = keys.some((key) => ranges.some((each) => isIn(each, key)))
+      expect(new KeySet(ranges).overlaps(asked)).toBe(hasAny)
+    }),
+    { numRuns: cases(2000) },
+  )
 })

@@ -109,6 +109,14 @@ describe('a transaction', () => {
     expect(state.keyCount).toBe(2)
   })
 
+  test('affects the keys that it changes, and those between the keys of one deletion', async () => {
+    const { state } = await withLargeValues(0)
+    await applyAll(state, txnOf([...'bdfkm'].map((key) => putOp(key, ''))))
+    const operations = [putOp('x', ''), deleteOp('a', 'h'), putOp('i', ''), deleteOp('j', 'l')]
+    const affected = (await applyAll(state, txnOf(operations)))?.affectedKeys
+    expect([...'abcdefghijklmxy'].filter((key) => affected?.has(key)).join('')).toBe('bcdefikx')
+  })
+
   test('compares large values part by part, until one differs', async () => {
     const { state } = await withLargeValues(9)
     const value = Buffer.alloc(mebibyte, 'v')
@@ -135,4 +143,11 @@ test('a read of the history takes only the previous values that are asked for, a
   })
   expect(batches.map(({ events }) => events[0]?.prevKv?.valueBytes)).toEqual([undefined, mebibyte])
   expect(nextRevision).toBe(7)
+})
+
+test('the end of a lease affects the keys from its first to its last', async () => {
+  const { state } = await withLargeValues(0)
+  const puts = [...'ebd'].map((key) => operation.put(key, '', 1n))
+  const outcome = await applyAll(state, operation.grant(1n), ...puts, operation.revoke(1n))
+  expect([...'abcdef'].filter((key) => outcome?.affectedKeys.has(key)).join('')).toBe('bcde')
 })

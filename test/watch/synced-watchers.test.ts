@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
+import { KeySet } from '../../src/mvcc/index.js'
 import type { WatchSink } from '../../src/watch/watch-stream.js'
 import { Event, FilterType, type KeyValue, WatchResponse } from '../../src/wire/index.js'
 import { settled } from '../support/fake-clock.js'
@@ -47,6 +48,18 @@ describe('a synced watch', () => {
     const events = sink.eventsOf(0n)
     expect(events.length).toBe(10_002)
     expect([events[0], events.at(-1)]).toEqual(['put a0= at 2', 'put b=1 at 3'])
+  })
+
+  test('stays synced beside very many events of other keys, so that no compaction can end it', () => {
+    const setup = new WatchSetup()
+    const { sink } = setup.watch({ key: 'a' })
+    setup.watch({ key: 'b7' })
+    const changes = Array.from({ length: 10_001 }, (_, at) => ({ put: `b${at}`, value: '' }))
+    const { revision = 0, events = [] } = setup.history.change(...changes) ?? {}
+    const affectedKeys = new KeySet([{ start: 'b', end: 'c' }])
+    setup.hub.publish({ revision, events, eventCount: events.length, affectedKeys })
+    setup.put('a', '1')
+    expect([sink.eventsOf(0n), setup.hub.unsyncedCount]).toEqual([['put a=1 at 3'], 1])
   })
 
   test('gets previous values only if it asked for them', () => {

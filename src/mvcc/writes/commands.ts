@@ -38,6 +38,7 @@ import {
 } from '../../wire/index.js'
 import type { AlarmTable } from '../alarm-table.js'
 import type { AuthTable } from '../auth/auth-table.js'
+import { KeySet } from '../key-set.js'
 import { encodeLease, type LeaseTable } from '../lease-table.js'
 import { changeMembers, publishMember } from '../member-record.js'
 import type { Readable } from '../reads/range.js'
@@ -348,6 +349,8 @@ export interface ApplyOutcome {
   readonly revision: number
   /** The number of {@link events}. */
   readonly eventCount: number
+  /** The keys of all events, and maybe others. Much faster to get than the events of a large deletion. */
+  readonly affectedKeys: KeySet
   /**
    * They are made when they are first used. To be used in the turn of the commit, while the rows for them still
    * exist.
@@ -377,6 +380,10 @@ export class Outcome implements ApplyOutcome {
 
   get eventCount(): number {
     return this.write?.eventCount ?? 0
+  }
+
+  get affectedKeys(): KeySet {
+    return this.write?.affectedKeys() ?? new KeySet()
   }
 
   get events(): readonly Event[] {

@@ -9,7 +9,7 @@ import {
   type PutRequest,
 } from '../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
-import type { KeySet } from '../key-set.js'
+import { type KeyRange, KeySet, singleKey } from '../key-set.js'
 import type { LeaseTable } from '../lease-table.js'
 import {
   bytesPerTurn,
@@ -55,6 +55,8 @@ export class WriteTransaction implements KeyReader {
   readonly #base: number
   /** The changes, as they stand in their rows. */
   readonly #changes: KeyValue[] = []
+  /** For each deletion of several keys in their order: the sub-revision of the last one, by that of the first one. */
+  #deletionEnds: Map<number, number> | undefined
 
   /** `isAwaited`: whether a caller on this member waits for the response. */
   constructor(parts: WriteParts, base: number, isAwaited: boolean) {
@@ -190,18 +192,30 @@ export class WriteTransaction implements KeyReader {
       const next = this.index.deleteSpan(rest, main, sub, this.keysPerTurn, (record) => {
         this.#addTombstone(record)
       })
-      if (next === undefined) return this.#changes.length - before
+      if (next === undefined) return this.#endDeletion(before)
       rest = { start: next, end: span.end }
       yield* this.#otherWork()
     }
   }
 
-  /** Deletes those of the keys that are there, with pauses. */
+  /** Deletes those of the keys that are there, with pauses. They must be in order. */
   *deleteKeys(keys: readonly Buffer[]): Steps<void> {
+    const before = this.#changes.length
     for (const [at, key] of keys.entries()) {
       if (at > 0 && at % this.keysPerTurn === 0) yield* this.#otherWork()
       this.#deleteKey(key)
     }
+    this.#endDeletion(before)
+  }
+
+  /** Answers how many keys were deleted from sub-revision `first` on. */
+  #endDeletion(first: number): number {
+    const count = this.#changes.length - first
+    if (count > 1) {
+      this.#deletionEnds ??= new Map()
+      this.#deletionEnds.set(first, first + count - 1)
+    }
+    return count
   }
 
   *#otherWork(): Steps<void> {
@@ -219,6 +233,19 @@ export class WriteTransaction implements KeyReader {
 
   get eventCount(): number {
     return this.#changes.length
+  }
+
+  /** All keys that were changed, and those between the keys of one deletion. */
+  affectedKeys(): KeySet {
+    const keyAt = (sub: number) => (this.#changes[sub] as KeyValue).byteKey
+    const ranges: KeyRange[] = []
+    for (let first = 0; first < this.#changes.length; ) {
+      const last = this.#deletionEnds?.get(first) ?? first
+      ranges.push({ start: keyAt(first), end: singleKey(keyAt(last)).end })
+      first = last + 1
+    }
+    // A set is made fastest of ranges in order.
+    return new KeySet(ranges.sort((left, right) => (left.start < right.start ? -1 : 1)))
   }
 
   /** Their previous values are looked up when somebody asks for them, which is often nobody. */

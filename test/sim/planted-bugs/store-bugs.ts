@@ -177,8 +177,10 @@ function twice(put: PutRequest): TxnRequest {
 }
 
 function asPut(outcome: ApplyOutcome): ApplyOutcome {
-  const { revision, eventCount, events } = outcome
+  const { revision, eventCount, affectedKeys, events } = outcome
   const { header, responses } = outcome.response as TxnResponse
   const response = PutResponse.create({ header, prevKv: responses?.[0]?.responsePut?.prevKv })
-  return responses === undefined ? outcome : { response, revision, eventCount, events }
+  return responses === undefined
+    ? outcome
+    : { response, revision, eventCount, affectedKeys, events }
 }
