@@ -12,7 +12,13 @@ export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
 export type { Lease, LeaseListener } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'
-export type { History, HistoryChunk, HistoryReadOptions, RevisionEvents } from './reads/history.js'
+export {
+  deletionEvent,
+  type History,
+  type HistoryChunk,
+  type HistoryReadOptions,
+  type RevisionEvents,
+} from './reads/history.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
 export { Refusal } from './refusal.js'
 export {

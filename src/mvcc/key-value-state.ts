@@ -5,6 +5,7 @@ import type { Engine, EngineReplacement } from '../engine/index.js'
 import {
   type Alarm,
   type Command,
+  type Event,
   type RangeRequest,
   SetQuota,
   type TxnRequest,
@@ -22,6 +23,7 @@ import {
   type HistoryChunk,
   type HistoryReadOptions,
   readHistory,
+  scanHistory,
 } from './reads/history.js'
 import { OpenReads } from './reads/open-reads.js'
 import {
@@ -278,7 +280,7 @@ export class KeyValueState implements History, SweepTarget {
 
   /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
   lastChange(key: Uint8Array, revision: number): number {
-    return this.#index.lastChange(key, revision)
+    return this.#index.lastChange(key, revision, this.compactedRevision)
   }
 
   async read(
@@ -289,6 +291,14 @@ export class KeyValueState implements History, SweepTarget {
     const { compactedRevision } = this.#committed
     return this.#withReader(compactedRevision, (reader) =>
       readHistory(reader, compactedRevision, fromRevision, toRevision, options),
+    )
+  }
+
+  /** See {@link scanHistory}. */
+  scan(fromRevision: number, toRevision: number, visit: (event: Event) => boolean): Promise<void> {
+    const { compactedRevision } = this.#committed
+    return this.#withReader(compactedRevision, (reader) =>
+      scanHistory(reader, compactedRevision, fromRevision, toRevision, visit),
     )
   }
 

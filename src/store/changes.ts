@@ -1,7 +1,7 @@
 import { toByteString } from '../base/bytes.js'
 import { program } from '../base/caller.js'
 import { readCanceledError } from '../base/cancel-signal.js'
-import { keysOf, rightsForRange } from '../mvcc/index.js'
+import { deletionEvent, keysOf, rightsForRange } from '../mvcc/index.js'
 import type { RaftNode } from '../node/index.js'
 import { ChangesRequest, ChangesResponse, Event, EventType, RangeRequest } from '../wire/index.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
@@ -12,6 +12,8 @@ const defaultChanges = 100
 const maxChanges = 1000
 /** A response with so many bytes gets no more changes. */
 const maxResponseBytes = 1024 * 1024
+/** When the changes of one revision have so many bytes, the rest of them is left out. */
+const maxRevisionBytes = 2 * maxResponseBytes
 /** So many changes are looked at in one call, which takes some tenths of a second where none of them is asked for. */
 const maxSeen = 30_000
 /** So many revisions are read at once: at first few, because the newest ones are mostly what is wanted. */
@@ -56,13 +58,14 @@ export class Changes {
         continue
       }
       seen += part.seen
-      last = page.addAll(part.events) ?? part.first - 1
+      last = page.addAll(part) ?? part.first - 1
       window = Math.min(2 * window, maxWindow)
       await nextTurn()
     }
     return ChangesResponse.create({
       header: headers.at(revision),
       events: page.events,
+      truncated: page.isTruncated,
       nextBefore: last >= this.#oldest ? last + 1 : 0,
     })
   }
@@ -73,28 +76,22 @@ export class Changes {
   }
 
   /** The last change of a key up to `last`. The index knows where it is. */
-  async #lastOfKey(
-    request: ChangesRequest,
-    last: number,
-    options: CallOptions,
-  ): Promise<Part | undefined> {
+  async #lastOfKey(request: ChangesRequest, last: number, options: CallOptions): Promise<Part> {
     const { key, keysOnly, deletionsOnly } = request
     const { state } = this.#parts
+    const changedAt = state.keyValues.lastChange(key, last)
     const reads = state.readsOf(options.caller)
     // A value that is there may be older than what else can be read.
     const answer = await reads.range(RangeRequest.create({ key, revision: last, keysOnly }))
     const [put] = answer.keyValues
-    if (put !== undefined) {
-      const events = deletionsOnly ? [] : [new Event(EventType.PUT, put)]
-      return { events, first: put.modRevision, seen: 1 }
-    }
-    // The index may have forgotten a deletion at the compacted revision, whose row is still there.
-    const deletedAt = Math.max(state.keyValues.lastChange(key, last), this.#oldest)
-    if (deletedAt > last) return { events: [], first: 0, seen: 1 }
-    return this.#readPart(request, deletedAt, deletedAt, options)
+    const part = new Part(changedAt)
+    part.seen = 1
+    if (put === undefined && changedAt >= this.#oldest) part.add(deletionEvent(key, changedAt))
+    if (put !== undefined && !deletionsOnly) part.add(new Event(EventType.PUT, put))
+    return part
   }
 
-  /** All changes from revision `first` to `last`. Undefined: they are too large to be held at once. */
+  /** The changes from revision `first` to `last`. Undefined: they are too large to be held at once. */
   async #readPart(
     request: ChangesRequest,
     first: number,
@@ -103,38 +100,57 @@ export class Changes {
   ): Promise<Part | undefined> {
     const { keyValues } = this.#parts.state
     const isAsked = eventFilter(request)
-    const events: Event[] = []
-    let bytes = 0
-    let seen = 0
-    for (let next = first; next <= last; ) {
+    const part = new Part(first)
+    const isTooLarge = () => part.bytes > maxPartBytes && first < last
+    const visit = (event: Event) => {
       if (signal?.aborted) throw readCanceledError(signal.reason)
-      keyValues.auth.require(caller, ...rightsForRange(request))
-      const chunk = await keyValues.read(next, last, readOptions)
-      for (const event of chunk.batches.flatMap((batch) => batch.events)) {
-        seen++
-        if (!isAsked(event)) continue
-        const kept = request.keysOnly ? withoutValue(event) : event
-        events.push(kept)
-        bytes += kept.sizeBytes
-      }
-      if (bytes > maxPartBytes && first < last) return undefined
-      next = chunk.nextRevision
+      part.seen++
+      if (!isAsked(event)) return true
+      return part.add(request.keysOnly ? withoutValue(event) : event) && !isTooLarge()
     }
-    return { events, first, seen }
+    for (let next = first; next <= last; ) {
+      keyValues.auth.require(caller, ...rightsForRange(request))
+      await keyValues.scan(next, last, visit)
+      if (isTooLarge()) return undefined
+      // A scan ends where it truncates a revision.
+      next = (part.truncatedRevision >= next ? part.truncatedRevision : last) + 1
+    }
+    return part
   }
 }
 
 /** Some of the history. */
-interface Part {
-  /** Those that are asked for, in their order. */
-  readonly events: readonly Event[]
+class Part {
   /** The revision at which it begins. */
   readonly first: number
+  /** Those that are asked for, in their order. */
+  readonly events: Event[] = []
+  bytes = 0
   /** How many changes were looked at. */
-  readonly seen: number
-}
+  seen = 0
+  /** The last revision of which events are left out; 0: none. What is kept of it fills a page. */
+  truncatedRevision = 0
+  #newest = { revision: 0, count: 0, bytes: 0 }
 
-const readOptions = { maxRows: 512, maxBytes: 4 * 1024 * 1024 }
+  constructor(first: number) {
+    this.first = first
+  }
+
+  /** Answers false if the event is left out, because its revision has too many. */
+  add(event: Event): boolean {
+    const revision = event.kv.modRevision
+    if (revision !== this.#newest.revision) this.#newest = { revision, count: 0, bytes: 0 }
+    if (this.#newest.count === maxChanges || this.#newest.bytes >= maxRevisionBytes) {
+      this.truncatedRevision = revision
+      return false
+    }
+    this.events.push(event)
+    this.bytes += event.sizeBytes
+    this.#newest.count++
+    this.#newest.bytes += event.sizeBytes
+    return true
+  }
+}
 
 function eventFilter({ key, rangeEnd, deletionsOnly }: ChangesRequest): (event: Event) => boolean {
   const { start, end } = keysOf(key, rangeEnd)
@@ -152,6 +168,7 @@ function withoutValue({ type, kv }: Event): Event {
 /** The changes of one response. */
 class Page {
   readonly events: Event[] = []
+  isTruncated = false
   readonly #limit: number
   #bytes = 0
 
@@ -167,19 +184,16 @@ class Page {
    * Events come in their order, and are wanted in the other one. Where the page is full before all of them are in it,
    * the answer is the revision at which the next one begins.
    */
-  addAll(events: readonly Event[]): number | undefined {
+  addAll({ events, truncatedRevision }: Part): number | undefined {
     let revision = 0
     for (const event of [...events].reverse()) {
       const { modRevision } = event.kv
       if (this.isFull && modRevision !== revision) return modRevision
       revision = modRevision
-      this.add(event)
+      this.events.push(event)
+      this.#bytes += event.sizeBytes
+      this.isTruncated = modRevision === truncatedRevision
     }
     return undefined
-  }
-
-  add(event: Event): void {
-    this.events.push(event)
-    this.#bytes += event.sizeBytes
   }
 }

@@ -284,4 +284,16 @@ describe('the past', () => {
     await hear(page, 'Restored.')
     expect(await stored('lost')).toBe('dear')
   })
+
+  test('a large deletion is listed in part, and the page says so', async () => {
+    const { store } = served.member
+    const keys = Array.from({ length: 1100 }, (_, at) => Buffer.from(`gone/${at}`))
+    await Promise.all(keys.map((key) => store.put({ key })))
+    await store.deleteRange({ key: Buffer.from('gone/'), rangeEnd: Buffer.from('gone0') })
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await page.getByRole('link', { name: 'Changes' }).click()
+    await page.getByText('changed more keys than are listed here').waitFor()
+    expect(await page.locator('.changes li').count()).toBe(1000)
+  })
 })

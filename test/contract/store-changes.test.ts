@@ -135,3 +135,35 @@ test('the changes of a key include its deletion at the compacted revision', asyn
   await fixture.restart()
   expect(await changesOf(fixture.store, { key: bytes('a') })).toEqual(['4 a=2', '3 -a'])
 })
+
+describe('of a revision with very many changes', () => {
+  let fixture: StoreFixture
+  const keys = { key: bytes('k'), rangeEnd: bytes('l') }
+
+  beforeAll(async () => {
+    fixture = await StoreFixture.create('volatile memory')
+    const { store } = fixture
+    await Promise.all(Array.from({ length: 1001 }, (_, at) => store.put({ key: bytes(`k${at}`) })))
+    await store.deleteRange(keys)
+    await store.put({ key: bytes('k0') })
+  })
+
+  afterAll(() => fixture.dispose())
+
+  test('come the first thousand, and the response says so', async () => {
+    const { events, truncated, nextBefore } = await fixture.store.changes(keys)
+    expect([events.length, truncated, nextBefore]).toEqual([1 + 1000, true, 1003])
+  })
+
+  test('the pages before and after it are whole', async () => {
+    for (const before of [0, 1003]) {
+      const { events, truncated } = await fixture.store.changes({ ...keys, before, limit: 1 })
+      expect([events.length, truncated]).toEqual([1, false])
+    }
+  })
+
+  test('a narrower range shows the others', async () => {
+    const { events, truncated } = await fixture.store.changes({ ...keys, key: bytes('k1') })
+    expect([String(events[0]?.kv.key), events.length, truncated]).toEqual(['k999', 1000, false])
+  })
+})

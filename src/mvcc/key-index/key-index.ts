@@ -194,12 +194,16 @@ export class KeyIndex {
   }
 
   /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
-  lastChange(key: Uint8Array, revision: number): number {
+  lastChange(key: Uint8Array, revision: number, compactedRevision: number): number {
     const { records } = this
     const record = this.find(key)
     if (record === 0) return 0
     const newest = records.main(record)
-    return newest <= revision ? newest : this.past.lastChange(records.past(record), revision)
+    if (newest <= revision) return newest
+    const last = this.past.lastChange(records.past(record), revision)
+    if (last > 0) return last
+    // A deletion at the compacted revision can still be read, but the version that it ended may be forgotten.
+    return this.tombstones.has(record, compactedRevision) ? compactedRevision : 0
   }
 
   /**

@@ -49,6 +49,15 @@ export class Tombstones {
     return undefined
   }
 
+  /** Whether revision `main` has deleted the key of `record`. */
+  has(record: number, main: number): boolean {
+    const { first, end } = this.#queue
+    for (let next = first; next < end && this.#main(next) <= main; next++) {
+      if (this.#queue.word(next, recordWord) === record && this.#main(next) === main) return true
+    }
+    return false
+  }
+
   /**
    * Calls `visit` with the oldest ones that it was not called with before, at most `limit`, as far as they are from
    * before `revision`.

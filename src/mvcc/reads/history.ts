@@ -82,6 +82,28 @@ export async function readHistory(
   return { batches, nextRevision: collector.stoppedAt ?? toRevision + 1 }
 }
 
+/**
+ * Visits the events of the revisions `fromRevision` to `toRevision` in order, until `visit` answers false. It holds only a
+ * few at a time, however large a revision is. They have no `prevKv`.
+ * @throws as {@link History.read}
+ */
+export async function scanHistory(
+  reader: CommittedReader,
+  compactedRevision: number,
+  fromRevision: number,
+  toRevision: number,
+  visit: (event: Event) => boolean,
+): Promise<void> {
+  if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
+  let count = 0
+  for await (const rows of readRows(reader.hold(), changeRows(fromRevision, toRevision + 1))) {
+    for (const { key, value } of rows) {
+      if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined))) return
+      if (++count % eventsPerTurn === 0) await reader.pause?.()
+    }
+  }
+}
+
 /** Gathers whole revisions until there are enough rows. */
 class Collector {
   readonly revisions: { readonly revision: number; readonly rows: Row[] }[] = []
@@ -114,8 +136,12 @@ class Collector {
 function eventOf(change: KeyValue, revision: number, reader: CommittedReader | undefined): Event {
   const isCreation = change.createRevision === revision
   const previous = reader && !isCreation ? readKey(reader, change.key, revision - 1) : undefined
-  if (!isTombstone(change)) return new Event(EventType.PUT, change, previous)
+  if (isTombstone(change)) return deletionEvent(change.key, revision, previous)
+  return new Event(EventType.PUT, change, previous)
+}
+
+export function deletionEvent(key: Buffer, revision: number, previous?: KeyValue): Event {
   const nothing = { value: emptyBuffer, createRevision: 0, version: 0, lease: 0n }
-  const deleted = KeyValue.of({ key: change.key, modRevision: revision, ...nothing })
+  const deleted = KeyValue.of({ key, modRevision: revision, ...nothing })
   return new Event(EventType.DELETE, deleted, previous)
 }

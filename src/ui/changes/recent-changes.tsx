@@ -39,6 +39,11 @@ export function RecentChanges() {
                 <span class="mono">{shown(change.key)}</span>
                 <span class="quiet">{formatCount(change.revision)}</span>
               </a>
+              {change.hasUnlisted && (
+                <p class="hint">
+                  Revision {formatCount(change.revision)} changed more keys than are listed here.
+                </p>
+              )}
             </li>
           ))}
         </ol>

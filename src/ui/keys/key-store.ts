@@ -37,6 +37,8 @@ export interface Change {
   readonly revision: string
   /** Undefined: the key was deleted. */
   readonly put: Version | undefined
+  /** This is the last listed change of a revision that has too many to list. */
+  readonly hasUnlisted: boolean
 }
 
 export interface Changes {
@@ -47,14 +49,20 @@ export interface Changes {
 
 /** The newest changes first. `request`: which keys, and from where on. */
 export async function readChanges(server: Server, request: object): Promise<Changes> {
-  const { events = [], next_before } = await server.call<{
+  const {
+    events = [],
+    next_before,
+    truncated = false,
+  } = await server.call<{
     events?: { type?: string; kv: KeyValue }[]
     next_before?: string
+    truncated?: boolean
   }>('metastore/keys/changes', request)
-  const changes = events.map(({ type, kv }) => ({
+  const changes = events.map(({ type, kv }, at) => ({
     key: fromBase64(kv.key),
     revision: kv.mod_revision,
     put: type === 'DELETE' ? undefined : versionOf(kv),
+    hasUnlisted: truncated && at === events.length - 1,
   }))
   return { changes, nextBefore: next_before }
 }

@@ -405,6 +405,7 @@ export interface ChangesResponse {
   header: ResponseHeader | undefined
   events: readonly Event[]
   nextBefore: number
+  truncated: boolean
 }
 
 export const ChangesResponse: MessageCodec<ChangesResponse> = {
@@ -413,6 +414,7 @@ export const ChangesResponse: MessageCodec<ChangesResponse> = {
     header: init.header,
     events: init.events ?? [],
     nextBefore: init.nextBefore ?? 0,
+    truncated: init.truncated ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -428,6 +430,7 @@ function readChangesResponse(reader: Reader): ChangesResponse {
   let header: ResponseHeader | undefined
   const events: Event[] = []
   let nextBefore = 0
+  let truncated = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -444,6 +447,9 @@ function readChangesResponse(reader: Reader): ChangesResponse {
       case 24:
         nextBefore = reader.int64()
         break
+      case 32:
+        truncated = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -452,10 +458,12 @@ function readChangesResponse(reader: Reader): ChangesResponse {
     header,
     events,
     nextBefore,
+    truncated,
   }
 }
 
 function writeChangesResponse(message: ChangesResponse, writer: Writer): void {
+  if (message.truncated) writer.bool(32, message.truncated)
   if (message.nextBefore !== 0) writer.int64(24, message.nextBefore)
   for (let index = message.events.length - 1; index >= 0; index--) {
     writer.bytes(18, (message.events[index] as Event).encoded)
