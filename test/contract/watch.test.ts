@@ -46,7 +46,8 @@ for (const kind of storeKinds) {
       try {
         await work(fixture)
         expect(fixture.backgroundErrors).toEqual([])
-        expect(fixture.openViews).toBe(0)
+        // The hash of a compaction holds a view until it is done, which may be after the answer.
+        await fixture.hasOpenViews(0)
       } finally {
         await fixture.dispose()
       }
