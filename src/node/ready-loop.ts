@@ -123,34 +123,14 @@ export class ReadyLoop {
   }
 
   private process(ready: Ready): void {
-    const { snapshotSender, snapshotReceiver } = this.options
-    const { softState, snapshotTargets, snapshot } = ready
+    const { transport, snapshotSender, snapshotReceiver } = this.options
+    const { softState, messages, snapshotTargets, snapshot } = ready
     if (softState !== undefined) this.changeRole(softState)
-    const rest = this.sendOrHold(ready)
+    if (messages.length > 0) transport?.send(snapshotSender.sendSnapshotsAmong(messages))
     snapshotSender.request(snapshotTargets)
     const install = snapshotReceiver.installerOf(snapshot)
-    if (install === undefined) this.storeAndApply(rest)
-    else this.install(rest, install)
-  }
-
-  /**
-   * Sends the messages, and returns what is left to do. The leader tells others that a membership
-   * change is committed only when it has stored that itself. A member stops when it learns of its
-   * removal, and a leader that forgot the commit in a crash might need its vote.
-   */
-  private sendOrHold(ready: Ready): Ready {
-    const { raft, transport, snapshotSender } = this.options
-    if (raft.leadsWithUnappliedChange) {
-      const held = snapshotSender.sendSnapshotsAmong(ready.messages)
-      return {
-        ...ready,
-        mustSync: ready.mustSync || ready.hardState !== undefined,
-        messagesAfterPersist: [...held, ...ready.messagesAfterPersist],
-      }
-    }
-    if (ready.messages.length > 0)
-      transport?.send(snapshotSender.sendSnapshotsAmong(ready.messages))
-    return ready
+    if (install === undefined) this.storeAndApply(ready)
+    else this.install(ready, install)
   }
 
   private storeAndApply(ready: Ready): void {

@@ -113,6 +113,16 @@ export class Member {
     return this.#leaderId !== noMember && this.#ticksWithoutLeader < this.electionTicks
   }
 
+  /**
+   * Whether this leader has committed a configuration change and not applied it yet. Others may learn of that commit
+   * only when it is durable here. A removed member stops taking part when it learns of it, and a leader that forgot the
+   * commit in a crash could need that member's vote.
+   */
+  get isCommittingChange(): boolean {
+    const pendingChangeIndex = this.#leaderState?.pendingChangeIndex ?? 0
+    return pendingChangeIndex > this.log.applied && this.log.hasUnappliedChange
+  }
+
   becomeFollower(term: number, leaderId: MemberId): void {
     invariant(
       this.#role !== 'leader' || term > this.#term,
@@ -311,11 +321,15 @@ class Outbox {
       case 'vote-request':
       case 'vote-response':
       case 'append-response':
-        this.#messagesAfterPersist.push(message)
+        this.sendAfterPersist(message)
         return
       default:
         this.#messages.push(message)
     }
+  }
+
+  sendAfterPersist(message: Message): void {
+    this.#messagesAfterPersist.push(message)
   }
 
   addReadState(state: ReadState): void {

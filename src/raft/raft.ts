@@ -138,13 +138,6 @@ export class Raft {
     leaderState?.commitUpdates.markUrgent(log.commit, log.commit)
   }
 
-  /** Whether this member leads, and has committed a configuration change that it has not applied yet. */
-  get leadsWithUnappliedChange(): boolean {
-    const { leaderState, log } = this.#member
-    if (leaderState === undefined || leaderState.pendingChangeIndex <= log.applied) return false
-    return log.hasUnappliedChange
-  }
-
   /** Lets a follower vote as if it had no leader, until it hears from the leader again. */
   forgetLeader(): void {
     this.#member.forgetLeader()
@@ -183,7 +176,7 @@ export class Raft {
     const snapshotTargets = leaderState === undefined ? [] : takeSnapshotTargets(leaderState)
     const snapshot = log.takeSnapshot()
     const entries = log.takeUnstable()
-    const mustSync = entries.length > 0 || snapshot !== undefined || this.#termOrVoteChanged()
+    const mustSync = entries.length > 0 || snapshot !== undefined || this.#mustSyncHardState()
     return {
       softState: this.#takeSoftState(),
       hardState: this.#takeHardState(),
@@ -301,6 +294,10 @@ export class Raft {
   #termOrVoteChanged(): boolean {
     const { term, vote } = this.#member
     return term !== this.#lastHardState.term || vote !== this.#lastHardState.vote
+  }
+
+  #mustSyncHardState(): boolean {
+    return this.#member.isCommittingChange ? this.#hardStateChanged() : this.#termOrVoteChanged()
   }
 
   #hardStateChanged(): boolean {

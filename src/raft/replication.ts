@@ -91,7 +91,7 @@ function sendAppend(member: Member, to: MemberId, progress: Progress): void {
   invariant(previousTerm !== undefined, 'only what the log holds is sent')
   const last = progress.maySendEntries ? log.lastIndex : previousIndex
   const entries = log.slice(progress.next, last, member.limits.maxAppendBytes)
-  member.outbox.send({
+  const request: AppendRequest = {
     type: 'append-request',
     from: member.id,
     to,
@@ -100,7 +100,9 @@ function sendAppend(member: Member, to: MemberId, progress: Progress): void {
     previousTerm,
     entries,
     commit: log.commit,
-  })
+  }
+  if (member.isCommittingChange) member.outbox.sendAfterPersist(request)
+  else member.outbox.send(request)
   let bytes = 0
   for (const entry of entries) bytes += entry.data.byteLength
   progress.sent(progress.next + entries.length, bytes, log.commit)
@@ -197,13 +199,15 @@ export function advanceCommit(member: Member, leaderState: LeaderState): void {
 export function sendHeartbeats(member: Member, leaderState: LeaderState): void {
   leaderState.ticksSinceHeartbeat = 0
   const readRound = leaderState.readRounds.length > 0 ? leaderState.lastReadRound : 0
+  // Heartbeats must not wait for the disk, so they leave out a commit that has to be durable first.
+  const commit = member.isCommittingChange ? member.log.applied : member.log.commit
   for (const [to, progress] of leaderState.tracker.others()) {
     member.outbox.send({
       type: 'heartbeat-request',
       from: member.id,
       to,
       term: member.term,
-      commit: Math.min(member.log.commit, progress.match),
+      commit: Math.min(commit, progress.match),
       readRound,
     })
   }

@@ -78,7 +78,7 @@ export interface Ready {
   readonly softState: SoftState | undefined
   /** Undefined: unchanged. */
   readonly hardState: HardState | undefined
-  /** False when there is only a new commit index to store. It may be lost in a crash, so it needs no sync. */
+  /** False when there is only a new commit index to store, and it does no harm if a crash loses it. */
   readonly mustSync: boolean
   /**
    * A snapshot from the leader, which replaces the whole log and the state machine. Earlier `committedEntries` that are

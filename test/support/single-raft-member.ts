@@ -31,7 +31,10 @@ export function work(raft: Raft, sent: Message[] = []): Entry[] {
   while (raft.hasReady()) {
     const ready = raft.ready()
     sent.push(...ready.messages)
-    for (const message of ready.messagesAfterPersist) if (message.to === 1n) raft.step(message)
+    for (const message of ready.messagesAfterPersist) {
+      if (message.to === 1n) raft.step(message)
+      else sent.push(message)
+    }
     const last = ready.entries.at(-1)
     if (last !== undefined) raft.persisted(last.index, last.term)
     for (const entry of ready.committedEntries) applied.push(entry)

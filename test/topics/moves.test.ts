@@ -75,3 +75,23 @@ test('the target of a move stays a broker, and a deletion waits for it', async (
   const failures = [expect.stringContaining('broker m3')]
   expect(await topic.delete()).toMatchObject({ raftGroupsStopped: 0, failures })
 })
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'the only replica leads again if it crashes just when the old one learns of its removal (seed %i)',
+  async (seed) => {
+    const topic = new SimulatedTopic(seed)
+    await topic.startAll()
+    await topic.create(1)
+    await topic.move([2n])
+    // The appends make the old replica's log longer than what the new one has stored.
+    while (topic.status(1n)?.replicas.includes(1n) === true) {
+      if (topic.status(2n)?.role === 'leader') topic.beginAppend('one', 2n).catch(() => {})
+      await topic.clock.advance(1)
+    }
+    topic.crash(2n, false)
+    await topic.startAll()
+    await topic.clock.advance(15_000)
+    await topic.append('two')
+    expect([topic.hosts, (await topic.read()).at(-1)]).toEqual([[2n], 'two'])
+  },
+)

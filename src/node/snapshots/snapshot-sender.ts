@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
 import type { SnapshotCapture, StateMachine } from '../state-machine.js'
-import type { SnapshotRequest, Transport } from '../transport.js'
+import type { PeerMessage, SnapshotRequest, Transport } from '../transport.js'
 import { encodeSnapshotStream } from './snapshot-store.js'
 
 /**
@@ -93,7 +93,7 @@ export class SnapshotSender {
    * Sends the snapshots whose `snapshot-request` is among these messages. Returns the other
    * messages.
    */
-  sendSnapshotsAmong(messages: readonly Message[]): readonly Message[] {
+  sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
     if (this.transfers.size === 0) return messages
     const others: Message[] = []
     for (const message of messages) {
