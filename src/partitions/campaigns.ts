@@ -48,11 +48,15 @@ export class Campaigns {
   greeted(knownTerm: number): void {
     const { raft, memberId } = this.#options
     const { role, leaderId, term } = raft.status()
-    if (leaderId !== noMember) this.#foundsGroup = false
     // A round of heartbeats begins at once, so that it need not wait for the next.
     if (leaderId === memberId && knownTerm < term) raft.readIndex(0)
     // Votes that are on their way must not be lost.
     if (this.#foundsGroup && role !== 'candidate') raft.campaign()
+  }
+
+  /** This replica or another one leads. */
+  leaderKnown(): void {
+    this.#foundsGroup = false
   }
 
   leaderGone(): void {

@@ -506,6 +506,7 @@ export class Replica {
   }
 
   #roleChanged(role: Role, leaderId: MemberId): void {
+    if (leaderId !== noMember) this.#campaigns.leaderKnown()
     if (role !== 'leader') this.#appends.leaderChanged()
     this.#leadership.conditions.check()
     if (leaderId === this.#leaderId) return

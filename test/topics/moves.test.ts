@@ -95,3 +95,13 @@ test.each([1, 2, 3, 4, 5, 6])(
     expect([topic.hosts, (await topic.read()).at(-1)]).toEqual([[2n], 'two'])
   },
 )
+
+test('the only replica of a new partition moves while records are appended all the time', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  await topic.move([2n])
+  for (let elapsedMs = 0; elapsedMs < 2_000 && topic.hosts.includes(1n); elapsedMs++) {
+    topic.beginAppend('one').catch(() => {})
+    await topic.clock.advance(1)
+  }
+  expect(topic.hosts).toEqual([2n])
+})
