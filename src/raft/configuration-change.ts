@@ -51,7 +51,7 @@ export function proposeChange(
   }
   const index = log.lastIndex + 1
   log.append({ index, term, kind: 'configuration', data, attachment })
-  changeAppended(leaderState, index)
+  changeAppended(member, leaderState, index)
   return { outcome: 'accepted', firstIndex: index, term }
 }
 
@@ -88,16 +88,29 @@ export function leaveJoint(member: Member, leaderState: LeaderState): void {
   if (leaderState.pendingChangeIndex > log.applied) return
   const index = log.lastIndex + 1
   log.append({ index, term, kind: 'configuration', data: encodeChange(leaveJointChange) })
-  changeAppended(leaderState, index)
+  changeAppended(member, leaderState, index)
 }
 
 /**
  * The commit of a change is urgent news: once the leader has applied the removal of a member, it sends that member
  * nothing any more.
  */
-function changeAppended(leaderState: LeaderState, index: number): void {
+function changeAppended(member: Member, leaderState: LeaderState, index: number): void {
   leaderState.pendingChangeIndex = index
   leaderState.commitUpdates.markUrgent(index, index)
+  leaderState.ownRemovalIndex = findOwnRemoval(member)
+}
+
+/** The index of an unapplied change after which this member is no voter; 0: its log has none. */
+export function findOwnRemoval({ id, log, configuration, configurationIndex }: Member): number {
+  const first = Math.max(log.applied, configurationIndex) + 1
+  let after = configuration
+  for (const entry of log.slice(first, log.lastIndex, Number.POSITIVE_INFINITY)) {
+    if (entry.kind !== 'configuration') continue
+    after = changed(after, decodeChange(entry.data)) ?? after
+    if (!isVoter(after, id)) return entry.index
+  }
+  return 0
 }
 
 /** The configuration after a change (Raft thesis 4.1 and 4.3); undefined when `before` does not allow the change. */

@@ -1,4 +1,5 @@
 import { emptyBuffer } from '../base/bytes.js'
+import { findOwnRemoval } from './configuration-change.js'
 import type { LeaderState, Member } from './member.js'
 import { countVotes, isVoter } from './quorum.js'
 import { type MemberId, type Message, noMember, type TransferResult } from './types.js'
@@ -142,8 +143,9 @@ function countPreVotes(member: Member): void {
  * (Raft paper, 5.4.2), so without it they might wait for the next proposal.
  */
 function becomeLeader(member: Member): void {
-  const { tracker } = member.becomeLeader()
-  tracker.ownLogStable(member.log.stable)
+  const leaderState = member.becomeLeader()
+  leaderState.ownRemovalIndex = findOwnRemoval(member)
+  leaderState.tracker.ownLogStable(member.log.stable)
   member.log.append({
     index: member.log.lastIndex + 1,
     term: member.term,

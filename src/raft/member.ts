@@ -241,6 +241,8 @@ export class LeaderState {
    * next change has to wait until it is applied.
    */
   pendingChangeIndex: number
+  /** The entry that takes this leader's vote away; 0: there is none. */
+  ownRemovalIndex = 0
   ticksSinceHeartbeat = 0
   ticksSinceQuorumCheck = 0
   /** Reads for the next ReadIndex round. */

@@ -47,6 +47,10 @@ export function refusalOf(member: Member, sizeBytes: number): ProposalRefusal | 
     return { outcome: 'not-leader' }
   }
   if (leaderState.transfer !== undefined) return { outcome: 'transferring' }
+  // Members that miss the commit of this leader's removal may still need its vote. With a longer log it would refuse.
+  if (member.stepDownOnRemoval && leaderState.ownRemovalIndex > log.applied) {
+    return { outcome: 'transferring' }
+  }
   if (log.uncommittedBytes > 0 && log.uncommittedBytes + sizeBytes > limits.maxUncommittedBytes) {
     return { outcome: 'too-much-uncommitted' }
   }

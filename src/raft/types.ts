@@ -152,7 +152,7 @@ export type Message =
 
 export type ProposalRefusal =
   | { readonly outcome: 'not-leader' }
-  /** Leadership is being transferred: propose again when that has ended. */
+  /** Leadership is being transferred, or the leader is being removed: propose again when that has ended. */
   | { readonly outcome: 'transferring' }
   /** See `RaftLimits.maxUncommittedBytes`. */
   | { readonly outcome: 'too-much-uncommitted' }
