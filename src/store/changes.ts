@@ -44,6 +44,7 @@ export class Changes {
     checkKey(request.key)
     const { state, node, headers, nextTurn } = this.#parts
     await node.readIndex(options)
+    state.keyValues.auth.require(options.caller ?? program, ...rightsForRange(request))
     const { revision } = state
     const isKey = request.rangeEnd.length === 0
     const page = new Page(request)
@@ -112,8 +113,9 @@ export class Changes {
       keyValues.auth.require(caller, ...rightsForRange(request))
       await keyValues.scan(next, last, visit)
       if (isTooLarge()) return undefined
-      // A scan ends where it truncates a revision.
-      next = (part.truncatedRevision >= next ? part.truncatedRevision : last) + 1
+      // A scan ends early where it truncates a revision.
+      if (part.truncatedRevision < next) break
+      next = Math.max(part.truncatedRevision + 1, this.#oldest)
     }
     return part
   }
@@ -123,12 +125,12 @@ export class Changes {
 class Part {
   /** The revision at which it begins. */
   readonly first: number
-  /** Those that are asked for, in their order. */
+  /** The matching events, oldest first. */
   readonly events: Event[] = []
   bytes = 0
   /** How many changes were looked at. */
   seen = 0
-  /** The last revision of which events are left out; 0: none. What is kept of it fills a page. */
+  /** The newest revision of which events are left out; 0: none. It fills a page, so no older one is on the same page. */
   truncatedRevision = 0
   #newest = { revision: 0, count: 0, bytes: 0 }
 

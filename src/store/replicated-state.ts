@@ -41,7 +41,7 @@ interface Applied {
   readonly outcome: ApplyOutcome | undefined
 }
 
-/** An entry that is half applied. If applying fails, it stays so. */
+/** An entry that is half applied. If applying fails, it stays half applied. */
 interface PausedEntry {
   readonly ended: Promise<void>
   /** To be run when its changes are visible. */

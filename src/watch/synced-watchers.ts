@@ -86,10 +86,10 @@ export class SyncedWatchers {
   }
 
   /**
-   * Lets all watchers read the revisions from `firstRevision` to `lastRevision` from the history. With `keys`,
-   * these revisions have no events for watchers of other keys.
+   * The revisions from `firstRevision` to `lastRevision` are not published, so watchers have to read them from the
+   * history. If `keys` is given, only the watchers of these keys do.
    */
-  unsyncAll(firstRevision: number, lastRevision: number, keys?: KeySet): void {
+  revisionsSkipped(firstRevision: number, lastRevision: number, keys?: KeySet): void {
     this.dropPending()
     for (const watcher of [...this.index.members()]) {
       if (keys !== undefined && !keys.overlaps(rangeOf(watcher))) continue

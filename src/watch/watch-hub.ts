@@ -26,7 +26,7 @@ const maxEventsAtOnce = 10_000
 interface PublishedEvents extends RevisionEvents {
   /** Known before the events are made. */
   readonly eventCount?: number
-  /** No event is of another key. Default: all keys. */
+  /** Contains the key of every event. Default: all keys. */
   readonly affectedKeys?: KeySet
 }
 
@@ -125,7 +125,7 @@ export class WatchHub {
     this.publishedRevision = revision
     if (events.eventCount !== undefined && events.eventCount > maxEventsAtOnce) {
       this.unsynced.revisionsSkipped()
-      this.synced.unsyncAll(revision, revision, events.affectedKeys)
+      this.synced.revisionsSkipped(revision, revision, events.affectedKeys)
       return
     }
     this.unsynced.published(events)
@@ -142,7 +142,7 @@ export class WatchHub {
     invariant(revision >= this.publishedRevision, 'a restored state is older than the one before')
     this.publishedRevision = revision
     this.unsynced.revisionsSkipped()
-    this.synced.unsyncAll(nextRevision, revision)
+    this.synced.revisionsSkipped(nextRevision, revision)
   }
 
   /**

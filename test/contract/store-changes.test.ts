@@ -115,7 +115,7 @@ test('nobody sees changes of keys that he may not read', async () => {
   const caller = await logIn(store, 'ann', 'hers')
   const own = await store.changes({ key: bytes('a'), rangeEnd: bytes('b') }, { caller })
   expect(own.events.map(({ kv }) => String(kv.key))).toEqual(['a'])
-  for (const request of [all, { key: bytes('b') }]) {
+  for (const request of [all, { key: bytes('b') }, { ...all, before: 2 }]) {
     await expect(store.changes(request, { caller })).rejects.toMatchObject({
       code: 'permission-denied',
     })
@@ -150,7 +150,7 @@ describe('of a revision with very many changes', () => {
 
   afterAll(() => fixture.dispose())
 
-  test('come the first thousand, and the response says so', async () => {
+  test('only the first thousand are returned, and the response says so', async () => {
     const { events, truncated, nextBefore } = await fixture.store.changes(keys)
     expect([events.length, truncated, nextBefore]).toEqual([1 + 1000, true, 1003])
   })

@@ -202,7 +202,7 @@ export class KeyIndex {
     if (newest <= revision) return newest
     const last = this.past.lastChange(records.past(record), revision)
     if (last > 0) return last
-    // A deletion at the compacted revision can still be read, but the version that it ended may be forgotten.
+    // A deletion at the compacted revision can still be read, but the index may no longer have the deleted version.
     return this.tombstones.has(record, compactedRevision) ? compactedRevision : 0
   }
 

@@ -55,7 +55,7 @@ export class WriteTransaction implements KeyReader {
   readonly #base: number
   /** The changes, as they stand in their rows. */
   readonly #changes: KeyValue[] = []
-  /** For each deletion of several keys in their order: the sub-revision of the last one, by that of the first one. */
+  /** Maps the first sub-revision of a deletion of several keys to its last. The keys of a deletion are in order. */
   #deletionEnds: Map<number, number> | undefined
 
   /** `isAwaited`: whether a caller on this member waits for the response. */
@@ -244,7 +244,7 @@ export class WriteTransaction implements KeyReader {
       ranges.push({ start: keyAt(first), end: singleKey(keyAt(last)).end })
       first = last + 1
     }
-    // A set is made fastest of ranges in order.
+    // Building the set is fastest with sorted ranges.
     return new KeySet(ranges.sort((left, right) => (left.start < right.start ? -1 : 1)))
   }
 

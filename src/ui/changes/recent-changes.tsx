@@ -39,7 +39,7 @@ export function RecentChanges() {
                 <span class="mono">{shown(change.key)}</span>
                 <span class="quiet">{formatCount(change.revision)}</span>
               </a>
-              {change.hasUnlisted && (
+              {change.endsTruncatedRevision && (
                 <p class="hint">
                   Revision {formatCount(change.revision)} changed more keys than are listed here.
                 </p>

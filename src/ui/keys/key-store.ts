@@ -38,7 +38,7 @@ export interface Change {
   /** Undefined: the key was deleted. */
   readonly put: Version | undefined
   /** This is the last listed change of a revision that has too many to list. */
-  readonly hasUnlisted: boolean
+  readonly endsTruncatedRevision: boolean
 }
 
 export interface Changes {
@@ -62,7 +62,7 @@ export async function readChanges(server: Server, request: object): Promise<Chan
     key: fromBase64(kv.key),
     revision: kv.mod_revision,
     put: type === 'DELETE' ? undefined : versionOf(kv),
-    hasUnlisted: truncated && at === events.length - 1,
+    endsTruncatedRevision: truncated && at === events.length - 1,
   }))
   return { changes, nextBefore: next_before }
 }
