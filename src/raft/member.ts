@@ -114,9 +114,9 @@ export class Member {
   }
 
   /**
-   * Whether this leader has committed a configuration change and not applied it yet. Others may learn of that commit
-   * only when it is durable here. A removed member stops taking part when it learns of it, and a leader that forgot the
-   * commit in a crash could need that member's vote.
+   * Whether this leader has committed a configuration change and not applied it yet. A removed member may learn of
+   * that commit only when it is durable here. It stops taking part then, and a leader that forgot the commit in a crash
+   * could need its vote.
    */
   get isCommittingChange(): boolean {
     const pendingChangeIndex = this.#leaderState?.pendingChangeIndex ?? 0

@@ -105,3 +105,16 @@ test('the only replica of a new partition moves while records are appended all t
   }
   expect(topic.hosts).toEqual([2n])
 })
+
+test('a move ends soon if the leaving replica is elected once more, and commits its own removal', async () => {
+  const topic = await SimulatedTopic.withReplicas(2)
+  await topic.move([3n, 2n])
+  await topic.clock.until(() => {
+    const status = topic.status(3n)
+    return status?.role === 'leader' && !status.replicas.includes(1n)
+  })
+  topic.crash(3n, false)
+  await topic.startAll()
+  await topic.clock.advance(20_000)
+  expect([topic.hosts, await topic.append('one')]).toEqual([[2n, 3n], 0])
+})
