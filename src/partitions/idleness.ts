@@ -30,7 +30,7 @@ interface LastRound {
  * Decides when a replica is idle: then it gets no ticks, so it sends no heartbeats and waits for none.
  *
  * A leader is idle when all followers whose processes run have the whole log and know that it is committed. A follower
- * is idle when it has heard from its leader, as long as the leader's process runs and the replicas are not changing.
+ * is idle when it has heard from its leader, as long as the leader's process runs.
  */
 export class Idleness {
   readonly #options: IdlenessOptions
@@ -101,8 +101,8 @@ export class Idleness {
     const { leaderId, term, lastIndex } = raft.status()
     if (leaderId !== memberId) {
       const isFromLeader = message.from === leaderId && message.type.endsWith('-request')
-      if (leaderId === noMember || this.#mayBeRemoved(leaderId)) this.#isIdle = false
-      else if (isFromLeader && isPresent(leaderId)) this.#rest()
+      if (isFromLeader && isPresent(leaderId)) this.#rest()
+      else if (leaderId === noMember) this.#isIdle = false
       return
     }
     this.#isIdle = false
@@ -111,13 +111,6 @@ export class Idleness {
     if (round.term !== term || message.readRound < round.number) return
     round.waiting.delete(message.from)
     if (round.waiting.size === 0 && round.lastIndex === lastIndex) this.#rest()
-  }
-
-  /** A leader that is removed steps down while its process runs on. Its followers need ticks to notice that. */
-  #mayBeRemoved(leaderId: MemberId): boolean {
-    const { raft } = this.#options
-    if (!raft.configuration.voters.includes(leaderId)) return true
-    return raft.entriesAfter(raft.logStatus.commit).some(({ kind }) => kind === 'configuration')
   }
 
   /** Whether the processes of a majority run. */

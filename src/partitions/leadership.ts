@@ -82,7 +82,7 @@ export class Leadership {
     const changes = [...changesOf('add-voter', added), ...changesOf('remove', removed)]
     if (changes.length > 0) await this.#commit(changes, call)
     // With one more entry a majority has stored that the change is committed, and can elect without those who left.
-    if (wanted.includes(raft.status().id)) await this.#commit([], call)
+    await this.#commit([], call)
   }
 
   #begin({ timeoutMs = defaultTimeoutMs, signal }: WaitOptions): Call {

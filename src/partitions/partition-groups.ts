@@ -67,7 +67,8 @@ export interface PartitionGroups {
   /**
    * Makes these the replicas of the group. New ones have to be started with `joins`, and vote when they have caught up.
    * Only the leader can do it, within its present term. Resolves when the change is complete. After
-   * `request-timed-out` they go on catching up, and another call goes on from there.
+   * `request-timed-out` they go on catching up, and another call goes on from there. A leader that is not among
+   * them hands over before the end, and rejects with `leader-changed`.
    */
   changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
   /** Calls `listener` when a group has another leader, as seen here; 0n: none. Returns a function that removes it. */

@@ -68,10 +68,7 @@ export function applyChange(member: Member, entry: Entry): Configuration {
   const { leaderState } = member
   if (leaderState === undefined) return after
   leaderState.tracker.setConfiguration(after, member.log.lastIndex)
-  if (member.stepDownOnRemoval && !isVoter(after, member.id)) {
-    member.stepDown()
-    return after
-  }
+  invariant(isVoter(after, member.id), 'a leader does not commit its own removal')
   if (leaderState.transfer !== undefined && !isVoter(after, leaderState.transfer.to)) {
     leaderState.transfer = undefined
   }
@@ -102,7 +99,8 @@ function changeAppended(member: Member, leaderState: LeaderState, index: number)
 }
 
 /** The index of an unapplied change after which this member is no voter; 0: its log has none. */
-export function findOwnRemoval({ id, log, configuration, configurationIndex }: Member): number {
+export function findOwnRemoval(member: Member): number {
+  const { id, log, configuration, configurationIndex } = member
   const first = Math.max(log.applied, configurationIndex) + 1
   let after = configuration
   for (const entry of log.slice(first, log.lastIndex, Number.POSITIVE_INFINITY)) {

@@ -96,6 +96,18 @@ export function continueTransfer(member: Member, { tracker, transfer }: LeaderSt
   member.outbox.send({ type: 'timeout-now', from, to: transfer.to, term })
 }
 
+/**
+ * A leader whose own removal is in its log hands over to `to`, if that is a voter with the whole log. If the leader
+ * committed the removal itself, the others might never hear of that commit, and wait for its vote.
+ */
+export function handOverIfRemoved(member: Member, leaderState: LeaderState, to: MemberId): void {
+  if (leaderState.ownRemovalIndex === 0 || leaderState.transfer !== undefined) return
+  const hasWholeLog = leaderState.tracker.get(to)?.match === member.log.lastIndex
+  if (hasWholeLog && member.configuration.voters.includes(to)) {
+    transferLeadership(member, leaderState, to)
+  }
+}
+
 /** A transfer that takes as long as an election has failed, and the leader takes proposals again. */
 export function tickTransfer(member: Member, leaderState: LeaderState): void {
   const { transfer } = leaderState

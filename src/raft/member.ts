@@ -24,7 +24,6 @@ export class Member {
   readonly preVote: boolean
   readonly checkQuorum: boolean
   readonly validateChanges: boolean
-  readonly stepDownOnRemoval: boolean
   readonly log: RaftLog
   readonly outbox = new Outbox()
   readonly #random: Random
@@ -56,7 +55,6 @@ export class Member {
     this.preVote = options.preVote ?? false
     this.checkQuorum = options.checkQuorum ?? false
     this.validateChanges = options.validateChanges ?? true
-    this.stepDownOnRemoval = options.stepDownOnRemoval ?? true
     this.#deferCommitUpdates = options.deferCommitUpdates ?? false
     this.#random = options.random
     this.#configuration = options.configuration

@@ -63,11 +63,6 @@ export interface RaftOptions {
    */
   readonly validateChanges?: boolean
   /**
-   * A leader steps down when it has applied a change that takes away its vote. Otherwise it leads until the others
-   * elect somebody. Default true.
-   */
-  readonly stepDownOnRemoval?: boolean
-  /**
    * Followers learn a new commit index with the next entries or heartbeat, or when the driver calls
    * `sendCommitUpdate`. By default they are sent an append for it at once.
    */

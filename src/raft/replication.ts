@@ -1,7 +1,6 @@
 import { invariant } from '../base/errors.js'
 import type { LeaderState, Member } from './member.js'
 import type { Progress } from './progress.js'
-import { isVoter } from './quorum.js'
 import type {
   Entry,
   MemberId,
@@ -42,15 +41,9 @@ export function propose(
 /** Why this member takes no proposals of `sizeBytes` now; undefined: it does. */
 export function refusalOf(member: Member, sizeBytes: number): ProposalRefusal | undefined {
   const { log, limits, leaderState } = member
-  // Without `stepDownOnRemoval` a removed leader still replicates its log, but takes no proposals.
-  if (leaderState === undefined || !isVoter(member.configuration, member.id)) {
-    return { outcome: 'not-leader' }
-  }
-  if (leaderState.transfer !== undefined) return { outcome: 'transferring' }
-  // Members that miss the commit of this leader's removal may still need its vote. With a longer log it would refuse.
-  if (member.stepDownOnRemoval && leaderState.ownRemovalIndex > log.applied) {
-    return { outcome: 'transferring' }
-  }
+  if (leaderState === undefined) return { outcome: 'not-leader' }
+  const isLeaving = leaderState.transfer !== undefined || leaderState.ownRemovalIndex > 0
+  if (isLeaving) return { outcome: 'transferring' }
   if (log.uncommittedBytes > 0 && log.uncommittedBytes + sizeBytes > limits.maxUncommittedBytes) {
     return { outcome: 'too-much-uncommitted' }
   }
@@ -197,6 +190,8 @@ export function handleAppendResponse(
 export function advanceCommit(member: Member, leaderState: LeaderState): void {
   const index = leaderState.tracker.quorumMatchIndex()
   invariant(index <= member.log.lastIndex, 'members match no more than the leader has')
+  // The next leader commits the removal of this one: see `handOverIfRemoved`.
+  if (leaderState.ownRemovalIndex > 0 && index >= leaderState.ownRemovalIndex) return
   if (index > member.log.commit && index >= leaderState.termStartIndex) member.log.commitTo(index)
 }
 

@@ -6,6 +6,7 @@ import {
   handlePreVoteResponse,
   handleVoteRequest,
   handleVoteResponse,
+  handOverIfRemoved,
   ignoresVoteRequest,
 } from './election.js'
 import type { LeaderState, Member } from './member.js'
@@ -60,6 +61,7 @@ function handleFollowerResponse(
     handleHeartbeatResponse(member, leaderState, message, progress)
     completeReads(member, leaderState)
   }
+  handOverIfRemoved(member, leaderState, message.from)
 }
 
 function handleOther(member: Member, message: Exclude<Message, FollowerResponse>): void {

@@ -121,7 +121,7 @@ export class Mover {
       await groups.changeReplicas(groupId, target, options)
       return true
     }
-    // A leader does not propose its own removal: without it, the others might not hear that the change is complete.
+    // A leader never removes itself: without it, the others might not hear that the change is complete.
     await groups.changeReplicas(groupId, [...present, ...added], options)
     const successor = target.find((id) => metadata.online.has(id))
     if (successor !== undefined) await groups.transferLeadership(groupId, successor, options)

@@ -112,7 +112,10 @@ for (const storage of [undefined, smallLog]) {
     await appendNumbers(0, 100)
     const joining = members.at(4n).start({ id: topic, replicas: [4n, 2n, 3n], joins: true })
     await members.clock.complete(joining)
-    await members.clock.complete(members.at(1n).changeReplicas(topic, [4n, 2n, 3n]))
+    const change = (leader: bigint) =>
+      members.clock.complete(members.at(leader).changeReplicas(topic, [4n, 2n, 3n]))
+    await expect(change(1n)).rejects.toMatchObject({ code: 'leader-changed' })
+    await change(await members.leaderOf(topic))
     await members.clock.complete(members.at(1n).remove(topic))
     expect(await members.leaderOf(topic)).not.toBe(1n)
     await members.clock.until(() => members.at(4n).status(topic)?.endOffset === 100)

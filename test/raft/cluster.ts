@@ -103,7 +103,6 @@ export interface TestMemberOptions {
   readonly preVote?: boolean
   readonly checkQuorum?: boolean
   readonly validateChanges?: boolean
-  readonly stepDownOnRemoval?: boolean
 }
 
 /** One member with its disk and its state machine. The test does each step of the driver. */
@@ -250,7 +249,6 @@ export class TestMember {
       preVote: this.#options.preVote ?? false,
       checkQuorum: this.#options.checkQuorum ?? false,
       validateChanges: this.#options.validateChanges ?? true,
-      stepDownOnRemoval: this.#options.stepDownOnRemoval ?? true,
       configuration: this.configurationAt(applied),
       hardState: this.disk.hardState,
       log: { previous: this.disk.previous, entries: this.disk.entries },

@@ -102,7 +102,6 @@ class RandomCluster {
         electionTicks,
         preVote: seed % 2 === 1,
         checkQuorum: seed % 4 >= 2,
-        stepDownOnRemoval: seed % 8 >= 4,
         random: seededRandom(seed * 31 + Number(id)),
         limits: {
           maxAppendBytes: 6,

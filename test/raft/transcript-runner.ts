@@ -145,7 +145,6 @@ export class TranscriptRunner {
       preVote: words.includes('prevote'),
       checkQuorum: words.includes('checkquorum'),
       validateChanges: !words.includes('unchecked'),
-      stepDownOnRemoval: !words.includes('stays'),
     })
   }
 

@@ -106,7 +106,7 @@ test('the only replica of a new partition moves while records are appended all t
   expect(topic.hosts).toEqual([2n])
 })
 
-test('a move ends soon if the leaving replica is elected once more, and commits its own removal', async () => {
+test('a move ends soon if the leaving replica is elected once more', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   await topic.move([3n, 2n])
   await topic.clock.until(() => {
