@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { LevelEngine } from '../../src/engine/index.js'
 import { createLevelDatabase, type LevelTuning } from '../../src/engine/level/level-database.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
@@ -9,6 +9,7 @@ import {
   rows,
   TemporaryFolders,
 } from '../support/level-engine.js'
+import { waitFor } from '../support/wait-for.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
@@ -70,7 +71,7 @@ describe('a batch writer', () => {
     }
     expect(batches).toBe(0)
     await clock.advance(20)
-    await vi.waitUntil(() => engine.durablePosition === 20)
+    await waitFor('all commits are durable', () => engine.durablePosition === 20)
     expect(batches).toBe(1)
     await engine.close()
   })
@@ -135,7 +136,7 @@ describe('a batch writer', () => {
   test('leaves rows readable that are being written, and newer ones above them', async () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: 'first', b: 'first' }), 1)
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     const early = engine.view()
     engine.commit(rows({ a: 'second', c: 'second', b: undefined }), 2)
     expect(await readAll(engine)).toEqual(
@@ -156,7 +157,7 @@ describe('a batch writer', () => {
   test('makes the engine congested while too many bytes wait for the disk', async () => {
     const { engine, gate } = await openGated(folders, { maxOverlayBytes: 1000 })
     engine.commit(rows({ a: 'x'.repeat(500) }), 1)
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     expect(engine.congested).toBe(false)
     engine.commit(rows({ b: 'x'.repeat(500) }), 2)
     expect(engine.congested).toBe(true)

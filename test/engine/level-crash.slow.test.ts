@@ -1,6 +1,6 @@
 import { copyFile, mkdir, open, readdir, readFile, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import type { Clock } from '../../src/base/clock.js'
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
@@ -14,6 +14,7 @@ import {
   rows,
   TemporaryFolders,
 } from '../support/level-engine.js'
+import { waitFor } from '../support/wait-for.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
@@ -135,7 +136,7 @@ describe('a copy of the folder, as after a crash', () => {
     const confirmed = await newestLog(live)
     gate.open = false
     for (let commits = 0; commits < 40; commits++) history.commitTo(engine)
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     gate.letAllThrough()
     await engine.close()
     const whole = await newestLog(live)
@@ -232,7 +233,7 @@ describe('a copy of the folder, as after a crash', () => {
     engine.onFailure((error) => {
       failure = error
     })
-    await vi.waitUntil(() => {
+    await waitFor('the engine fails', () => {
       due.shift()?.()
       return failure !== undefined
     })

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import type { Clock } from '../../src/base/clock.js'
 import { LevelEngine } from '../../src/engine/index.js'
 import {
@@ -8,6 +8,7 @@ import {
   rows,
   TemporaryFolders,
 } from '../support/level-engine.js'
+import { waitFor } from '../support/wait-for.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
@@ -37,14 +38,14 @@ describe('durability', () => {
     const heard: number[] = []
     engine.onDurable((position) => heard.push(position))
     engine.commit(rows({ a: '1' }), 1)
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     engine.commit(rows({ b: '2' }), 2)
     engine.commit(rows({}), 4)
     expect([engine.durablePosition, heard]).toEqual([0, []])
 
     gate.letOneThrough()
-    await vi.waitUntil(() => engine.durablePosition === 1)
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('the first batch is durable', () => engine.durablePosition === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     gate.letOneThrough()
     await engine.flush()
     expect([engine.durablePosition, heard]).toEqual([4, [1, 4]])
@@ -55,7 +56,7 @@ describe('durability', () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 1)
     const flushed = engine.flush()
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     engine.commit(rows({ b: '2' }), 2)
     gate.letOneThrough()
     await flushed
@@ -68,7 +69,7 @@ describe('durability', () => {
     const { engine, gate, folder } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 1)
     const closed = engine.close()
-    await vi.waitUntil(() => gate.waiting.length === 1)
+    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
     gate.letAllThrough()
     await closed
     const again = await LevelEngine.open({ folder })
@@ -187,7 +188,7 @@ describe('sizes', () => {
     nowMs = 900
     expect(engine.sizes().totalBytes).toBe(before)
     nowMs = 2000
-    await vi.waitUntil(() => engine.sizes().totalBytes > before + 100_000)
+    await waitFor('the size has grown', () => engine.sizes().totalBytes > before + 100_000)
     const { totalBytes, inUseBytes } = engine.sizes()
     expect(inUseBytes).toBeGreaterThan(100_000)
     expect(inUseBytes).toBeLessThanOrEqual(totalBytes)

@@ -1,12 +1,13 @@
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import {
   type EngineReplacement,
   LevelEngine,
   ReplaceableLevelEngine,
 } from '../../src/engine/index.js'
 import { readAll, rows, TemporaryFolders } from '../support/level-engine.js'
+import { waitFor } from '../support/wait-for.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
@@ -52,7 +53,7 @@ describe('replacing all rows', () => {
     engine.onDurable((position) => durable.push(position))
     await engine.replaceBy(await finished(engine))
     expect([engine.durablePosition, ...durable]).toEqual([90, 90])
-    await vi.waitUntil(async () => (await readdir(folder)).length === 2)
+    await waitFor('the old folder is removed', async () => (await readdir(folder)).length === 2)
     engine.commit(rows({ later: 'new' }), 91)
     await engine.close()
     expect((await readdir(folder)).sort()).toEqual(['ACTIVE', 'state-1'])
@@ -153,7 +154,10 @@ describe('replacing all rows', () => {
     expect(last.get('row7')?.toString()).toBe('old')
     expect(await readdir(folder)).toContain('CURRENT')
     last.close()
-    await vi.waitUntil(async () => !(await readdir(folder)).includes('CURRENT'))
+    await waitFor(
+      'the file CURRENT is removed',
+      async () => !(await readdir(folder)).includes('CURRENT'),
+    )
     await engine.close()
   })
 

@@ -9,6 +9,7 @@ import { createLevelDatabase } from '../../src/engine/level/level-database.js'
 import { between } from '../../src/engine/level/space-reclaimer.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { readAll, TemporaryFolders } from '../support/level-engine.js'
+import { waitFor } from '../support/wait-for.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
@@ -58,6 +59,19 @@ async function fillAndDelete(engine: LevelEngine, rounds: readonly number[] = [1
   }
 }
 
+/** Begins to reclaim in several steps. The first one waits until `release` is called. */
+async function holdFirstStep(signal?: CancelSource) {
+  const { engine, steps } = await openCounting()
+  await fillAndDelete(engine, [1])
+  let release = () => {}
+  steps.hold = new Promise((resolve) => {
+    release = resolve
+  })
+  const reclaiming = engine.reclaim(signal)
+  await waitFor('a step is under way', () => steps.underWay === 1)
+  return { engine, steps, reclaiming, release }
+}
+
 async function sizeOf(folder: string): Promise<number> {
   const names = await readdir(folder)
   const sizes = await Promise.all(names.map((each) => stat(join(folder, each)).catch(() => null)))
@@ -99,10 +113,10 @@ describe('reclaiming disk space', () => {
     engine.view()
     const onRefused = vi.fn()
     engine.reclaim().catch(onRefused)
-    await vi.waitUntil(async () => {
+    await waitFor('the engine gives up', async () => {
       await clock.advance(30_000)
       return onRefused.mock.calls.length > 0
-    }, 60_000)
+    })
     expect(onRefused.mock.lastCall).toMatchObject([{ code: 'request-timed-out' }])
     expect(steps.begun).toBe(0)
     await engine.close()
@@ -117,14 +131,7 @@ describe('reclaiming disk space', () => {
   })
 
   test('does not hold up commits', async () => {
-    const { engine, steps } = await openCounting()
-    await fillAndDelete(engine)
-    let release = () => {}
-    steps.hold = new Promise((resolve) => {
-      release = resolve
-    })
-    const reclaiming = engine.reclaim()
-    await vi.waitUntil(() => steps.underWay === 1)
+    const { engine, reclaiming, release } = await holdFirstStep()
     engine.commit(new Map([['new', value]]), 2)
     await engine.flush()
     expect(engine.durablePosition).toBe(2)
@@ -133,22 +140,21 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('ends after the current step when it is cancelled or the engine is closed', async () => {
-    const { engine, steps } = await openCounting()
-    await fillAndDelete(engine)
-    let release = () => {}
-    steps.hold = new Promise((resolve) => {
-      release = resolve
-    })
+  test('ends after the current step when it is cancelled', async () => {
     const signal = new CancelSource()
-    const cancelled = engine.reclaim(signal)
-    const stopped = engine.reclaim()
-    await vi.waitUntil(() => steps.underWay === 1)
+    const { engine, steps, reclaiming, release } = await holdFirstStep(signal)
     signal.abort(undefined)
+    release()
+    await expect(reclaiming).rejects.toMatchObject({ code: 'request-canceled' })
+    expect(steps.begun).toBe(1)
+    await engine.close()
+  })
+
+  test('ends after the current step when the engine is closed', async () => {
+    const { engine, steps, reclaiming, release } = await holdFirstStep()
     const closing = engine.close()
     release()
-    await expect(cancelled).rejects.toMatchObject({ code: /request-canceled|server-stopped/ })
-    await expect(stopped).rejects.toMatchObject({ code: 'server-stopped' })
+    await expect(reclaiming).rejects.toMatchObject({ code: 'server-stopped' })
     await closing
     expect(steps.begun).toBe(1)
   })

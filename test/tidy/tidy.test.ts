@@ -158,6 +158,11 @@ describe('the tests', () => {
     expect(sleepers.map(({ path }) => path)).toEqual([])
   })
 
+  test('none uses the waits of Vitest, whose one second is too short for a busy disk', () => {
+    const impatient = tests.filter(({ text }) => /\bvi\s*\.\s*wait(?:Until|For)\b/.test(text))
+    expect(impatient.map(({ path }) => path)).toEqual([])
+  })
+
   test('only those that `npm test` leaves out measure time', () => {
     const clocks = /\bperformance\.now\(|\bprocess\.(?:cpuUsage|hrtime)\b/
     const measuring = suites.filter(
