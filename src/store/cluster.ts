@@ -1,5 +1,5 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
-import type { Clock, Timer } from '../base/clock.js'
+import { type Clock, pause, type Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { type Random, randomPositiveId } from '../base/random.js'
 import type { MemberChange, RaftNode } from '../node/index.js'
@@ -45,6 +45,9 @@ const maxLagOfPromoted = 1000
 /** How often the leader looks whether a learner has caught up. */
 const healIntervalMs = 500
 
+/** How often a new leader looks whether all members have answered it. */
+const answerCheckMs = 10
+
 export interface ClusterServiceParts {
   readonly node: RaftNode
   readonly members: Members
@@ -52,6 +55,7 @@ export interface ClusterServiceParts {
   readonly headers: Headers
   readonly random: Random
   readonly clock: Clock
+  readonly electionTimeoutMs: number
   readonly onBackgroundError: (what: string, error: unknown) => void
   readonly limits: MemberLimits
   /** Lets other members reach this one. Called before one is added. */
@@ -224,8 +228,10 @@ export class ClusterService implements Cluster {
     if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
     // From here on, this member has applied all changes of earlier leaders.
     await node.readIndex({ signal })
-    const { state, term, nodeId } = node.status()
-    if (state !== 'leader') throw new MetastoreError('not-leader')
+    const { term, nodeId } = node.status()
+    await this.#waitForFollowers(signal)
+    const now = node.status()
+    if (now.state !== 'leader' || now.term !== term) throw new MetastoreError('not-leader')
     const planned = this.#plan(request)
     if (planned === undefined) return
     if (planned.raft.some(({ kind, id }) => kind === 'remove' && id === nodeId)) {
@@ -234,6 +240,19 @@ export class ClusterService implements Cluster {
     if (request.add !== undefined) await this.#parts.openToPeers()
     const options = { signal, onlyInTerm: term }
     await proposer.changeMembers(planned.raft, { members: [...planned.record] }, options)
+  }
+
+  /**
+   * A new leader cannot tell a member that is down from one that has not answered yet. So it waits for the answers,
+   * until it has led for an election timeout.
+   */
+  async #waitForFollowers(signal: CancelSignal): Promise<void> {
+    const { node, clock, electionTimeoutMs } = this.#parts
+    const deadlineMs = this.#leadsSinceMs + electionTimeoutMs
+    while (clock.nowMs() < deadlineMs && node.followers.some(({ active }) => !active)) {
+      await pause(clock, answerCheckMs, signal)
+      if (signal.aborted) throw signal.reason
+    }
   }
 
   /** A removed leader could not tell the others that its removal is committed, so the next leader removes it. */

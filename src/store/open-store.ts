@@ -255,18 +255,17 @@ function openCluster(
   }
   const limits = { ...defaultMemberLimits, ...memberLimits }
   const cluster = new ClusterService({
-    ...{
-      node,
-      members,
-      proposer,
-      headers,
-      random,
-      limits,
-      openToPeers,
-      onHealed,
-      clock,
-      onBackgroundError,
-    },
+    node,
+    members,
+    proposer,
+    headers,
+    random,
+    limits,
+    openToPeers,
+    onHealed,
+    clock,
+    electionTimeoutMs: options.electionTimeoutMs,
+    onBackgroundError,
   })
   node.onForwardedRequest(async (request, signal) => {
     const forwarded = ForwardedRequest.decode(request)

@@ -108,6 +108,41 @@ test('a leader that is removed hands over first, and both it and its client hear
   await cluster.wait(next.put({ key: Buffer.from('k') }))
 })
 
+/** The two members do not hear each other for a tenth of an election timeout. */
+function delayBetween(cluster: StoreCluster, one: bigint, other: bigint): void {
+  cluster.network.cut(one, other)
+  cluster.network.cut(other, one)
+  cluster.clock.schedule(electionTimeoutMs / 10, () => cluster.network.heal())
+}
+
+test('a leader is removed also when the third member answers its successor late', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const [one = 0n, other = 0n] = cluster.others(leader)
+  delayBetween(cluster, one, other)
+  const { members } = await cluster.wait(leader.cluster.removeMember({ id: idOf(leader) }))
+  expect(members.map(({ id }) => id)).toEqual([one, other])
+})
+
+test('a new leader does not replace a member that runs and has not answered it yet', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const [next = 0n, late = 0n] = cluster.others(leader)
+  delayBetween(cluster, next, late)
+  await cluster.wait(leader.moveLeader(next))
+  const replacing = cluster.store(next).cluster.replaceMember(about(late).name, peerUrls)
+  await expect(cluster.wait(replacing)).rejects.toMatchObject({ code: 'member-runs' })
+})
+
+test('a new leader waits one election timeout at most for a member that is down', async () => {
+  await using cluster = await startCluster()
+  const lost = await cluster.leader()
+  const next = await cluster.depose(lost)
+  const startMs = cluster.clock.nowMs()
+  await cluster.wait(next.cluster.replaceMember(about(idOf(lost)).name, peerUrls))
+  expect(cluster.clock.nowMs() - startMs).toBeLessThan(1.1 * electionTimeoutMs)
+})
+
 test('what a member says of itself after its removal is not recorded', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
