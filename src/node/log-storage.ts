@@ -28,10 +28,7 @@ export interface LogWrite {
   readonly hardState: HardState | undefined
   /** Present when a membership change was applied. */
   readonly configuration: LoggedConfiguration | undefined
-  /**
-   * False if only the commit index changed: losing that costs nothing, so it waits for the next
-   * write.
-   */
+  /** False if only the commit index changed, and it does no harm if a crash loses it. */
   readonly mustSync: boolean
 }
 

@@ -108,7 +108,7 @@ export function handOverIfRemoved(member: Member, leaderState: LeaderState, to: 
   }
 }
 
-/** A transfer that takes as long as an election has failed, and the leader takes proposals again. */
+/** A transfer that takes as long as an election has failed. */
 export function tickTransfer(member: Member, leaderState: LeaderState): void {
   const { transfer } = leaderState
   if (transfer === undefined) return
