@@ -136,7 +136,7 @@ describe('a batch writer', () => {
   test('leaves rows readable that are being written, and newer ones above them', async () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: 'first', b: 'first' }), 1)
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     const early = engine.view()
     engine.commit(rows({ a: 'second', c: 'second', b: undefined }), 2)
     expect(await readAll(engine)).toEqual(
@@ -157,7 +157,7 @@ describe('a batch writer', () => {
   test('makes the engine congested while too many bytes wait for the disk', async () => {
     const { engine, gate } = await openGated(folders, { maxOverlayBytes: 1000 })
     engine.commit(rows({ a: 'x'.repeat(500) }), 1)
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     expect(engine.congested).toBe(false)
     engine.commit(rows({ b: 'x'.repeat(500) }), 2)
     expect(engine.congested).toBe(true)

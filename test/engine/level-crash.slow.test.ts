@@ -136,7 +136,7 @@ describe('a copy of the folder, as after a crash', () => {
     const confirmed = await newestLog(live)
     gate.open = false
     for (let commits = 0; commits < 40; commits++) history.commitTo(engine)
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     gate.letAllThrough()
     await engine.close()
     const whole = await newestLog(live)

@@ -38,14 +38,14 @@ describe('durability', () => {
     const heard: number[] = []
     engine.onDurable((position) => heard.push(position))
     engine.commit(rows({ a: '1' }), 1)
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     engine.commit(rows({ b: '2' }), 2)
     engine.commit(rows({}), 4)
     expect([engine.durablePosition, heard]).toEqual([0, []])
 
     gate.letOneThrough()
     await waitFor('the first batch is durable', () => engine.durablePosition === 1)
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     gate.letOneThrough()
     await engine.flush()
     expect([engine.durablePosition, heard]).toEqual([4, [1, 4]])
@@ -56,7 +56,7 @@ describe('durability', () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 1)
     const flushed = engine.flush()
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     engine.commit(rows({ b: '2' }), 2)
     gate.letOneThrough()
     await flushed
@@ -69,7 +69,7 @@ describe('durability', () => {
     const { engine, gate, folder } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 1)
     const closed = engine.close()
-    await waitFor('a batch waits at the gate', () => gate.waiting.length === 1)
+    await gate.untilBatchWaits()
     gate.letAllThrough()
     await closed
     const again = await LevelEngine.open({ folder })

@@ -8,6 +8,7 @@ import {
   type LevelDatabase,
   type LevelTuning,
 } from '../../src/engine/level/level-database.js'
+import { waitFor } from './wait-for.js'
 
 /** The temporary folders of a test file. */
 export class TemporaryFolders {
@@ -83,6 +84,10 @@ export class BatchGate {
   readonly write = async (proceed: Write): Promise<void> => {
     if (!this.open) await new Promise<void>((resolve) => this.waiting.push(resolve))
     await proceed()
+  }
+
+  untilBatchWaits(): Promise<void> {
+    return waitFor('a batch waits at the gate', () => this.waiting.length === 1)
   }
 
   letOneThrough(): void {
