@@ -28,7 +28,7 @@ export interface LogWrite {
   readonly hardState: HardState | undefined
   /** Present when a membership change was applied. */
   readonly configuration: LoggedConfiguration | undefined
-  /** False if only the commit index changed, and it does no harm if a crash loses it. */
+  /** False if this write holds only a new commit index that may safely be lost in a crash. */
   readonly mustSync: boolean
 }
 

@@ -6,8 +6,8 @@ import { advanceCommit, refusalOf } from './replication.js'
 import type { ChangeResult, Configuration, Entry, MemberId } from './types.js'
 
 /**
- * `add-voter` also makes a voter of a learner, and `add-learner` a learner of a voter. Do not make a learner of one of
- * two voters: if the leader crashes right after that, the group may never elect another one (see README.md).
+ * `add-voter` also makes a voter of a learner, and `add-learner` a learner of a voter. Do not turn a voter into a learner
+ * in a group of two voters: if the leader crashes right after that, the group may never have a leader again.
  */
 export interface MemberChange {
   readonly kind: 'add-voter' | 'add-learner' | 'remove'

@@ -108,7 +108,7 @@ export function handOverIfRemoved(member: Member, leaderState: LeaderState, to: 
   }
 }
 
-/** A transfer that takes as long as an election has failed. */
+/** Gives up a leadership transfer that has not ended within an election timeout. */
 export function tickTransfer(member: Member, leaderState: LeaderState): void {
   const { transfer } = leaderState
   if (transfer === undefined) return

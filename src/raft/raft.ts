@@ -118,7 +118,7 @@ export class Raft {
 
   /**
    * Begins to hand leadership over to another voter. Proposals are refused until it leads, or until an election timeout
-   * has passed. {@link status} tells which. A leader whose own removal is in its log goes on refusing them.
+   * has passed. {@link status} tells which. A leader that is being removed refuses proposals after that too.
    */
   transferLeadership(to: MemberId): TransferResult {
     const { leaderState } = this.#member

@@ -243,8 +243,8 @@ export class ClusterService implements Cluster {
   }
 
   /**
-   * A new leader cannot tell a member that is down from one that has not answered yet. So it waits for the answers,
-   * until it has led for an election timeout.
+   * A new leader cannot tell a member that is down from one that has not answered yet. So it waits until all members
+   * have answered, or until one election timeout has passed since it became leader.
    */
   async #waitForFollowers(signal: CancelSignal): Promise<void> {
     const { node, clock, electionTimeoutMs } = this.#parts

@@ -54,7 +54,7 @@ export interface GroupWrite {
   /** If the log already has the first index, this entry replaces that one and all after it. */
   readonly entries: readonly Entry[]
   readonly hardState: HardState | undefined
-  /** False if only the commit index changed, and it does no harm if a crash loses it. */
+  /** False if this write holds only a new commit index that may safely be lost in a crash. */
   readonly mustSync: boolean
 }
 
