@@ -121,10 +121,18 @@ export class Cluster {
 
   async #watch(): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      await Promise.all(this.members.map((member) => member.look()))
-      this.#noteLeader()
+      await this.#look()
       await pause(lookIntervalMs)
     }
+  }
+
+  /** Notes all answers and the leader in one step, so that a command never sees them disagree. */
+  async #look(): Promise<void> {
+    const answers = await Promise.all(
+      this.members.map(async (member) => ({ member, answer: await member.askStatus() })),
+    )
+    for (const { member, answer } of answers) member.noteStatus(answer)
+    this.#noteLeader()
   }
 
   /** One that was cut off may still believe that it leads: the latest term counts. */

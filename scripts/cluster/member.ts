@@ -39,6 +39,13 @@ export interface MemberOptions {
   readonly onEnd: (end: ProcessEnd) => void
 }
 
+/** What one process of a member said of itself. */
+interface StatusAnswer {
+  readonly process: MemberProcess | undefined
+  /** Undefined: it did not answer. */
+  readonly status: StatusResponse | undefined
+}
+
 /** One member of the cluster, which can end and be started again. */
 export class Member {
   readonly name: string
@@ -101,17 +108,19 @@ export class Member {
     await this.#process?.stop()
   }
 
-  /** Asks it how it is. */
-  async look(): Promise<void> {
+  /** Asks it how it is. The answer counts only when it is given to {@link noteStatus}. */
+  async askStatus(): Promise<StatusAnswer> {
     const process = this.#process
-    if (process === undefined) return
-    let status: StatusResponse | undefined
-    try {
-      const request = StatusRequest.create()
-      status = await this.#client.call(MaintenanceService.status, request, statusTimeoutMs)
-    } catch {
+    if (process === undefined) return { process, status: undefined }
+    const status = await this.#client
+      .call(MaintenanceService.status, StatusRequest.create(), statusTimeoutMs)
       // It does not serve yet, or no longer.
-    }
+      .catch(() => undefined)
+    return { process, status }
+  }
+
+  /** Ignores the answer of a process that has ended since. */
+  noteStatus({ process, status }: StatusAnswer): void {
     if (this.#process !== process) return
     this.#status = status
     this.#id = status?.header?.memberId ?? this.#id

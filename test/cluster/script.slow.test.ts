@@ -66,6 +66,20 @@ test('the cluster goes on without a killed leader, and says who leads', {
   expect(await started.ended).toEqual({ code: 0, signal: null })
 })
 
+test('a move ends when the new leader is known, though another member does not answer', async () => {
+  await using started = await startScript('--engine', 'memory')
+  const said = new Said(started)
+  started.write('p\n')
+  const [, successor = ''] = await said.next(/^(\w) +follower /m)
+  const [, frozen = '', pid = ''] = await said.next(/^(\w) +follower +\S+ +(\d+)/m)
+  process.kill(Number(pid), 'SIGSTOP')
+
+  started.write(`m ${successor}\np\nk ${frozen}\nq\n`)
+  expect(await started.ended).toEqual({ code: 0, signal: null })
+  const announcedThenListed = `^${successor} leads in term.*^${successor} +leader `
+  expect(started.output).toMatch(new RegExp(announcedThenListed, 'ms'))
+})
+
 test('letters add a member, remove one, and let one lose its data', async () => {
   await using started = await startScript()
   const said = new Said(started)
