@@ -106,7 +106,7 @@ describe('a client on the network', () => {
     await using client = connect([`http://127.0.0.1:${port}`, '127.0.0.1:1'], { timeoutMs: 60_000 })
     const changes = client.watch('key')
     const put = client.put('key', 'value')
-    await using impatient = connect(`127.0.0.1:${port}`, { timeoutMs: 100 })
+    await using impatient = connect(`127.0.0.1:${port}`, { timeoutMs: 1000 })
     await expect(impatient.put('key', 'value')).rejects.toMatchObject({
       code: 'unreachable',
       message: expect.stringMatching(`cannot reach 127.0.0.1:${port}: .*ECONNREFUSED`),

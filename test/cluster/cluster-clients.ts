@@ -50,7 +50,7 @@ export class ClusterClients implements Disposable {
   }
 
   async leadership(seat: Seat): Promise<Leadership> {
-    const status = await this.of(seat).call(AdminService.getRaftStatus, {}, 2000)
+    const status = await this.of(seat).call(AdminService.getRaftStatus, {})
     return { state: String(status.state), term: status.term, leaderId: status.leaderId }
   }
 

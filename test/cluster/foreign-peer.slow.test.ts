@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClusterProcesses } from '../support/cluster-processes.js'
+import { ClusterProcesses, longElectionTimeoutFlags } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -8,7 +8,11 @@ test('a member of another cluster is refused, and disturbs nobody', {
   timeout: 60_000,
 }, async () => {
   await using folder = await temporaryFolder('foreign')
-  await using cluster = await ClusterProcesses.start({ engine: 'memory', folder: folder.path })
+  await using cluster = await ClusterProcesses.start({
+    engine: 'memory',
+    folder: folder.path,
+    flags: longElectionTimeoutFlags,
+  })
   using clients = new ClusterClients(cluster.seats)
   const leader = await clients.agreedLeader(cluster.seats)
   const { term } = await clients.leadership(leader)

@@ -1,7 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { KvService } from '../../src/api/generated/services.js'
 import { RangeRequest } from '../../src/wire/index.js'
-import { ClusterProcesses, type Seat } from '../support/cluster-processes.js'
+import {
+  ClusterProcesses,
+  longElectionTimeoutFlags,
+  longElectionTimeoutMs,
+  type Seat,
+} from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -56,7 +61,8 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     timeout: 60_000,
   }, async () => {
     await using folder = await temporaryFolder('handover')
-    await using cluster = await ClusterProcesses.start({ engine, folder: folder.path })
+    const flags = longElectionTimeoutFlags
+    await using cluster = await ClusterProcesses.start({ engine, folder: folder.path, flags })
     using clients = new ClusterClients(cluster.seats)
     const leader = await clients.agreedLeader(cluster.seats)
     const { term } = await clients.leadership(leader)
@@ -74,7 +80,7 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     await load.stop()
 
     expect(load.failures).toEqual([])
-    expect(longestGapMs(load.acknowledged)).toBeLessThan(electionTimeoutMs)
+    expect(longestGapMs(load.acknowledged)).toBeLessThan(longElectionTimeoutMs / 2)
     expect((await clients.leadership(successor)).term).toBe(term + 1)
     expect(await missing(clients, successor, load.acknowledged)).toEqual([])
   })

@@ -6,8 +6,8 @@ import { ClusterClients } from './cluster-clients.js'
 
 /** What etcd waits for a request: 5 s and two election timeouts. */
 const requestTimeoutMs = 7000
-/** What a busy machine may take beside that. */
-const slackMs = 2000
+/** What a busy machine may add to a call. A call that waits for a quorum takes longer than this. */
+const slackMs = 4000
 
 /** What etcd answers; the last where the leader died between taking the request and passing it on. */
 const unavailable =

@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { ClusterService } from '../../src/api/generated/services.js'
-import type { Seat } from '../support/cluster-processes.js'
+import { longElectionTimeoutFlags, type Seat } from '../support/cluster-processes.js'
 import { testHost } from '../support/hosts.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -67,7 +67,7 @@ test('the cluster goes on without a killed leader, and says who leads', {
 })
 
 test('a move ends when the new leader is known, though another member does not answer', async () => {
-  await using started = await startScript('--engine', 'memory')
+  await using started = await startScript('--engine', 'memory', ...longElectionTimeoutFlags)
   const said = new Said(started)
   started.write('p\n')
   const [, successor = ''] = await said.next(/^(\w) +follower /m)

@@ -2,6 +2,7 @@ import { Etcd3 } from 'etcd3'
 import { expect, test } from 'vitest'
 import { openLogger } from '../../src/server/logging.js'
 import { freePorts } from '../../src/testing/free-ports.js'
+import { longElectionTimeoutMs } from '../support/cluster-processes.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -36,7 +37,12 @@ test('a leader that closes hands over, and comes back from its data', async () =
   await using folder = await temporaryFolder('embedded')
   const initialCluster = await foundingMembers()
   const start = (name: string) =>
-    createMetastore({ name, initialCluster, dataDirectory: `${folder.path}/${name}` })
+    createMetastore({
+      name,
+      initialCluster,
+      dataDirectory: `${folder.path}/${name}`,
+      electionTimeoutMs: longElectionTimeoutMs,
+    })
   const servers = await Promise.all(names.map(start))
   const leader = servers.find(({ store }) => store.getRaftStatus().state === 'leader')
   const others = servers.filter((server) => server !== leader)

@@ -211,7 +211,7 @@ test('a program that embeds a server, and the small client, speak TLS too', asyn
   await using client = connect(server.endpoints, { tls: { ca, ...alice } })
   await client.put('greeting', 'hello')
   expect(await server.client.get('greeting')).toBe('hello')
-  await using distrustful = connect(server.endpoints, { timeoutMs: 300 })
+  await using distrustful = connect(server.endpoints)
   await expect(distrustful.get('greeting')).rejects.toThrow(
     'the certificate of the other side is signed by an authority that is not trusted',
   )

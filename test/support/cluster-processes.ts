@@ -9,6 +9,13 @@ import {
 
 const names = ['m1', 'm2', 'm3'] as const
 
+/**
+ * An election timeout for tests that count terms. With the default of one second, a busy machine can cause an election.
+ * The first election of a cluster does not wait for this timeout.
+ */
+export const longElectionTimeoutMs = 5000
+export const longElectionTimeoutFlags = ['--election-timeout', `${longElectionTimeoutMs}`] as const
+
 export interface ClusterOptions {
   /** Of all members, or of each in turn. */
   readonly engine: EngineName | readonly EngineName[]

@@ -28,13 +28,13 @@ test('Vitest starts a server for a whole run, and ends', {
 })
 
 test('Jest has a server of its own for each run, whose endpoint its processes inherit', async () => {
-  const clientOfRun = () => connect(process.env.METASTORE_ENDPOINTS ?? '', { timeoutMs: 500 })
   await setupJest()
-  const first = clientOfRun()
+  const firstEndpoints = process.env.METASTORE_ENDPOINTS ?? ''
+  await using first = connect(firstEndpoints)
   await first.put('key', 'value')
   await setupJest()
-  const second = clientOfRun()
+  await using second = connect(process.env.METASTORE_ENDPOINTS ?? '')
   expect(await second.get('key')).toBeUndefined()
-  await expect(first.get('key')).rejects.toMatchObject({ name: 'MetastoreError' })
-  await Promise.all([first.close(), second.close()])
+  await using late = connect(firstEndpoints, { timeoutMs: 500 })
+  await expect(late.get('key')).rejects.toMatchObject({ name: 'MetastoreError' })
 })
