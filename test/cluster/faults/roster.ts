@@ -122,10 +122,9 @@ export class Roster implements AsyncDisposable {
   async add(): Promise<Member> {
     const added = await this.#newMember()
     const request = MemberAddRequest.create({ peerUrls: [added.peerUrl], isLearner: true })
-    const { member } = await this.#anyClient().call(ClusterService.memberAdd, request)
+    const id = await this.#addToCluster(request)
     this.members.push(added)
     await this.start(added, '--initial-cluster-state', 'existing')
-    const id = member?.id ?? 0n
     await waitFor(
       `${added.name} is promoted`,
       async () => {
@@ -174,6 +173,21 @@ export class Roster implements AsyncDisposable {
     await Promise.all([...this.#running.values()].map((each) => each[Symbol.asyncDispose]()))
     await this.links[Symbol.asyncDispose]()
     for (const disk of this.#disks) await disk[Symbol.asyncDispose]()
+  }
+
+  /** Answers the id of the new member. The leader refuses it while the end of a replacement is not committed. */
+  async #addToCluster(request: MemberAddRequest): Promise<bigint> {
+    let id: bigint | undefined
+    const isAdded = async () => {
+      const answer = await this.#anyClient().unary(ClusterService.memberAdd, request)
+      if ('response' in answer) id = answer.response.member?.id
+      else if (answer.failure.message !== 'etcdserver: unhealthy cluster') {
+        throw new Error(`no member is added: ${answer.failure.message}`)
+      }
+      return id !== undefined
+    }
+    await waitFor('the cluster takes a new member', isAdded, readyTimeoutMs)
+    return id ?? 0n
   }
 
   /** A signal ended it if it took too long to close, or if native code crashed. */
