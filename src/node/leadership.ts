@@ -83,8 +83,8 @@ export class Elections {
   }
 
   /**
-   * Tries to hand leadership over to the follower with the most entries, for one election timeout
-   * at most. Does nothing if this member does not lead.
+   * Tries to hand leadership over to a follower, for one election timeout at most. Does nothing if
+   * this member does not lead.
    */
   async tryTransfer(): Promise<void> {
     const { tickMs, electionTicks } = this.options
@@ -94,13 +94,18 @@ export class Elections {
     await this.transfer(to, { timeoutMs: tickMs * electionTicks }).catch(() => {})
   }
 
-  /** The voter with the most entries, if this member leads. */
+  /**
+   * The voter with the most entries, if this member leads. Voters that answer come first: while
+   * nothing is written, one that is down has as many entries as they have.
+   */
   private successor(): MemberId | undefined {
     const { raft } = this.options
     if (raft.status().role !== 'leader') return undefined
     const { voters } = raft.configuration
     const others = raft.progress().filter(({ id }) => voters.includes(id))
-    const [first] = others.sort((left, right) => right.match - left.match)
+    const [first] = others.sort(
+      (left, right) => Number(right.active) - Number(left.active) || right.match - left.match,
+    )
     return first?.id
   }
 

@@ -135,6 +135,22 @@ test('a leader that closes transfers its leadership first, so that no election t
   await group.close()
 })
 
+test('a leader that closes passes over a follower that is down, though that has all entries', async () => {
+  for (const down of [2n, 3n, 4n, 5n]) {
+    const group = await RaftGroup.start({}, 1, 5)
+    const { id, node } = await group.leader()
+    await group.settled()
+    await group.kill(down)
+    await group.clock.advance(3 * electionTimeoutMs)
+    const began = group.clock.nowMs()
+    await group.clock.complete(node.close())
+    group.members.delete(id)
+    await group.leader()
+    expect(group.clock.nowMs() - began).toBeLessThan(electionTimeoutMs / 5)
+    await group.close()
+  }
+})
+
 test('a leader without connections closes within an election timeout', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
