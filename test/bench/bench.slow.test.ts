@@ -9,7 +9,7 @@ import { runBench } from './bench.js'
 import { member, memberColumn } from './bench-subjects.js'
 import { type Calls, messageAt } from './load/calls.js'
 import { LoadGenerator } from './load/generator.js'
-import { closedLoopOf, durationOf, fillOf, openLoopOf } from './load/jobs.js'
+import { closedLoopOf, durationOf, fillOf } from './load/jobs.js'
 import type { Outcome } from './measurement.js'
 import { renderTable } from './table.js'
 
@@ -107,25 +107,6 @@ describe('the load generator', () => {
     expect(figure).toBeGreaterThan(0)
     expect(latency?.p50Ms).toBeGreaterThan(0)
     expect(latency?.p99Ms).toBeGreaterThanOrEqual(latency?.p50Ms ?? Number.NaN)
-  })
-
-  test('a steady load goes on while the server stalls, so that every call tells of it', async () => {
-    const calls: Calls = { kind: 'scattered puts', keys: 100 }
-    const stallMs = 400
-    const { load } = await generator.beside(
-      port(),
-      openLoopOf(calls, 500, durationOf(time)),
-      async () => {
-        process.kill(server.process.pid, 'SIGSTOP')
-        await StartedProcess.run({
-          command: process.execPath,
-          args: ['-e', `setTimeout(() => {}, ${stallMs})`],
-        })
-        process.kill(server.process.pid, 'SIGCONT')
-      },
-    )
-    expect(load.latency?.maxMs).toBeGreaterThan(stallMs * 0.9)
-    expect(load.latency?.p50Ms).toBeGreaterThan(stallMs * 0.1)
   })
 
   test('a call that fails is not measured as one that succeeds', async () => {

@@ -1,6 +1,7 @@
 import type { Browser, Locator, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServedMember } from '../support/served-member.js'
+import { waitFor } from '../support/wait-for.js'
 import { launchBrowser, serveKeys, visit } from './browser.js'
 
 const markup = '<img src=x onerror=alert(1)><b>bold'
@@ -194,6 +195,7 @@ describe('keys', () => {
     await page.getByRole('button', { name: 'Search' }).click()
     await page.getByRole('searchbox').fill('web.example')
     await hear(page, 'Searching …')
+    await waitFor('the request for the first part', () => parts.length > 0)
     await page.getByRole('button', { name: 'Stop' }).click()
     await hear(page, '0 found, and not all is searched.')
     await page.unroute('**/keys/search')

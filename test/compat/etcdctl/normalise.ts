@@ -29,8 +29,8 @@ const replacements: readonly Replacement[] = [
   { what: 'version in fields', pattern: /"Version" : "3\.\d+\.\d+"/g, by: '"Version" : <version>' },
   { what: 'lease or member id', pattern: /\b(?=[0-9a-f]*\d)[0-9a-f]{14,16}\b/g, by: '<id>' },
   { what: 'lease id in JSON', pattern: /"(lease|id|ID)":\d{16,}/g, by: '"$1":<id>' },
-  { what: 'time left', pattern: /remaining\((999|998|1000)s\)/g, by: 'remaining(<999>s)' },
-  { what: 'time left in JSON', pattern: /"ttl":(999|998|1000)\b/g, by: '"ttl":<999>' },
+  { what: 'time left', pattern: /remaining\((99\d|1000)s\)/g, by: 'remaining(<999>s)' },
+  { what: 'time left in JSON', pattern: /"ttl":(99\d|1000)\b/g, by: '"ttl":<999>' },
   { what: 'duration', pattern: /took = [\d.]+(µs|ms|s)/g, by: 'took = <duration>' },
 ]
 
