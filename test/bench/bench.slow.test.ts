@@ -109,6 +109,13 @@ describe('the load generator', () => {
     expect(latency?.p99Ms).toBeGreaterThanOrEqual(latency?.p50Ms ?? Number.NaN)
   })
 
+  test('watchers are measured with one put at least, however short the time is', async () => {
+    const shape = { connections: 1, watchersPerConnection: 3, underWay: 1 }
+    const job = { kind: 'fan out', ...shape, warmUpMs: 100, measureMs: 0 } as const
+    const { latency } = await generator.measure(port(), job)
+    expect(latency?.p50Ms).toBeGreaterThan(0)
+  })
+
   test('a call that fails is not measured as one that succeeds', async () => {
     const measured = generator.measure(port(), {
       kind: 'keep alive',

@@ -129,7 +129,8 @@ class FanOut {
     if (!lastOfPut) return
     const now = performance.now()
     if (now < this.#measureFrom) this.#eventsBefore = this.#events
-    if (now < this.#until) this.#putNext()
+    // A slow server may leave no put within the time. The puts go on until one is measured.
+    if (now < this.#until || this.#latencies.count === 0) this.#putNext()
     else if (this.#events === this.#puts * this.#watchers) this.#finish()
   }
 }
