@@ -1,7 +1,7 @@
 export { type Configuration, entriesLost, type MemberChange, membersOf } from '../raft/index.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
 export type { RequestHandler } from './leader-requests.js'
-export type { RoleListener } from './leadership.js'
+export { chooseSuccessor, type RoleListener } from './leadership.js'
 export type { TornTail } from './log-storage.js'
 export type {
   NodeStorage,

@@ -1,7 +1,14 @@
 import { type CancelSignal, readCanceledError } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
-import { type BasicStatus, type MemberId, noMember, type Raft, type Role } from '../raft/index.js'
+import {
+  type BasicStatus,
+  type MemberId,
+  type MemberProgress,
+  noMember,
+  type Raft,
+  type Role,
+} from '../raft/index.js'
 import type { WaitOptions } from './options.js'
 import { PendingRequest, PendingRequests } from './pending-requests.js'
 
@@ -87,32 +94,32 @@ export class Elections {
    * this member does not lead.
    */
   async tryTransfer(): Promise<void> {
-    const { tickMs, electionTicks } = this.options
-    const to = this.successor()
+    const { raft, tickMs, electionTicks } = this.options
+    if (raft.status().role !== 'leader') return
+    const to = chooseSuccessor(raft.progress(), raft.configuration.voters)?.id
     if (to === undefined) return
     // If that fails, the others elect a leader after their election timeout.
     await this.transfer(to, { timeoutMs: tickMs * electionTicks }).catch(() => {})
-  }
-
-  /**
-   * The voter with the most entries, if this member leads. Voters that answer come first: while
-   * nothing is written, one that is down has as many entries as they have.
-   */
-  private successor(): MemberId | undefined {
-    const { raft } = this.options
-    if (raft.status().role !== 'leader') return undefined
-    const { voters } = raft.configuration
-    const others = raft.progress().filter(({ id }) => voters.includes(id))
-    const [first] = others.sort(
-      (left, right) => Number(right.active) - Number(left.active) || right.match - left.match,
-    )
-    return first?.id
   }
 
   private reachesMajority(voters: readonly MemberId[]): boolean {
     const reached = voters.filter((voter) => this.reached.has(voter)).length
     return voters.length === 0 || reached > voters.length / 2
   }
+}
+
+/**
+ * Chooses the follower that should lead next: the voter with the most entries. Voters that answer the
+ * leader come first, because a voter that is down can have all entries too.
+ */
+export function chooseSuccessor(
+  followers: readonly MemberProgress[],
+  voters: readonly MemberId[],
+): MemberProgress | undefined {
+  const [first] = followers
+    .filter(({ id }) => voters.includes(id))
+    .sort((left, right) => Number(right.active) - Number(left.active) || right.match - left.match)
+  return first
 }
 
 interface TransferOptions extends WaitOptions {

@@ -2,7 +2,7 @@ import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { type Random, randomPositiveId } from '../base/random.js'
-import type { MemberChange, RaftNode } from '../node/index.js'
+import { chooseSuccessor, type MemberChange, type RaftNode } from '../node/index.js'
 import {
   AddedMember,
   Command,
@@ -258,10 +258,8 @@ export class ClusterService implements Cluster {
   /** A removed leader could not tell the others that its removal is committed, so the next leader removes it. */
   async #handOver(signal: CancelSignal): Promise<never> {
     const { node } = this.#parts
-    const { voters } = node.configuration
-    const successors = node.followers.filter(({ id, active }) => active && voters.includes(id))
-    const [successor] = successors.sort((left, right) => right.match - left.match)
-    if (successor === undefined) throw new MetastoreError('unhealthy-cluster')
+    const successor = chooseSuccessor(node.followers, node.configuration.voters)
+    if (successor?.active !== true) throw new MetastoreError('unhealthy-cluster')
     await node.transferLeadership(successor.id, { signal })
     throw new MetastoreError('not-leader')
   }
