@@ -126,7 +126,7 @@ export class Cluster {
     }
   }
 
-  /** Notes all answers and the leader in one step, so that a command never sees them disagree. */
+  /** Updates all statuses and the leader in one step, so that no command sees a new status with an old leader. */
   async #look(): Promise<void> {
     const answers = await Promise.all(
       this.members.map(async (member) => ({ member, answer: await member.askStatus() })),

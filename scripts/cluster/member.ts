@@ -108,7 +108,7 @@ export class Member {
     await this.#process?.stop()
   }
 
-  /** Asks it how it is. The answer counts only when it is given to {@link noteStatus}. */
+  /** Asks the member for its status. {@link status} changes only when the answer is given to {@link noteStatus}. */
   async askStatus(): Promise<StatusAnswer> {
     const process = this.#process
     if (process === undefined) return { process, status: undefined }
@@ -119,7 +119,7 @@ export class Member {
     return { process, status }
   }
 
-  /** Ignores the answer of a process that has ended since. */
+  /** Stores the answer, unless the process that gave it has ended. */
   noteStatus({ process, status }: StatusAnswer): void {
     if (this.#process !== process) return
     this.#status = status

@@ -117,8 +117,9 @@ export class Raft {
   }
 
   /**
-   * Begins to hand leadership over to another voter. Proposals are refused until it leads, or until an election timeout
-   * has passed. {@link status} tells which. A leader that is being removed refuses proposals after that too.
+   * Begins to hand leadership over to another voter. This member refuses proposals during the transfer, and gives
+   * the transfer up after one election timeout. {@link status} shows who leads then. A leader that is being removed goes
+   * on refusing proposals, even after a failed transfer.
    */
   transferLeadership(to: MemberId): TransferResult {
     const { leaderState } = this.#member

@@ -10,8 +10,8 @@ import {
 const names = ['m1', 'm2', 'm3'] as const
 
 /**
- * An election timeout for tests that count terms. With the default of one second, a busy machine can cause an election.
- * The first election of a cluster does not wait for this timeout.
+ * An election timeout for tests that must have no unplanned election. With the default of one second, a busy machine can
+ * cause one. The first election of a cluster does not wait for this timeout.
  */
 export const longElectionTimeoutMs = 5000
 export const longElectionTimeoutFlags = ['--election-timeout', `${longElectionTimeoutMs}`] as const

@@ -129,7 +129,7 @@ class FanOut {
     if (!lastOfPut) return
     const now = performance.now()
     if (now < this.#measureFrom) this.#eventsBefore = this.#events
-    // A slow server may leave no put within the time. The puts go on until one is measured.
+    // With a slow server, no put may start in the measured time. Then the puts go on until one is measured.
     if (now < this.#until || this.#latencies.count === 0) this.#putNext()
     else if (this.#events === this.#puts * this.#watchers) this.#finish()
   }

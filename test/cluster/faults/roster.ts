@@ -175,7 +175,7 @@ export class Roster implements AsyncDisposable {
     for (const disk of this.#disks) await disk[Symbol.asyncDispose]()
   }
 
-  /** Answers the id of the new member. The leader refuses it while the end of a replacement is not committed. */
+  /** Returns the id of the new member. Asks again while the leader refuses, as it does until a replacement is complete. */
   async #addToCluster(request: MemberAddRequest): Promise<bigint> {
     let id: bigint | undefined
     const isAdded = async () => {
