@@ -2,6 +2,7 @@ import { constants, write } from 'node:fs'
 import * as files from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { invariant } from './errors.js'
+import { type PlatformFiles, platformFiles } from './platform-files.js'
 
 /**
  * The files of a member. It is an interface, so that the simulator can lose writes, cut them short and let them fail.
@@ -42,46 +43,46 @@ export interface FileHandle {
 
 const openFlags = { read: 'r', 'read-write': 'r+', create: 'wx+' } as const
 
-/** The files of the operating system. */
-export const systemFileSystem: FileSystem = {
-  async list(directory) {
-    return (await files.readdir(directory)).sort()
-  },
-  async exists(path) {
-    try {
-      await files.access(path)
-      return true
-    } catch (error) {
-      if (isNotFound(error)) return false
-      throw error
-    }
-  },
-  makeDirectory,
-  async open(path, mode) {
-    return new SystemFileHandle(await files.open(path, openFlags[mode], 0o600))
-  },
-  rename: (from, to) => files.rename(from, to),
-  remove: (path) => files.rm(path, { recursive: true, force: true }),
-  async syncDirectory(directory) {
-    const handle = await files.open(directory, 'r')
-    try {
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
-  },
+/** Builds a file system on the primitives of one platform. */
+export function createFileSystem(system: PlatformFiles): FileSystem {
+  return {
+    async list(directory) {
+      return (await files.readdir(directory)).sort()
+    },
+    async exists(path) {
+      try {
+        await files.access(path)
+        return true
+      } catch (error) {
+        if (isNotFound(error)) return false
+        throw error
+      }
+    },
+    makeDirectory,
+    async open(path, mode) {
+      return new SystemFileHandle(await system.open(path, openFlags[mode]), system.platform)
+    },
+    rename: (from, to) => system.rename(from, to),
+    remove: (path) => system.remove(path),
+    syncDirectory: (directory) => system.syncDirectory(directory),
+  }
 }
 
+/** The files of the operating system. */
+export const systemFileSystem: FileSystem = createFileSystem(platformFiles)
+
 /**
- * Creates a directory and its parents. The recursive mkdir of Node never returns for a path below /proc, which answers
- * ENOENT although the parent exists.
+ * Creates a directory and its parents. Node's recursive mkdir never returns for a path below /proc,
+ * which reports ENOENT although the parent exists.
  */
 async function makeDirectory(directory: string): Promise<void> {
   const make = () => files.mkdir(directory, { mode: 0o700 })
   try {
     await make()
   } catch (error) {
-    if (hasCode(error, 'EEXIST') && (await files.stat(directory)).isDirectory()) return
+    // An existing directory is not always EEXIST: a drive root on Windows is EPERM.
+    const existing = await files.stat(directory).catch(() => undefined)
+    if (existing?.isDirectory()) return
     const parent = dirname(directory)
     if (!isNotFound(error) || parent === directory) throw error
     await makeDirectory(parent)
@@ -90,11 +91,7 @@ async function makeDirectory(directory: string): Promise<void> {
 }
 
 function isNotFound(error: unknown): boolean {
-  return hasCode(error, 'ENOENT')
-}
-
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code
+  return (error as NodeJS.ErrnoException).code === 'ENOENT'
 }
 
 class SystemFileHandle implements FileHandle {
@@ -104,7 +101,10 @@ class SystemFileHandle implements FileHandle {
   /** The result of {@link opening}, once there is one. */
   private synced: SyncedFile | undefined
 
-  constructor(private readonly handle: files.FileHandle) {}
+  constructor(
+    private readonly handle: files.FileHandle,
+    private readonly platform: NodeJS.Platform,
+  ) {}
 
   write(bytes: Uint8Array, position: number): Promise<void> {
     return writeAll(this.handle, bytes, position)
@@ -152,15 +152,22 @@ class SystemFileHandle implements FileHandle {
   }
 
   /**
-   * Opens the file by its descriptor, because it may have been renamed. Answers undefined where the system cannot do
-   * this.
+   * Reopens the file by its descriptor, because it may have been renamed. Returns undefined where that
+   * is not possible. Linux only: other systems have no /proc, and O_DSYNC on macOS does not flush the
+   * drive's cache.
    */
   private async openSynced(): Promise<SyncedFile | undefined> {
-    if (constants.O_DSYNC === undefined) return undefined
+    if (this.platform !== 'linux' || constants.O_DSYNC === undefined) return undefined
     const openFile = `/proc/self/fd/${this.handle.fd}`
     const flags = constants.O_RDWR | constants.O_DSYNC
-    const handle = await files.open(openFile, flags).catch(() => undefined)
-    return handle === undefined ? undefined : new SyncedFile(handle)
+    try {
+      // Outside Node, `fd` can be a runtime's own resource id, and so name an unrelated file.
+      const [own, found] = await Promise.all([this.handle.stat(), files.stat(openFile)])
+      if (own.dev !== found.dev || own.ino !== found.ino) return undefined
+      return new SyncedFile(await files.open(openFile, flags))
+    } catch {
+      return undefined
+    }
   }
 
   private async closeBoth(): Promise<void> {

@@ -3,8 +3,18 @@ import { connect, createServer, type ListenOptions, type Server, type Socket } f
 import { endpointOf } from '../base/address.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 
-/** The operating system cuts a longer path off, and the socket would be in another place. */
-const maxSocketPathBytes = process.platform === 'linux' ? 107 : 103
+/** Returns why `path` cannot be a socket on this platform, or undefined if it can. */
+export function socketPathProblem(path: string, platform: NodeJS.Platform): string | undefined {
+  if (platform === 'win32') {
+    return /^[\\/]{2}[.?][\\/]pipe[\\/]./i.test(path)
+      ? undefined
+      : String.raw`Node has no Unix sockets on Windows; use http:// or a named pipe (unix://\\.\pipe\name)`
+  }
+  // The operating system would truncate a longer path and create the socket somewhere else.
+  const maxBytes = platform === 'linux' ? 107 : 103
+  if (Buffer.byteLength(path) <= maxBytes) return undefined
+  return `the path of a socket has ${maxBytes} bytes at most`
+}
 
 /** The addresses on which a host listens. */
 export class Listeners {
@@ -37,9 +47,8 @@ export class Listeners {
    */
   async listenOnSocket(path: string): Promise<void> {
     try {
-      if (Buffer.byteLength(path) > maxSocketPathBytes) {
-        throw new Error(`the path of a socket has ${maxSocketPathBytes} bytes at most`)
-      }
+      const problem = socketPathProblem(path, process.platform)
+      if (problem !== undefined) throw new Error(problem)
       if (await isAbandonedSocket(path)) await unlink(path)
       await this.#listen({ path }, this.#accept)
     } catch (error) {

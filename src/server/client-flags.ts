@@ -4,6 +4,7 @@ import { MetastoreError, messageOf } from '../base/errors.js'
 import type { ConnectOptions } from '../client/index.js'
 import { configurationError } from './configuration/index.js'
 import type { CommandProcess } from './serve.js'
+import { stopSignals } from './stop-signals.js'
 
 /** What a client says of the servers that it connects to, as etcdctl's flags are called. */
 const names = ['user', 'password', 'cacert', 'cert', 'key'] as const
@@ -79,7 +80,7 @@ export class ClientFlags {
 /** Aborts when a signal asks the command to end. */
 export function stopSignal(process: CommandProcess): AbortSignal {
   const stop = new AbortController()
-  for (const name of ['SIGINT', 'SIGTERM'] as const) {
+  for (const [name] of stopSignals()) {
     process.on(name, () => stop.abort(new MetastoreError('request-canceled', `${name}: ended`)))
   }
   return stop.signal

@@ -1,5 +1,5 @@
 import { access, constants, readFile } from 'node:fs/promises'
-import { dirname, join, sep } from 'node:path'
+import { dirname, isAbsolute, join, relative, sep } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../base/errors.js'
@@ -41,6 +41,9 @@ const codesByText = [
   ['Read-only file system', 'EROFS'],
   ['No space left on device', 'ENOSPC'],
   ['Not a directory', 'ENOTDIR'],
+  ['Access is denied', 'EACCES'],
+  ['The media is write protected', 'EROFS'],
+  ['not enough space on the disk', 'ENOSPC'],
 ] as const
 
 /**
@@ -176,7 +179,9 @@ async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
 }
 
 function contains(outer: string, inner: string): boolean {
-  return `${inner}${sep}`.startsWith(`${outer}${sep}`)
+  // `relative` ignores case on Windows, and returns an absolute path for another drive.
+  const path = relative(outer, inner)
+  return !isAbsolute(path) && path.split(sep)[0] !== '..'
 }
 
 /** One directory of a member, as its configuration wants it. */
@@ -287,7 +292,8 @@ async function requireNoForeignFiles(
 async function makeSyncedDirectory(path: string): Promise<void> {
   if (await files.exists(path)) return
   const parent = dirname(path)
-  await makeSyncedDirectory(parent)
+  // A drive that does not exist on Windows is its own parent.
+  if (parent !== path) await makeSyncedDirectory(parent)
   await files.makeDirectory(path)
   await files.syncDirectory(parent)
 }

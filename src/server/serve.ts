@@ -6,6 +6,7 @@ import type { Configuration, Invocation } from './configuration/index.js'
 import { openLogger } from './logging.js'
 import { Member } from './member.js'
 import { replacingItself } from './self-replacement.js'
+import { stopSignals } from './stop-signals.js'
 
 /** The parts of the running process that the command needs. */
 export type CommandProcess = Pick<
@@ -105,10 +106,7 @@ class StopRequest {
     let first = { name: '', atMs: 0 }
     this.signal = controller.signal
     this.received = this.#next()
-    for (const [name, number] of [
-      ['SIGTERM', 15],
-      ['SIGINT', 2],
-    ] as const) {
+    for (const [name, number] of stopSignals()) {
       process.on(name, () => {
         if (controller.signal.aborted) {
           const isSame = name === first.name && performance.now() - first.atMs < sameSignalMs

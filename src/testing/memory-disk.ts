@@ -1,4 +1,4 @@
-import { dirname } from 'node:path'
+import { posix } from 'node:path'
 import type { FileHandle, FileSystem } from '../base/file-system.js'
 
 /** A file system in memory. A test keeps this object while a member is down, and gives it to the member again. */
@@ -6,22 +6,26 @@ export class MemoryDisk implements FileSystem {
   readonly #files = new Map<string, MemoryFile>()
   readonly #directories = new Set<string>(['/'])
 
-  async list(directory: string): Promise<string[]> {
+  async list(given: string): Promise<string[]> {
+    const directory = normalized(given)
     if (!this.#directories.has(directory)) throw failed('ENOENT', directory)
     const paths = [...this.#files.keys(), ...this.#directories]
-    const inside = paths.filter((path) => path !== directory && dirname(path) === directory)
+    const inside = paths.filter((path) => path !== directory && posix.dirname(path) === directory)
     return inside.map((path) => path.slice(path.lastIndexOf('/') + 1)).sort()
   }
 
-  async exists(path: string): Promise<boolean> {
+  async exists(given: string): Promise<boolean> {
+    const path = normalized(given)
     return this.#files.has(path) || this.#directories.has(path)
   }
 
   async makeDirectory(directory: string): Promise<void> {
-    for (let at = directory; at !== '/'; at = dirname(at)) this.#directories.add(at)
+    for (let at = normalized(directory); at !== '/'; at = posix.dirname(at))
+      this.#directories.add(at)
   }
 
-  async open(path: string, mode: 'read' | 'read-write' | 'create'): Promise<FileHandle> {
+  async open(given: string, mode: 'read' | 'read-write' | 'create'): Promise<FileHandle> {
+    const path = normalized(given)
     const found = this.#files.get(path)
     if (mode !== 'create') {
       if (found === undefined) throw failed('ENOENT', path)
@@ -34,19 +38,25 @@ export class MemoryDisk implements FileSystem {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    const file = this.#files.get(from)
+    const file = this.#files.get(normalized(from))
     if (file === undefined) throw failed('ENOENT', from)
-    this.#files.delete(from)
-    this.#files.set(to, file)
+    this.#files.delete(normalized(from))
+    this.#files.set(normalized(to), file)
   }
 
-  async remove(path: string): Promise<void> {
+  async remove(given: string): Promise<void> {
+    const path = normalized(given)
     const isWithin = (other: string) => other === path || other.startsWith(`${path}/`)
     for (const file of this.#files.keys()) if (isWithin(file)) this.#files.delete(file)
     for (const each of this.#directories) if (isWithin(each)) this.#directories.delete(each)
   }
 
   async syncDirectory(): Promise<void> {}
+}
+
+/** Callers build paths with `node:path`, which uses backslashes on Windows. */
+function normalized(path: string): string {
+  return posix.resolve('/', path.replaceAll('\\', '/'))
 }
 
 /**

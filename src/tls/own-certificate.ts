@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { platformFiles } from '../base/platform-files.js'
 import { issueCertificate } from './issue-certificate.js'
 
 export interface OwnCertificate {
@@ -43,7 +44,7 @@ async function isUsable(wanted: OwnCertificate): Promise<boolean> {
 /** The file gets its name when it is complete, and its mode before there is anything in it. */
 async function writeAnew(path: string, text: string, mode: number): Promise<void> {
   const aside = `${path}.new`
-  await rm(aside, { force: true })
+  await platformFiles.remove(aside)
   await writeFile(aside, text, { mode, flag: 'wx', flush: true })
-  await rename(aside, path)
+  await platformFiles.rename(aside, path)
 }

@@ -1,6 +1,7 @@
-import { open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { MetastoreError, messageOf } from '../../base/errors.js'
+import { type PlatformFiles, platformFiles } from '../../base/platform-files.js'
 
 /**
  * The file that names the folder in use. Without it, the database is in the root itself. That is so until it is replaced
@@ -18,10 +19,12 @@ const levelPattern = /^(CURRENT|LOCK|LOG|LOG\.old|MANIFEST-\d+|\d+\.(log|ldb|sst
  */
 export class LevelFolders {
   readonly #root: string
+  readonly #files: PlatformFiles
   #lastNumber = 0
   #prepared: string | undefined
 
-  constructor(root: string) {
+  constructor(root: string, files: PlatformFiles = platformFiles) {
+    this.#files = files
     this.#root = root
   }
 
@@ -56,11 +59,16 @@ export class LevelFolders {
 
   /** Makes the files of a folder durable, so that {@link activate} takes little time. */
   async prepare(folder: string): Promise<void> {
-    for (const name of await readdir(folder)) await syncPath(join(folder, name))
-    await syncPath(folder)
-    await syncPath(this.#root)
+    for (const name of await readdir(folder)) {
+      // Windows denies access to a held LOCK file. On POSIX, closing it would release the lock.
+      if (name === 'LOCK') continue
+      const path = join(folder, name)
+      await synced(path, this.#files.syncFile(path))
+    }
+    await synced(folder, this.#files.syncDirectory(folder))
+    await synced(this.#root, this.#files.syncDirectory(this.#root))
     const nextActive = join(this.#root, nextActiveName)
-    const handle = await open(nextActive, 'w', 0o600)
+    const handle = await this.#files.open(nextActive, 'w')
     try {
       await handle.writeFile(`${folder.slice(this.#root.length + 1)}\n`)
       await handle.sync()
@@ -74,18 +82,18 @@ export class LevelFolders {
   async activate(folder: string): Promise<void> {
     if (this.#prepared !== folder) await this.prepare(folder)
     this.#prepared = undefined
-    await rename(join(this.#root, nextActiveName), join(this.#root, activeName))
-    await syncPath(this.#root)
+    await this.#files.rename(join(this.#root, nextActiveName), join(this.#root, activeName))
+    await synced(this.#root, this.#files.syncDirectory(this.#root))
   }
 
   /** Removes a folder that is not in use. If it is the root, only the files of LevelDB are removed. */
   async remove(folder: string): Promise<void> {
     if (folder !== this.#root) {
-      await rm(folder, { recursive: true, force: true })
+      await this.#files.remove(folder)
       return
     }
     for (const name of await this.#names()) {
-      if (levelPattern.test(name)) await rm(join(this.#root, name), { force: true })
+      if (levelPattern.test(name)) await this.#files.remove(join(this.#root, name))
     }
   }
 
@@ -95,7 +103,7 @@ export class LevelFolders {
       const folder = join(this.#root, name)
       if (numberOf(name) !== undefined && folder !== active) await this.remove(folder)
     }
-    await rm(join(this.#root, nextActiveName), { force: true })
+    await this.#files.remove(join(this.#root, nextActiveName))
     if (active !== this.#root) await this.remove(this.#root)
   }
 
@@ -118,19 +126,14 @@ function numberOf(name: string): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
-/** Syncs a file or a folder. LevelDB may have deleted it. */
-async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, 'r').catch((error: unknown) => {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined
-    throw error
-  })
+/** Awaits the sync of a file or folder, which LevelDB may have deleted in the meantime. */
+async function synced(path: string, syncing: Promise<void>): Promise<void> {
   try {
-    await handle?.sync()
+    await syncing
   } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
     throw new MetastoreError('disk-failed', `disk failed: syncing ${path}: ${messageOf(error)}`, {
       cause: error,
     })
-  } finally {
-    await handle?.close()
   }
 }
