@@ -16,12 +16,13 @@ export class Ending {
       this.#reach = resolve
     })
     // npm passes on a signal that the terminal has sent here too: one signal may come twice.
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK']) {
       process.on(signal, () => this.#end(0))
     }
     const parent = process.ppid
     const look = () => {
-      if (process.ppid !== parent) this.#end(0)
+      // Windows does not reparent orphans, so `ppid` never changes there.
+      if (process.ppid !== parent || !isRunning(parent)) this.#end(0)
     }
     setInterval(look, parentLookIntervalMs).unref()
   }
@@ -40,5 +41,13 @@ export class Ending {
   #end(exitCode: number): void {
     this.#isReached = true
     this.#reach(exitCode)
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH'
   }
 }

@@ -5,7 +5,7 @@ import type { Guard } from './guard.js'
 const killAfterMs = 10_000
 
 export interface MemberProcessOptions {
-  /** A file that can be executed. */
+  /** The script for Node to run. */
   readonly program: string
   readonly args: readonly string[]
   readonly guard: Guard
@@ -27,14 +27,14 @@ export class MemberProcess {
   readonly #child: ChildProcess
 
   constructor({ program, args, guard, onLine }: MemberProcessOptions) {
-    // The shell tells the guard of itself and then becomes the member, which keeps its process id.
-    const launch = 'echo "started $$" >&3; exec "$@" 3>&-'
-    // In a process group of its own, so that Ctrl-C reaches it once, from here, and not twice.
-    this.#child = spawn('/bin/sh', ['-c', launch, 'sh', program, ...args], {
-      stdio: ['ignore', 'pipe', 'pipe', guard.input],
-      detached: true,
+    this.#child = spawn(process.execPath, [program, ...args], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      // Its own process group, so that Ctrl-C reaches it once, from here. On Windows a detached
+      // process would get its own console instead.
+      detached: process.platform !== 'win32',
     })
     this.pid = this.#child.pid ?? 0
+    if (this.pid !== 0) guard.noteStart(this.pid)
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       if (stream !== null) createInterface({ input: stream }).on('line', onLine)
     }

@@ -135,7 +135,7 @@ export class Member {
   }
 
   async deleteData(): Promise<void> {
-    await rm(join(this.#options.folder, this.name), { recursive: true, force: true })
+    await rm(join(this.#options.folder, this.name), { recursive: true, force: true, maxRetries: 5 })
   }
 
   /** Asks it to make room for a member that is to join. */
