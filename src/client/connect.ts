@@ -39,13 +39,14 @@ const defaultPort = 2379
 const endpointPattern = /^(?:(https?):\/\/)?(?:\[([^\]]+)\]|([^:/[\]]+))(?::(\d{1,5}))?\/?$/
 
 /**
- * A client of servers on the network: one endpoint such as `127.0.0.1:2379`, or those of several members of
- * one cluster, of which another is used when one fails. It connects when it is first used. An idle client does not
- * keep the process alive.
+ * Creates a network client. It connects on first use, fails over between the endpoints, and does not keep the process
+ * alive while idle.
+ * @param endpoints One endpoint such as `127.0.0.1:2379`, or several members of one cluster, as an array or separated
+ *   by commas. The type allows `undefined` so that an environment variable can be passed directly; it throws if unset.
  * @throws MetastoreError `configuration-invalid`
  */
 export function connect(
-  endpoints: string | readonly string[],
+  endpoints: string | readonly string[] | undefined,
   options: ConnectOptions = {},
 ): Client {
   const store = new RemoteStore(remoteStoreOptions(endpoints, options))
@@ -69,16 +70,13 @@ export function connectStore(endpoints: readonly string[], options: ConnectOptio
 
 /** @throws MetastoreError `configuration-invalid` */
 export function remoteStoreOptions(
-  endpoints: string | readonly string[],
+  endpoints: string | readonly string[] | undefined,
   options: ConnectOptions,
 ): RemoteStoreOptions {
   checkOptions(options, 'timeoutMs', 'user', 'password', 'tls')
   const { timeoutMs = defaultTimeoutMs, user, password, tls } = options
   const connection = tls && readTls(tls)
-  const addresses = [endpoints].flat().map((endpoint) => parseEndpoint(endpoint, connection))
-  if (addresses.length === 0) {
-    throw new MetastoreError('configuration-invalid', 'endpoints: there must be at least one')
-  }
+  const addresses = splitEndpoints(endpoints).map((endpoint) => parseEndpoint(endpoint, connection))
   if (!(timeoutMs > 0)) {
     throw new MetastoreError('configuration-invalid', `timeoutMs: ${timeoutMs} is no time to wait`)
   }
@@ -102,17 +100,33 @@ function readTls({ ca, cert, key }: ClientTlsOptions): ConnectionOptions {
 }
 
 /**
+ * Splits comma-separated endpoints and drops empty parts, such as the one after a trailing comma.
+ * @throws MetastoreError `configuration-invalid` if none is left
+ */
+function splitEndpoints(endpoints: string | readonly string[] | undefined): string[] {
+  const entries = endpoints === undefined ? [] : [endpoints].flat()
+  const parts = entries.flatMap((entry: unknown) => {
+    if (typeof entry === 'string') return entry.split(',').map((part) => part.trim())
+    throw new MetastoreError(
+      'configuration-invalid',
+      `endpoints: must be text such as "127.0.0.1:2379" or a list of such texts, not ${typeof entry}`,
+    )
+  })
+  const nonEmpty = parts.filter((part) => part !== '')
+  if (nonEmpty.length > 0) return nonEmpty
+  throw new MetastoreError(
+    'configuration-invalid',
+    `endpoints is ${endpoints === undefined ? 'undefined' : 'empty'}: pass at least one, such as "127.0.0.1:2379"; ` +
+      'if it comes from an environment variable such as METASTORE_ENDPOINTS, check that the variable is set',
+  )
+}
+
+/**
  * Reads `host:port`, with or without a scheme before it. The default port is 2379.
  * @throws MetastoreError `configuration-invalid`
  */
-function parseEndpoint(endpoint: unknown, tls: ConnectionOptions | undefined): ServerAddress {
-  if (typeof endpoint !== 'string') {
-    throw new MetastoreError(
-      'configuration-invalid',
-      `endpoints: must be text such as "127.0.0.1:2379" or a list of such texts, not ${typeof endpoint}`,
-    )
-  }
-  const match = endpointPattern.exec(endpoint.trim()) ?? []
+function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): ServerAddress {
+  const match = endpointPattern.exec(endpoint) ?? []
   const [, scheme, bracketed, plain, port = defaultPort] = match
   const host = bracketed ?? plain
   if (host === undefined || !(Number(port) > 0 && Number(port) < 65_536)) {

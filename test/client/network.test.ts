@@ -1,6 +1,7 @@
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { remoteStoreOptions } from '../../src/client/connect.js'
 import {
   type Change,
   type Client,
@@ -153,14 +154,34 @@ describe('a client on the network', () => {
     expect(() => client.watch('key')).toThrow('the client is closed')
   })
 
+  test('accepts comma-separated endpoints', async () => {
+    await using server = await createMetastore()
+    await using client = connect(` ${server.endpoints[0]} ,, ${server.endpoints[0]},`)
+    await client.put('key', 'value')
+    expect(await server.client.get('key')).toBe('value')
+    expect(remoteStoreOptions(['a:1, b:2', 'c'], {}).addresses).toMatchObject([
+      { host: 'a', port: 1 },
+      { host: 'b', port: 2 },
+      { host: 'c', port: 2379 },
+    ])
+    expect(() => connect('a:1, b:x')).toThrow('"b:x" is not like')
+  })
+
+  test('explains an unset or empty environment variable', () => {
+    const env: NodeJS.ProcessEnv = {}
+    expect(() => connect(env.METASTORE_ENDPOINTS)).toThrow(/is undefined.*METASTORE_ENDPOINTS/)
+    for (const empty of ['', ' , ', ['']])
+      expect(() => connect(empty)).toThrow('endpoints is empty')
+  })
+
   test('says what is wrong with an endpoint', () => {
-    for (const wrong of ['', 'host:port', 'host:0', 'host:70000', 'unix:/tmp/x', 'a:1,b:2']) {
+    for (const wrong of ['host:port', 'host:0', 'host:70000', 'unix:/tmp/x', 'a:1 b:2']) {
       expect(() => connect(wrong)).toThrow(`"${wrong}" is not like 127.0.0.1:2379`)
     }
     expect(() => connect('http://host:2379', { tls: {} })).toThrow('use https://')
     expect(() => connect('host:2379', { tls: { ca: 'x', key: 'y' } })).toThrow('tls: ')
     expect(() => connect([])).toThrow('at least one')
-    for (const wrong of [undefined, 2379, { hosts: 'a:1' }]) {
+    for (const wrong of [null, 2379, { hosts: 'a:1' }]) {
       const notText = `must be text such as "127.0.0.1:2379" or a list of such texts, not ${typeof wrong}`
       expect(() => connect(wrong as unknown as string)).toThrow(notText)
     }
