@@ -1,4 +1,5 @@
 import type { CancelSignal } from './cancel-signal.js'
+import { clearTimeout, monotonicMs, setTimeout } from './timers.js'
 
 /** A running timer; cancelling one that has fired or was cancelled does nothing. */
 export interface Timer {
@@ -15,7 +16,7 @@ export interface Clock {
 
 /** The process's monotonic clock and timers. */
 export const systemClock: Clock = {
-  nowMs: () => performance.now(),
+  nowMs: monotonicMs,
   schedule(delayMs: number, callback: () => void): Timer {
     const timeout = setTimeout(callback, delayMs)
     timeout.unref()

@@ -1,4 +1,5 @@
 import { type ErrorCode, errorCatalogue, type StatusName } from './error-catalogue.js'
+import { isError } from './realm.js'
 
 /**
  * The one error type. `code` names the row of the catalogue; `status` is the gRPC status the row
@@ -31,5 +32,5 @@ export function invariant(condition: boolean, message: string): asserts conditio
 
 /** The message of whatever was thrown. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
+  return isError(thrown) ? thrown.message : String(thrown)
 }

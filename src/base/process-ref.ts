@@ -1,3 +1,6 @@
+import { isPromise } from './realm.js'
+import { clearInterval, setInterval } from './timers.js'
+
 const longestIntervalMs = 2 ** 31 - 1
 
 /**
@@ -37,7 +40,7 @@ export function withProcessRef<T extends object>(processRef: ProcessRef, object:
       if (typeof value !== 'function') return value
       const method = (...args: readonly unknown[]): unknown => {
         const result: unknown = value.apply(target, args)
-        return result instanceof Promise ? processRef.during(result) : result
+        return isPromise(result) ? processRef.during(result) : result
       }
       methods.set(name, method)
       return method

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
+import { isUint8Array } from '../base/realm.js'
 
 /** Turns the values of a client into bytes and back. */
 export interface ValueCodec<Value> {
@@ -20,7 +21,7 @@ export const textValues: ValueCodec<string> = {
 export const byteValues: ValueCodec<Uint8Array> = {
   /** A copy, because the caller may change its bytes later. */
   encode: (value) => {
-    if (!(value instanceof Uint8Array)) throw new TypeError('the value must be a Uint8Array')
+    if (!isUint8Array(value)) throw new TypeError('the value must be a Uint8Array')
     return Buffer.from(value)
   },
   /** A copy, because a view would keep the whole message in memory. */

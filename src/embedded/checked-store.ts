@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import type { MetastoreError } from '../base/errors.js'
+import { queueMicrotask } from '../base/timers.js'
 import type { RaftStatus } from '../node/index.js'
 import type { CallOptions, MemberInfo, StorageStatus, Store, WatchStatus } from '../store/index.js'
 import type { MembersOptions } from '../store/store.js'

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurnOfProcess } from 'node:timers/promises'
+import { nextTurn as nextTurnOfProcess } from '../base/timers.js'
 import type { ScanPriority } from './engine.js'
 
 /** These take about a millisecond. */
@@ -15,7 +15,7 @@ export class ScanPacer {
   #rowsSincePause = 0
 
   /** `nextTurn` resolves after other work of the process has run. */
-  constructor(nextTurn: () => Promise<void> = () => nextTurnOfProcess()) {
+  constructor(nextTurn: () => Promise<void> = nextTurnOfProcess) {
     this.#nextTurn = nextTurn
   }
 

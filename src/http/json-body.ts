@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream'
 import { statusNumbers } from '../api/index.js'
 import { emptyBuffer } from '../base/bytes.js'
 import type { StatusName } from '../base/error-catalogue.js'
+import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
 
 /** A request that is refused because of its body. */
 export class BodyError extends Error {
@@ -36,7 +37,7 @@ export class JsonBody {
   /** The next object; undefined: there is none. @throws BodyError; or what the body fails with */
   async next(): Promise<unknown> {
     const { maxBytes, timeoutMs } = this.#options
-    const deadlineMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    const deadlineMs = monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
     const parts: Buffer[] = []
     let length = 0
     for (;;) {
@@ -71,7 +72,7 @@ function arrival(body: Readable, deadlineMs: number): Promise<void> {
       else reject(error)
     }
     const fail = () => settle(new BodyError('DeadlineExceeded', 'the body is not complete in time'))
-    const restMs = deadlineMs - performance.now()
+    const restMs = deadlineMs - monotonicMs()
     const timer = Number.isFinite(restMs) ? setTimeout(fail, restMs).unref() : undefined
     for (const event of events) body.on(event, settle)
   })

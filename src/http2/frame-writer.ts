@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { emptyBuffer } from '../base/bytes.js'
+import { setImmediate } from '../base/timers.js'
 import { flags, frameHeaderBytes, frameTypes } from './protocol.js'
 
 /** Of the debug data in GOAWAY. */

@@ -1,3 +1,5 @@
+import { isPromise } from '../base/realm.js'
+
 /**
  * Work that may have to wait for the disk. It yields the promises for which it waits. If there are none, it runs
  * to its end synchronously, so the same code serves both cases without the cost of a promise.
@@ -15,7 +17,7 @@ export function runSteps<T>(steps: Steps<T>): T | Promise<T> {
 
 /** Waits for a promise inside such work. Returns a plain value at once. */
 export function* settled<T>(value: T | Promise<T>): Steps<T> {
-  return value instanceof Promise ? ((yield value) as T) : value
+  return isPromise(value) ? ((yield value) as T) : value
 }
 
 async function continueSteps<T>(steps: Steps<T>, awaited: Promise<unknown>): Promise<T> {

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { FileHandle, FileSystem } from '../base/file-system.js'
+import { isError } from '../base/realm.js'
 
 /**
  * Creates a directory and its missing parents. Each is synced before the next one is created, so
@@ -28,7 +29,7 @@ export async function makeDurableDirectory(
  * be synced.
  */
 function isForbidden(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'EACCES'
+  return isError(error) && 'code' in error && error.code === 'EACCES'
 }
 
 const readAheadBytes = 1024 * 1024
@@ -56,7 +57,7 @@ export class BufferedFileReader {
 }
 
 export function isNoSpace(error: unknown): boolean {
-  if (!(error instanceof Error) || !('code' in error)) return false
+  if (!isError(error) || !('code' in error)) return false
   return error.code === 'ENOSPC' || error.code === 'EDQUOT' || error.code === 'no-space'
 }
 

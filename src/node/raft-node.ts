@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../base/clock.js'
 import { invariant, MetastoreError, messageOf } from '../base/errors.js'
+import { isError } from '../base/realm.js'
 import {
   type Configuration,
   isMember,
@@ -282,7 +283,7 @@ export class RaftNode {
 
   private fail(cause: unknown): void {
     if (this.stopped) return
-    const error = cause instanceof Error ? cause : new Error(messageOf(cause))
+    const error = isError(cause) ? cause : new Error(messageOf(cause))
     this.halt()
     this.close().catch(() => {})
     this.options.onFatal?.(error)

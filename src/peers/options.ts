@@ -3,6 +3,7 @@ import type { Address } from '../base/address.js'
 import type { Clock } from '../base/clock.js'
 import type { Logger } from '../base/logger.js'
 import type { Random } from '../base/random.js'
+import { queueMicrotask } from '../base/timers.js'
 import type { MemberId } from '../raft/index.js'
 import type { PeerCluster, PeerClusterRequest } from '../wire/index.js'
 

@@ -1,3 +1,5 @@
+// Must be evaluated before node:http2, which would otherwise capture fake timers.
+import '../base/timers.js'
 import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
@@ -10,6 +12,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { type Address, endpointOf } from '../base/address.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { messageOf } from '../base/errors.js'
+import { setImmediate } from '../base/timers.js'
 import { connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './http2-call.js'

@@ -10,6 +10,7 @@ import {
   type ServerInterceptor,
   status,
 } from '@grpc/grpc-js'
+import { setImmediate } from '../base/timers.js'
 import type { CallStatus, Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'

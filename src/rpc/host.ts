@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { LinkedSet } from '../base/collections.js'
 import { invariant, MetastoreError } from '../base/errors.js'
+import { clearTimeout, setTimeout } from '../base/timers.js'
 import type { Http2Stream, RequestHeaders } from '../http2/index.js'
 import { TlsServer, type TlsServerOptions } from '../tls/index.js'
 import {

@@ -2,6 +2,7 @@ import { gunzipSync, inflateSync } from 'node:zlib'
 import { emptyBuffer } from '../base/bytes.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { messageOf } from '../base/errors.js'
+import { isError } from '../base/realm.js'
 import {
   type Http2Stream,
   type OutgoingField,
@@ -472,7 +473,7 @@ function decompress(message: Buffer, encoding: string | undefined, maxBytes: num
         return inflateSync(message, options)
     }
   } catch (thrown) {
-    if (thrown instanceof Error && 'code' in thrown && thrown.code === 'ERR_BUFFER_TOO_LARGE') {
+    if (isError(thrown) && 'code' in thrown && thrown.code === 'ERR_BUFFER_TOO_LARGE') {
       const text = `grpc: received message after decompression larger than max ${maxBytes}`
       throw new MessageError('resourceExhausted', text)
     }

@@ -2,7 +2,9 @@ import type { Caller } from '../base/caller.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { Linked } from '../base/collections.js'
 import { invariant, MetastoreError, messageOf } from '../base/errors.js'
+import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/request-timing.js'
+import { monotonicMs } from '../base/timers.js'
 import {
   type CallContext,
   type CallEndListener,
@@ -76,7 +78,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.registry = registry
     this.counts = counts
     counts.started++
-    this.#startedMs = counts.seconds === undefined ? 0 : performance.now()
+    this.#startedMs = counts.seconds === undefined ? 0 : monotonicMs()
   }
 
   get signal(): CancelSignal {
@@ -158,7 +160,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.transport.sendStatus(status)
     const { ended, seconds } = this.counts
     ended[status.code] = (ended[status.code] ?? 0) + 1
-    seconds?.add((performance.now() - this.#startedMs) / 1000)
+    seconds?.add((monotonicMs() - this.#startedMs) / 1000)
     if (this.#endListeners !== undefined)
       for (const listener of this.#endListeners) listener(status)
   }
@@ -214,7 +216,7 @@ export class UnaryCall extends ServerCall {
         interceptor.onRequest?.(request, this)
       }
       const response = unary(request, this)
-      if (response instanceof Promise) this.#respondLater(response)
+      if (isPromise(response)) this.#respondLater(response)
       else this.#respond(response)
     } catch (thrown) {
       this.#fail(thrown)

@@ -1,7 +1,8 @@
 import { openSync } from 'node:fs'
 import { type Logger as Pino, pino, stdTimeFunctions } from 'pino'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { messageOf } from '../base/errors.js'
 import type { LogFields, Logger } from '../base/logger.js'
+import { describeError } from '../base/logger-adapter.js'
 import { configurationError, type LogLevel, type LogOutput } from './configuration/index.js'
 
 /** Where log lines go; each call writes one whole line. */
@@ -88,12 +89,6 @@ async function forPeople(destination: LogDestination): Promise<LogDestination> {
     ignore: 'caller',
   })
   return { write: (line) => destination.write(pretty(line)) }
-}
-
-/** The message of an expected error, the stack of any other. */
-function describeError(error: unknown): unknown {
-  if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
-  return error instanceof Error ? error.stack : error
 }
 
 class PinoLogger implements Logger {

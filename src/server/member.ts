@@ -1,5 +1,4 @@
 import { readFile } from 'node:fs/promises'
-import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { clusterStatus } from '../api/index.js'
 import { type Clock, systemClock } from '../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
@@ -7,6 +6,7 @@ import { systemFileSystem } from '../base/file-system.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import { SystemRandom } from '../base/random.js'
+import { nextTurn, sleep } from '../base/timers.js'
 import { MemoryEngine, type ReplaceableEngine, ReplaceableLevelEngine } from '../engine/index.js'
 import { WorkCounts } from '../http/index.js'
 import { entriesLost, type NodeStorage, type Transport } from '../node/index.js'
@@ -550,7 +550,7 @@ class ClusterWait {
       } catch (error) {
         if (this.#ended.aborted) break
         if (!isTemporary(error)) throw error
-        await pause(this.#options.retryIntervalMs)
+        await sleep(this.#options.retryIntervalMs)
       }
     }
     this.#options.signal?.throwIfAborted()

@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
 import { systemClock } from '../base/clock.js'
-import { type Logger, silentLogger } from '../base/logger.js'
+import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { type Client, textClient } from '../client/index.js'
 import { CheckedStore } from '../embedded/checked-store.js'
@@ -95,8 +95,8 @@ export interface MetastoreOptions {
   readonly seed?: Seed
   /** Measures the time that leases have left. Default: the system's clock. */
   readonly clock?: TestClock
-  /** Default: nothing is logged. */
-  readonly logger?: Logger
+  /** `console`, a pino logger or a `Logger`. Default: nothing is logged. */
+  readonly logger?: LoggerOption
   /** Called once when the server cannot go on, for example because its disk failed. The server then closes itself. */
   readonly onFatal?: (error: Error) => void
 }
@@ -132,7 +132,12 @@ const schema = v.strictObject({
   grpcServer: v.optional(v.string()),
   seed: v.optional(v.record(v.string(), v.unknown())),
   clock: v.optional(v.instance(TestClock, 'must be a TestClock')),
-  logger: v.optional(v.custom<Logger>((value) => typeof value === 'object' && value !== null)),
+  logger: v.optional(
+    v.custom<LoggerOption>(
+      isLoggerOption,
+      'must be console, a pino logger or an object with debug, info, warn and error methods',
+    ),
+  ),
   onFatal: v.optional(v.function()),
 })
 
@@ -295,7 +300,7 @@ export class Metastore implements AsyncDisposable {
   ): Promise<Metastore> {
     const configuration = configurationFrom(options)
     const seedData = new SeedData(options.seed, configuration)
-    const logger = options.logger ?? silentLogger
+    const logger = toLogger(options.logger)
     const onFatal = (error: Error) => {
       options.onFatal?.(error)
       starting

@@ -3,6 +3,7 @@ import { systemClock } from '../base/clock.js'
 import { messageOf } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
 import { SystemRandom } from '../base/random.js'
+import { isError } from '../base/realm.js'
 import type { WorkCounts } from '../http/index.js'
 import type { NodeStorage, Transport } from '../node/index.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -58,8 +59,7 @@ export function openTopics(options: MemberTopicsOptions): Topics {
             .error('the disk is full: the partitions here take no records until the next start', {
               error,
             }),
-        onFatal: (error) =>
-          options.onFatal(error instanceof Error ? error : new Error(messageOf(error))),
+        onFatal: (error) => options.onFatal(isError(error) ? error : new Error(messageOf(error))),
       })
     },
   })

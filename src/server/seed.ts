@@ -1,6 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { topicKeeper } from '../base/caller.js'
 import { hasCode, messageOf } from '../base/errors.js'
+import { isUint8Array } from '../base/realm.js'
+import { monotonicMs, sleep } from '../base/timers.js'
 import type { Store } from '../store/store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 import { configurationError } from './configuration/index.js'
@@ -91,12 +92,9 @@ async function emptyStore(store: Store, members: readonly Store[]): Promise<void
   await deactivateAlarms(store)
   await revokeLeases(store)
   const revision = await deleteKeys(store)
-  const deadlineMs = performance.now() + watchersTimeoutMs
-  while (
-    !members.every((member) => hasNotified(member, revision)) &&
-    performance.now() < deadlineMs
-  ) {
-    await pause(watchersPollMs)
+  const deadlineMs = monotonicMs() + watchersTimeoutMs
+  while (!members.every((member) => hasNotified(member, revision)) && monotonicMs() < deadlineMs) {
+    await sleep(watchersPollMs)
   }
   try {
     await store.compact({ revision })
@@ -108,7 +106,7 @@ async function emptyStore(store: Store, members: readonly Store[]): Promise<void
 function seedValue(key: string, value: unknown): Buffer {
   if (key === '') throw configurationError('seed: a key must not be empty')
   if (typeof value === 'string') return Buffer.from(value)
-  if (value instanceof Uint8Array) return Buffer.from(value)
+  if (isUint8Array(value)) return Buffer.from(value)
   let json: string | undefined
   try {
     json = JSON.stringify(value)

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../base/clock.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { setImmediate } from '../base/timers.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { configurationError } from './configuration/index.js'
 import { durationOrZero, readValue } from './configuration/values.js'

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { TopicsService } from '../api/index.js'
 import { toHexId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
 import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
 import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
@@ -321,7 +321,7 @@ class TopicCommand {
 async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
   let next = lines.next()
   while ((await next).done !== true) {
-    const turn = nextTurn(undefined)
+    const turn = nextTurn()
     const batch: string[] = []
     let sizeBytes = 0
     while (batch.length < maxBatchRecords) {

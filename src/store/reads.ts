@@ -2,6 +2,7 @@ import { ByteBudget, type ByteShare } from '../base/byte-budget.js'
 import { type CancelSignal, readCanceledError } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { isPromise } from '../base/realm.js'
 import type { RangePiece, RangePieces } from '../mvcc/index.js'
 import type { RaftNode } from '../node/index.js'
 import { type RangeRequest, RangeResponse } from '../wire/index.js'
@@ -157,7 +158,7 @@ export class ReadBudget {
     const share = this.#budget.share()
     try {
       const answer = read(share)
-      if (answer instanceof Promise) return await answer
+      if (isPromise(answer)) return await answer
       if (share.sizeBytes >= largeAnswerBytes) this.#restAfter(share.sizeBytes)
       return answer
     } catch (error) {

@@ -1,6 +1,7 @@
 import { asBuffer } from '../base/bytes.js'
 import { type Caller, program } from '../base/caller.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
+import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/request-timing.js'
 import { isOlder } from '../base/version.js'
 import type { EngineReplacement, ReplaceableEngine } from '../engine/engine.js'
@@ -219,7 +220,7 @@ export class ReplicatedState implements StateMachine {
       const isAwaited = entry.attachment !== undefined
       const outcome = this.#state.apply(entry.index, entry.term, command, isAwaited)
       done++
-      if (outcome instanceof Promise) {
+      if (isPromise(outcome)) {
         return this.#applyRest(applied, entry, command, outcome, entries.slice(done))
       }
       this.#commandApplied(command, outcome, entry)

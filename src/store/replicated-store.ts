@@ -3,6 +3,7 @@ import type { ByteShare } from '../base/byte-budget.js'
 import { anonymous, program } from '../base/caller.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
+import { isPromise } from '../base/realm.js'
 import type { Engine } from '../engine/index.js'
 import {
   type CommandResponse,
@@ -143,7 +144,7 @@ export class ReplicatedStore implements Store {
     const { revision } = state
     const view = state.readsOf(options?.caller)
     const result = isPoint ? view.range(request) : reads.run((share) => view.range(request, share))
-    return this.#rangeResponse(result instanceof Promise ? await result : result, revision)
+    return this.#rangeResponse(isPromise(result) ? await result : result, revision)
   }
 
   #rangeResponse(answer: RangeResult, revision: number): RangeResponse {

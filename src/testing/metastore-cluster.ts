@@ -1,7 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { foundingMemberId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { monotonicMs, sleep } from '../base/timers.js'
 import { configurationFrom, Metastore, type MetastoreOptions } from '../server/metastore.js'
 import { SeedData } from '../server/seed.js'
 import { clockUserOf, type TestClock } from '../server/test-clock.js'
@@ -114,11 +114,11 @@ export class MetastoreCluster implements AsyncDisposable {
    * @throws MetastoreError `no-leader` after 10 s
    */
   async leader(): Promise<Metastore> {
-    const deadlineMs = performance.now() + leaderTimeoutMs
-    while (performance.now() < deadlineMs) {
+    const deadlineMs = monotonicMs() + leaderTimeoutMs
+    while (monotonicMs() < deadlineMs) {
       const leader = this.members.find((member) => this.#isLeader(member))
       if (leader !== undefined) return leader
-      await pause(leaderPollMs)
+      await sleep(leaderPollMs)
     }
     throw new MetastoreError('no-leader')
   }

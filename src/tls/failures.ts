@@ -1,3 +1,5 @@
+import { isError } from '../base/realm.js'
+
 /** What is wrong with the other side's certificate, by Node's code. */
 const certificateProblems: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
@@ -36,7 +38,7 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
 
 /** A sentence for a person, about an error that a TLS connection failed with; undefined: it is of another kind. */
 export function describeTlsFailure(error: unknown): string | undefined {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+  const code = isError(error) && 'code' in error ? String(error.code) : ''
   const problem = handshakeProblems.find(([pattern]) => pattern.test(code))?.[1]
   if (problem !== undefined) return problem
   if (!Object.hasOwn(certificateProblems, code)) return undefined

@@ -1,7 +1,8 @@
-import { setImmediate as nextTurnOfProcess } from 'node:timers/promises'
 import { orderedNumber, readOrderedNumber } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { isError } from '../../base/realm.js'
+import { nextTurn, queueMicrotask } from '../../base/timers.js'
 import type { OrderedMap } from '../ordered-map.js'
 import type { LevelDatabase, RowChecksum } from './level-database.js'
 
@@ -130,7 +131,7 @@ export class BatchWriter {
     this.#reusable = batch
     const rows = changes.cursor('', undefined)
     for (let row = 1; rows.key !== undefined; row++, rows.advance()) {
-      if (row % rowsBetweenPauses === 0) await nextTurnOfProcess()
+      if (row % rowsBetweenPauses === 0) await nextTurn()
       const { key, value } = rows
       if (value === undefined) batch.del(key)
       else batch.put(key, this.#checksum.encode(key, value))
@@ -225,7 +226,7 @@ export class ReusableBatch {
 /** A full disk has its own error code: the stored rows are intact, and the member can go on when there is space. */
 export function writeFailure(thrown: unknown): MetastoreError {
   if (thrown instanceof MetastoreError) return thrown
-  const cause = thrown instanceof Error ? messageOf(thrown.cause) : ''
+  const cause = isError(thrown) ? messageOf(thrown.cause) : ''
   const isFull = /No space left on device|ENOSPC/.test(`${messageOf(thrown)} ${cause}`)
   if (isFull) return new MetastoreError('no-space', undefined, { cause: thrown })
   const message = `writing to LevelDB failed: ${messageOf(thrown)}`

@@ -3,6 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import type { ByteString } from '../../base/bytes.js'
 import { crc32c } from '../../base/crc32c.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { isError } from '../../base/realm.js'
 
 /**
  * A LevelDB with byte strings as keys. LevelDB stores them as UTF-8, which has the same order. Strings are passed to it
@@ -61,7 +62,7 @@ export async function openLevelDatabase(
   try {
     await database.open()
   } catch (thrown) {
-    throw openFailure(folder, thrown instanceof Error ? (thrown.cause ?? thrown) : thrown)
+    throw openFailure(folder, isError(thrown) ? (thrown.cause ?? thrown) : thrown)
   }
   // Makes the buffer of `getSync` large enough for all keys that are passed to it as strings.
   database.getSync(' '.repeat(2 * longestStringKey))
@@ -153,7 +154,7 @@ function unusable(folder: string, why: string, cause?: unknown): MetastoreError 
 }
 
 function codeOf(thrown: unknown): unknown {
-  return thrown instanceof Error && 'code' in thrown ? thrown.code : undefined
+  return isError(thrown) && 'code' in thrown ? thrown.code : undefined
 }
 
 const checksumBytes = 4

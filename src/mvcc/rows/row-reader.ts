@@ -1,3 +1,4 @@
+import { isPromise } from '../../base/realm.js'
 import type { EngineView, Row, RowRange, RowScan } from '../../engine/engine.js'
 import { rowsWithPrefix } from './rows.js'
 
@@ -40,6 +41,6 @@ export async function readTable<Item>(
 function readAhead(scan: RowScan, limit: number): Row[] | Promise<Row[]> {
   const ahead = scan.next(limit)
   // Nobody may wait for it any more when it fails.
-  if (ahead instanceof Promise) ahead.catch(() => {})
+  if (isPromise(ahead)) ahead.catch(() => {})
   return ahead
 }

@@ -9,6 +9,7 @@ import {
 import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
+import { queueMicrotask } from '../../base/timers.js'
 import { singleKey } from '../../mvcc/index.js'
 import type { RaftNode } from '../../node/index.js'
 import {

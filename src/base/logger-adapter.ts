@@ -1,0 +1,88 @@
+import { MetastoreError } from './errors.js'
+import { type LogFields, type Logger, silentLogger } from './logger.js'
+import { isError } from './realm.js'
+
+/** The part of `console` that metastore uses: the message comes first. Fatal lines go to `error`. */
+export interface ConsoleLike {
+  debug(message: string, fields?: LogFields): void
+  info(message: string, fields?: LogFields): void
+  warn(message: string, fields?: LogFields): void
+  error(message: string, fields?: LogFields): void
+}
+
+/** The part of a pino logger that metastore uses: the fields come first. */
+export interface PinoLike {
+  debug(fields: object, message: string): void
+  info(fields: object, message: string): void
+  warn(fields: object, message: string): void
+  error(fields: object, message: string): void
+  fatal(fields: object, message: string): void
+  /** Never called; it distinguishes pino from loggers that take the message first. */
+  child(bindings: never): unknown
+}
+
+/** Any logger that the public API accepts. */
+export type LoggerOption = Logger | ConsoleLike | PinoLike
+
+type Level = Exclude<keyof Logger, 'with'>
+type WriteLine = (level: Level, message: string, fields: LogFields) => void
+
+export function isLoggerOption(value: unknown): value is LoggerOption {
+  return hasMethods(value, 'with') || hasMethods(value, 'debug', 'info', 'warn', 'error')
+}
+
+/** Adapts `console` or a pino logger. A {@link Logger} is returned unchanged. */
+export function toLogger(target: LoggerOption | undefined): Logger {
+  if (target === undefined) return silentLogger
+  if (isLogger(target)) return target
+  if (isPino(target)) {
+    return adapter((level, message, fields) => target[level](fields, message), {})
+  }
+  return adapter((level, message, fields) => {
+    const method = level === 'fatal' ? 'error' : level
+    if (Object.keys(fields).length === 0) target[method](message)
+    else target[method](message, fields)
+  }, {})
+}
+
+/** Returns the message of an expected error and the stack of any other. Other values pass through. */
+export function describeError(error: unknown): unknown {
+  if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
+  return isError(error) ? (error.stack ?? error.message) : error
+}
+
+function isLogger(target: LoggerOption): target is Logger {
+  return hasMethods(target, 'with')
+}
+
+/** winston also has `child`, but takes the message first and has no `fatal`. */
+function isPino(target: LoggerOption): target is PinoLike {
+  return hasMethods(target, 'child', 'fatal')
+}
+
+function hasMethods(value: unknown, ...names: readonly string[]): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return names.every((name) => typeof Reflect.get(value, name) === 'function')
+}
+
+/** Merges the fields itself, because pino's `child` repeats a field that its parent also has. */
+function adapter(write: WriteLine, bound: LogFields): Logger {
+  const method = (level: Level) => (message: string, fields?: LogFields) => {
+    const entries = Object.entries({ ...bound, ...fields })
+    write(level, message, Object.fromEntries(entries.map(([name, value]) => [name, plain(value)])))
+  }
+  return {
+    debug: method('debug'),
+    info: method('info'),
+    warn: method('warn'),
+    error: method('error'),
+    fatal: method('fatal'),
+    with: (fields) => adapter(write, { ...bound, ...fields }),
+  }
+}
+
+/** JSON would turn an error into `{}`, and its readers would round a 64-bit ID. */
+function plain(value: unknown): unknown {
+  if (typeof value === 'bigint') return value.toString()
+  return Array.isArray(value) ? value.map(plain) : describeError(value)
+}
