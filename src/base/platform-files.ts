@@ -1,6 +1,5 @@
 import * as nodeFiles from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 
 /** The functions of `node:fs/promises` whose behaviour depends on the operating system. */
 export interface FilePrimitives {

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
 import { toHexId } from '../base/ids.js'
+import { isError } from '../base/realm.js'
 import type { IndexFolder } from '../mvcc/index.js'
 import type { NodeStorage } from '../node/index.js'
 
@@ -336,7 +337,7 @@ function reasonOf(error: unknown): string {
 }
 
 function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined
+  return isError(error) && 'code' in error ? error.code : undefined
 }
 
 function unusable(spec: DirectorySpec, problem: string, cause?: unknown): MetastoreError {
@@ -362,9 +363,8 @@ class DirectoryLock {
       await database.open()
       return new DirectoryLock(database)
     } catch (error) {
-      const cause = error instanceof Error ? error.cause : undefined
-      if (cause instanceof Error && 'code' in cause && cause.code === 'LEVEL_LOCKED')
-        return undefined
+      const cause = isError(error) ? error.cause : undefined
+      if (isError(cause) && 'code' in cause && cause.code === 'LEVEL_LOCKED') return undefined
       throw withCode(new Error(messageOf(cause ?? error), { cause: error }))
     }
   }

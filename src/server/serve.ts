@@ -1,6 +1,8 @@
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { isError } from '../base/realm.js'
+import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
 import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import type { Configuration, Invocation } from './configuration/index.js'
 import { openLogger } from './logging.js'
@@ -109,11 +111,11 @@ class StopRequest {
     for (const [name, number] of stopSignals()) {
       process.on(name, () => {
         if (controller.signal.aborted) {
-          const isSame = name === first.name && performance.now() - first.atMs < sameSignalMs
+          const isSame = name === first.name && monotonicMs() - first.atMs < sameSignalMs
           if (!isSame) process.exit(128 + number)
           return
         }
-        first = { name, atMs: performance.now() }
+        first = { name, atMs: monotonicMs() }
         logger.info('closing', { signal: name })
         controller.abort()
         this.#resolve(undefined)
@@ -165,5 +167,5 @@ function describeFailure(error: unknown): string {
     return `${error.message} (other ones: --listen-client-urls, --listen-peer-urls)`
   }
   if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
-  return error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
+  return isError(error) ? (error.stack ?? error.message) : messageOf(error)
 }
