@@ -1,5 +1,6 @@
 import * as nodeFiles from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { sleep } from './timers.js'
 
 /** The functions of `node:fs/promises` whose behaviour depends on the operating system. */
 export interface FilePrimitives {
