@@ -1,6 +1,7 @@
 export type { ErrorCode } from './base/error-catalogue.js'
 export { MetastoreError } from './base/errors.js'
 export type { LogFields, Logger } from './base/logger.js'
+export type { ConsoleLike, LoggerOption, PinoLike } from './base/logger-adapter.js'
 export {
   type Change,
   type Client,

@@ -1,3 +1,4 @@
+import '../base/text-globals.js'
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
