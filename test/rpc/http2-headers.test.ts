@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { errorCodes } from '../../src/http2/index.js'
+import { errorCodes, frameTypes } from '../../src/http2/protocol.js'
 import type { CallContext } from '../../src/rpc/call-context.js'
 import { unary } from '../../src/rpc/method.js'
 import { data, headers } from '../support/frames.js'
@@ -142,6 +142,11 @@ describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
       caller.client.send(data(id, framed('x'), true))
       if (hostDifferences.urlAsAuthority[kind] === undefined) {
         expect(await caller.ending(id)).toMatchObject({ code: 0, messages: ['x'] })
+      } else if (/^1\.6[78]\./.test(process.versions.nghttp2 ?? '')) {
+        // These nghttp2 releases treat a malformed header as a connection error. Not every Node
+        // release closes the socket afterwards.
+        const goAway = await caller.client.next(frameTypes.goAway)
+        expect(goAway.payload.readUInt32BE(4)).toBe(errorCodes.protocolError)
       } else {
         await caller.client.expectStreamError(id, errorCodes.protocolError)
       }

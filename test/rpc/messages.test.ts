@@ -1,6 +1,7 @@
+import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream'
 import { deflateSync, gzipSync } from 'node:zlib'
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { errorCodes, frameTypes } from '../../src/http2/protocol.js'
 import { stream, unary } from '../../src/rpc/method.js'
 import { cases } from '../support/effort.js'
@@ -210,6 +211,10 @@ describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
   })
 
   test('10,000 messages that nobody reads are not consumed, and can be read later', async () => {
+    // grpc-js reads one stream buffer ahead. From Node 22 on, the default one holds all these messages.
+    const bufferBytes = getDefaultHighWaterMark(false)
+    setDefaultHighWaterMark(false, 16 * 1024)
+    onTestFinished(() => setDefaultHighWaterMark(false, bufferBytes))
     const id = caller.begin(talk)
     for (let count = 0; count < 10; count++) {
       caller.client.send(data(id, Buffer.concat(Array.from({ length: 1000 }, () => framed('')))))

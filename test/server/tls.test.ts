@@ -24,6 +24,8 @@ import { waitFor } from '../support/wait-for.js'
 const authority = new Authority()
 const revoked = authority.issue({ commonName: 'revoked' })
 const alice = authority.issue({ commonName: 'alice' })
+/** grpc-js sends an IP address as the TLS server name, which Node 26 rejects. */
+const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' }
 
 let folder: TemporaryFolder
 /** What shows a certificate to clients, and asks them for none. */
@@ -65,7 +67,7 @@ test('clients speak TLS at an https URL, and need no certificate for that', asyn
   await using server = await serve(...serverFlags)
   expect(server.url).toMatch(/^https:\/\/127\.0\.0\.1:\d+$/)
   const rootCertificate = Buffer.from(authority.identity.cert)
-  const client = new Etcd3({ hosts: server.url, credentials: { rootCertificate } })
+  const client = new Etcd3({ hosts: server.url, credentials: { rootCertificate }, grpcOptions })
   await client.put('greeting').value('hello')
   expect(await client.get('greeting')).toBe('hello')
   client.close()
@@ -163,7 +165,7 @@ test('changed files count for the next connection, and break none', async () => 
     privateKey: Buffer.from(alice.key),
     certChain: Buffer.from(alice.cert),
   }
-  const client = new Etcd3({ hosts: server.url, credentials })
+  const client = new Etcd3({ hosts: server.url, credentials, grpcOptions })
   await client.put('greeting').value('hello')
 
   const stranger = new Authority('new authority')

@@ -105,6 +105,8 @@ export class TextClient {
     this.#client = new Client(`127.0.0.1:${port}`, channelCredentials, {
       'grpc.use_local_subchannel_pool': 1,
       'grpc.max_receive_message_length': -1,
+      // grpc-js sends an IP address as the TLS server name, which Node 26 rejects.
+      'grpc.ssl_target_name_override': 'localhost',
     })
   }
 

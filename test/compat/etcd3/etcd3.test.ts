@@ -244,9 +244,11 @@ test('etcd3 speaks TLS with a member, as a user with a password', async () => {
   })
   const [hosts = ''] = /https:\/\/127\.0\.0\.1:\d+/.exec(member.process.output) ?? []
   const credentials = { rootCertificate: Buffer.from(authority.identity.cert) }
+  // grpc-js sends an IP address as the TLS server name, which Node 26 rejects.
+  const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' }
   const logIn = (username: string, password: string) =>
-    new Etcd3({ hosts, credentials, auth: { username, password } })
-  const everybody = new Etcd3({ hosts, credentials })
+    new Etcd3({ hosts, credentials, grpcOptions, auth: { username, password } })
+  const everybody = new Etcd3({ hosts, credentials, grpcOptions })
   const app = everybody.role('app')
   await app.create()
   await app.grant({ permission: 'Readwrite', range: everybody.range({ prefix: 'app/' }) })
