@@ -30,6 +30,12 @@ parentPort.on('message', ({ password, hash, cost }) => {
   )
 })`
 
+/**
+ * Bun 1.3 crashes when the process exits after this worker was terminated. There, a closed instance
+ * leaves its worker, which is unreferenced, for the next instance to reuse.
+ */
+const spareWorkers: Worker[] | undefined = process.versions.bun === undefined ? undefined : []
+
 type Task = { readonly password: string } & ({ readonly hash: string } | { readonly cost: number })
 
 interface Waiting {
@@ -72,8 +78,14 @@ export class BcryptPasswords implements Passwords {
 
   async close(): Promise<void> {
     this.#isClosed = true
+    const worker = this.#worker
+    const isIdle = this.#waiting.length === 0
+    this.#worker = undefined
     this.#fail(new MetastoreError('server-stopped'))
-    await this.#worker?.terminate()
+    if (worker === undefined) return
+    if (spareWorkers === undefined) await worker.terminate()
+    // A busy worker would deliver its pending results to the next instance.
+    else if (isIdle) spareWorkers.push(worker.removeAllListeners())
   }
 
   #remember(hash: string, digest: Buffer): void {
@@ -97,7 +109,8 @@ export class BcryptPasswords implements Passwords {
 
   #start(): Worker {
     const bcrypt = createRequire(import.meta.url).resolve('bcryptjs')
-    const worker = new Worker(workerCode, { eval: true, workerData: { bcrypt } })
+    const worker =
+      spareWorkers?.pop() ?? new Worker(workerCode, { eval: true, workerData: { bcrypt } })
     worker.unref()
     worker.on('message', (result) => this.#waiting.shift()?.resolve(result))
     worker.on('error', (error) => {
