@@ -1,14 +1,16 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundle } from './build/bundle.js'
+import { compile } from './build/compile.js'
 import { output } from './build/entries.js'
 import { buildPage } from './build/page.js'
 import { declareTypes } from './build/types.js'
 
-/** Says when the last whole build ended. */
-const stamp = join(output, 'built')
-
-rmSync(stamp, { force: true })
-const [entries] = await Promise.all([bundle(), buildPage()])
-if (process.argv.includes('--types')) declareTypes(entries)
-writeFileSync(stamp, '')
+mkdirSync(output, { recursive: true })
+// The web UI is kept, because it is rebuilt only when its sources change.
+for (const name of readdirSync(output)) {
+  if (name !== 'ui') rmSync(join(output, name), { recursive: true })
+}
+await Promise.all([compile(), buildPage()])
+declareTypes()
+// Written last, so that build-if-changed.js repeats an interrupted build.
+writeFileSync(join(output, 'built'), '')

@@ -1,23 +1,6 @@
-export type { ErrorCode } from './base/error-catalogue.js'
-export { MetastoreError } from './base/errors.js'
 export type { LogFields, Logger } from './base/logger.js'
 export type { ConsoleLike, LoggerOption, PinoLike } from './base/logger-adapter.js'
-export {
-  type Change,
-  type Client,
-  type ClientCallOptions,
-  type ClientTlsOptions,
-  type ConnectOptions,
-  connect,
-  type Entry,
-  type Leadership,
-  type Lock,
-  type LockOptions,
-  type PutOptions,
-  type Subscription,
-  type WatchOptions,
-  type WriteOptions,
-} from './client/index.js'
+export * from './client.js'
 export type {
   EmbeddedStore as Store,
   EmbeddedWatchStream as WatchStream,

@@ -1,23 +1,22 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type Entry, output, root } from './entries.js'
+import { libraryEntries, output, root } from './entries.js'
 
-/** Writes the declarations of the libraries among `entries` to `dist`, and no others. */
-export function declareTypes(entries: readonly Entry[]): void {
+/** Writes the type declarations that the library entries need to `dist`. */
+export function declareTypes(): void {
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   execFileSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], {
     cwd: root,
     stdio: 'inherit',
   })
-  const libraries = entries.filter(({ firstLine }) => firstLine === undefined)
-  const needed = new Set(libraries.map(({ name }) => join(output, `${name}.d.ts`)))
+  const needed = new Set(libraryEntries.map((name) => join(output, `${name}.d.ts`)))
   for (const path of needed) for (const imported of importsOf(path)) needed.add(imported)
   for (const file of readdirSync(output, { recursive: true, encoding: 'utf8' })) {
     const path = join(output, file)
     if (path.endsWith('.d.ts') && !needed.has(path)) rmSync(path)
   }
-  for (const { name } of libraries) declareModule(name)
+  for (const name of libraryEntries) declareModule(name)
 }
 
 function importsOf(path: string): string[] {

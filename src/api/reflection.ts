@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { PackageDefinition } from '@grpc/proto-loader'
 import { invariant } from '../base/errors.js'
+import { packagePath } from '../base/package-files.js'
 import type { CallContext } from '../rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../rpc/method.js'
 import { reflectionV1 } from '../wire/index.js'
@@ -14,15 +14,13 @@ type Request = reflectionV1.ServerReflectionRequest
 type Response = reflectionV1.ServerReflectionResponse
 type Answer = Partial<Response>
 
-const protoDirectory = fileURLToPath(new URL('../../proto', import.meta.url))
-
 /** grpc.reflection, both versions: they differ in their names only. */
 export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
   const names = [...serviceNames, ...ownNames].sort()
   let loading: Promise<Descriptors> | undefined
   const load = async (): Promise<Descriptors> => {
     try {
-      return await Descriptors.load(protoDirectory)
+      return await Descriptors.load(packagePath('proto'))
     } catch (error) {
       // Whoever asks next may have more luck, as when the process had no file descriptor left.
       loading = undefined

@@ -1,5 +1,3 @@
-import { createRequire } from 'node:module'
-
 /** Whether a version such as 3.7.1 comes before another one. */
 export function isOlder(version: string, than: string): boolean {
   const left = numbersOf(version)
@@ -32,13 +30,5 @@ export const etcdApiVersion = '3.7.1'
 /** The version of etcd's stored format that goes with that level, for Maintenance.Status. */
 export const etcdStorageVersion = '3.7.0'
 
-const manifest: unknown = createRequire(import.meta.url)('../../package.json')
-
-/** This package's own version. */
-export const metastoreVersion: string = versionOf(manifest)
-
-function versionOf(value: unknown): string {
-  if (typeof value === 'object' && value !== null && 'version' in value)
-    return String(value.version)
-  return 'unknown'
-}
+/** This package's version. A test keeps it equal to the one in package.json. */
+export const metastoreVersion: string = '0.1.0'

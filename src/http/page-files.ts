@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { extname, join, relative, sep } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
+import { packagePath } from '../base/package-files.js'
 import type { Exchange, Fields } from './exchange.js'
-
-/** Where `npm run build` puts the page. */
-const builtPage = fileURLToPath(new URL('../../dist/ui', import.meta.url))
 
 /**
  * The page runs its own scripts and talks to its own server, and nothing else. `require-trusted-types-for`: the browser
@@ -53,7 +50,7 @@ export class PageFiles {
   }
 
   /** Rejects where the page was not built. */
-  static async read(folder = builtPage): Promise<PageFiles> {
+  static async read(folder = packagePath('dist', 'ui')): Promise<PageFiles> {
     const entries = await readdir(folder, { recursive: true, withFileTypes: true })
     const files = entries
       .filter((entry) => entry.isFile() && types[extname(entry.name)] !== undefined)

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { isOlder, minorVersionOf } from '../../src/base/version.js'
+import manifest from '../../package.json' with { type: 'json' }
+import { isOlder, metastoreVersion, minorVersionOf } from '../../src/base/version.js'
+
+test('the compiled-in version is the version of the package', () => {
+  expect(metastoreVersion).toBe(manifest.version)
+})
 
 test('versions are compared number by number', () => {
   const ascending = ['unknown', '0.1.0', '0.1.9', '0.1.10', '0.2.0', '1.0.0', '3.7.1', '3.10.0']

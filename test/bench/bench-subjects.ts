@@ -45,7 +45,7 @@ export interface BenchSubject {
   readonly hasTopics: boolean
 }
 
-/** Our member, with further flags of its command line, started as its first line says. */
+/** Our member, with further flags of its command line. */
 export function member(name: string, flags: readonly string[]): BenchSubject {
   const common = {
     engine: 'level',

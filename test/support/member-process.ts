@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../src/testing/free-ports.js'
 import { testHost } from './hosts.js'
@@ -11,12 +10,6 @@ export const entryPoint = fileURLToPath(new URL('../../dist/main.js', import.met
 export type EngineName = 'memory' | 'level'
 
 export const engineNames: readonly EngineName[] = ['memory', 'level']
-
-/** How the program is started, beside its own flags. */
-interface ProgramStart {
-  readonly nodeFlags: readonly string[]
-  readonly environment: Readonly<Record<string, string>>
-}
 
 /** A server under test: a process with one address for clients, such as `127.0.0.1:32001`. */
 export interface ServerProcess extends AsyncDisposable {
@@ -51,11 +44,9 @@ export interface MemberOptions {
 export async function startMember(options: MemberOptions): Promise<ServerProcess> {
   const endpoint = `127.0.0.1:${options.port ?? (await freePort())}`
   const url = clientUrl(endpoint, options)
-  const { nodeFlags, environment } = programStart()
   const started = await StartedProcess.start({
     command: process.execPath,
     args: [
-      ...nodeFlags,
       ...(options.nodeFlags ?? []),
       entryPoint,
       ...['--name', options.name ?? 'default', '--engine', options.engine],
@@ -65,22 +56,11 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
       ...(options.flags ?? []),
     ],
     // Where the variable names authorities of a network, each start of Node would read them all.
-    env: { NODE_EXTRA_CA_CERTS: '', ...environment, ...options.environment },
+    env: { NODE_EXTRA_CA_CERTS: '', ...options.environment },
     readyText,
     ...readyTimeout(options),
   })
   return serverProcess(endpoint, started)
-}
-
-/** Node's flags and the variables in the first line of the program, as whoever runs it gets them. */
-export function programStart(): ProgramStart {
-  const [firstLine = ''] = readFileSync(entryPoint, 'utf8').split('\n', 1)
-  const words = firstLine.split(' ')
-  const variables = words.filter((word) => /^[A-Z_]+=/.test(word))
-  return {
-    nodeFlags: words.filter((word) => word.startsWith('--')),
-    environment: Object.fromEntries(variables.map((variable) => variable.split('=', 2))),
-  }
 }
 
 /** Starts a real etcd in the same way; the program `etcd` must be installed. */

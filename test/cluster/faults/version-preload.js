@@ -1,10 +1,10 @@
-// Loaded into a member before its own code: it takes itself for another version of metastore.
+// Preloaded into a member: replaces the compiled-in version, so that it acts as another release.
 import Module from 'node:module'
 
-const version = process.env.METASTORE_TEST_VERSION
-const load = Module._load
+const declaration = /\b(metastoreVersion = )"[^"]+"/
+const version = JSON.stringify(process.env.METASTORE_TEST_VERSION)
+const compile = Module.prototype._compile
 
-Module._load = (request, ...rest) => {
-  const loaded = load(request, ...rest)
-  return request === '../../package.json' ? { ...loaded, version } : loaded
+Module.prototype._compile = function (code, ...rest) {
+  return compile.call(this, code.replace(declaration, `$1${version}`), ...rest)
 }

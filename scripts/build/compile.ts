@@ -1,0 +1,66 @@
+import { chmodSync, writeFileSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
+import { build, type InputOptions, type OutputChunk } from 'rolldown'
+import { commandEntry, libraryEntries, output, root } from './entries.js'
+
+/** Compiles `src` to `dist`. Libraries are never inlined: they load from `node_modules`. */
+export async function compile(): Promise<void> {
+  await Promise.all([compileForNode(), compileForBundlers()])
+}
+
+/**
+ * CommonJS, because Jest cannot load ES modules without a flag. `import` reaches the same code through a wrapper, so both
+ * return the same classes. Modules are merged into a few shared chunks, which load faster than hundreds of files.
+ */
+async function compileForNode(): Promise<void> {
+  const { output: files } = await build({
+    ...inputOptions([commandEntry, ...libraryEntries]),
+    output: {
+      dir: output,
+      format: 'cjs',
+      exports: 'named',
+      chunkFileNames: 'chunks/[name].js',
+      dynamicImportInCjs: false,
+      strict: true,
+    },
+  })
+  writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n')
+  chmodSync(join(output, `${commandEntry}.js`), 0o755)
+  for (const file of files) {
+    if (file.type === 'chunk' && file.isEntry && file.name !== commandEntry) writeWrapper(file)
+  }
+}
+
+function writeWrapper({ name, exports }: OutputChunk): void {
+  const named = exports.filter((each) => each !== 'default')
+  const lines = [`import entry from './${name}.js'`]
+  if (named.length > 0) lines.push(`export const { ${named.join(', ')} } = entry`)
+  if (exports.includes('default')) lines.push('export default entry.default')
+  writeFileSync(join(output, `${name}.mjs`), `${lines.join('\n')}\n`)
+}
+
+/**
+ * ES modules for the `module` export condition, which only bundlers use. They can drop the server from a program that only
+ * connects, and esbuild cannot put CommonJS that requires Node's modules into an ES module bundle.
+ */
+async function compileForBundlers(): Promise<void> {
+  const dir = join(output, 'esm')
+  await build({
+    ...inputOptions(['index', 'client']),
+    output: { dir, format: 'esm', preserveModules: true, preserveModulesRoot: join(root, 'src') },
+  })
+  const manifest = { type: 'module', sideEffects: ['./base/timers.js', './base/text-globals.js'] }
+  writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest)}\n`)
+}
+
+function inputOptions(entries: readonly string[]): InputOptions {
+  return {
+    cwd: root,
+    input: Object.fromEntries(entries.map((name) => [name, join(root, 'src', `${name}.ts`)])),
+    platform: 'node',
+    external: (specifier) => !specifier.startsWith('.') && !isAbsolute(specifier),
+    transform: { target: 'node20.19' },
+    // A slow build on a busy machine is not worth a warning.
+    checks: { bundlerTimings: false },
+  }
+}

@@ -1,0 +1,17 @@
+// `metastore-server/client`: the network client alone. It must not import the server, a library or native code.
+export type { ErrorCode } from './base/error-catalogue.js'
+export { MetastoreError } from './base/errors.js'
+export { type ClientTlsOptions, type ConnectOptions, connect } from './client/connect.js'
+export type {
+  Change,
+  Client,
+  ClientCallOptions,
+  Entry,
+  Leadership,
+  Lock,
+  LockOptions,
+  PutOptions,
+  Subscription,
+  WatchOptions,
+  WriteOptions,
+} from './client/index.js'
