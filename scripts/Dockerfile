@@ -2,14 +2,16 @@
 #   docker build -f scripts/Dockerfile -t metastore .
 #   docker run -p 2379:2379 -v metastore:/data metastore
 
-FROM node:20-slim AS build
+FROM node:24-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci && mkdir /package && npm pack --pack-destination /package
 
-FROM node:20-slim
+FROM node:24-slim
 COPY --from=build /package /package
 RUN npm install --global /package/*.tgz && rm -r /package && install -d -o node /data
+# Makes glibc return freed buffers to the system: see docs/install.md.
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
 USER node
 VOLUME /data
 EXPOSE 2379 2380

@@ -3,6 +3,12 @@ import { isAbsolute, join } from 'node:path'
 import { build, type InputOptions, type OutputChunk } from 'rolldown'
 import { commandEntry, libraryEntries, output, root } from './entries.js'
 
+/**
+ * These patch the environment before libraries and Node's network modules load. Each stays a file of its own, because a
+ * merged chunk loads all of its libraries first.
+ */
+const preludes = ['base/timers', 'base/text-globals']
+
 /** Compiles `src` to `dist`. Libraries are never inlined: they load from `node_modules`. */
 export async function compile(): Promise<void> {
   await Promise.all([compileForNode(), compileForBundlers()])
@@ -14,7 +20,7 @@ export async function compile(): Promise<void> {
  */
 async function compileForNode(): Promise<void> {
   const { output: files } = await build({
-    ...inputOptions([commandEntry, ...libraryEntries]),
+    ...inputOptions([commandEntry, ...libraryEntries, ...preludes]),
     output: {
       dir: output,
       format: 'cjs',
@@ -27,7 +33,8 @@ async function compileForNode(): Promise<void> {
   writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n')
   chmodSync(join(output, `${commandEntry}.js`), 0o755)
   for (const file of files) {
-    if (file.type === 'chunk' && file.isEntry && file.name !== commandEntry) writeWrapper(file)
+    if (file.type === 'chunk' && file.isEntry && libraryEntries.includes(file.name))
+      writeWrapper(file)
   }
 }
 
@@ -49,7 +56,7 @@ async function compileForBundlers(): Promise<void> {
     ...inputOptions(['index', 'client']),
     output: { dir, format: 'esm', preserveModules: true, preserveModulesRoot: join(root, 'src') },
   })
-  const manifest = { type: 'module', sideEffects: ['./base/timers.js', './base/text-globals.js'] }
+  const manifest = { type: 'module', sideEffects: preludes.map((name) => `./${name}.js`) }
   writeFileSync(join(dir, 'package.json'), `${JSON.stringify(manifest)}\n`)
 }
 

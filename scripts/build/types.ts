@@ -20,7 +20,9 @@ export function declareTypes(): void {
 }
 
 function importsOf(path: string): string[] {
-  const specifiers = readFileSync(path, 'utf8').matchAll(/\b(?:from |import\()['"](\.[^'"]+)['"]/g)
+  const specifiers = readFileSync(path, 'utf8').matchAll(
+    /\b(?:from |import |import\()['"](\.[^'"]+)['"]/g,
+  )
   return [...specifiers].map(([, file = '']) => join(dirname(path), file.replace(/\.js$/, '.d.ts')))
 }
 

@@ -1,5 +1,7 @@
+import { fdatasync, fsync } from 'node:fs'
 import * as nodeFiles from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { promisify } from 'node:util'
 import { sleep } from './timers.js'
 
 /** The functions of `node:fs/promises` whose behaviour depends on the operating system. */
@@ -32,8 +34,9 @@ export class PlatformFiles {
   }
 
   /** A file that this creates is private to its owner, where the platform has file modes. */
-  open(path: string, flags: 'r' | 'r+' | 'w' | 'wx+'): Promise<nodeFiles.FileHandle> {
-    return this.#retrying(() => this.#files.open(path, flags, 0o600))
+  async open(path: string, flags: 'r' | 'r+' | 'w' | 'wx+'): Promise<nodeFiles.FileHandle> {
+    const handle = await this.#retrying(() => this.#files.open(path, flags, 0o600))
+    return process.versions.pnp === undefined ? handle : withSync(handle)
   }
 
   /** Replaces `to`, which must not be open. `from` may be an open file. */
@@ -88,4 +91,12 @@ async function syncAndClose(handle: nodeFiles.FileHandle): Promise<void> {
   } finally {
     await handle.close()
   }
+}
+
+/** Yarn's Plug'n'Play replaces Node's file handles with its own, whose sync methods throw. */
+function withSync(handle: nodeFiles.FileHandle): nodeFiles.FileHandle {
+  return Object.assign(handle, {
+    sync: () => promisify(fsync)(handle.fd),
+    datasync: () => promisify(fdatasync)(handle.fd),
+  })
 }

@@ -95,7 +95,8 @@ describe('the commands of the README', () => {
       expect.stringContaining('"key":"greeting"'),
       expect.stringContaining('"health":"true"'),
     ])
-    expect(await server.stop()).toMatchObject({ code: 0 })
+    await server.stop()
+    expect(server.output).toContain('"msg":"closed"')
   })
 
   test('the member of three machines starts, with two others like it', async () => {

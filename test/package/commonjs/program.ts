@@ -1,4 +1,5 @@
 import { Metastore, MetastoreError, type MetastoreOptions } from 'metastore-server'
+import { type Client, connect } from 'metastore-server/client'
 import setUpJest from 'metastore-server/jest'
 
 async function main(): Promise<void> {
@@ -12,3 +13,7 @@ async function main(): Promise<void> {
 }
 
 void main()
+
+// Only compiled: the variable's type includes undefined.
+export const fromEnvironment = (): Client => connect(process.env.METASTORE_ENDPOINTS)
+export const withConsole: MetastoreOptions = { logger: console }

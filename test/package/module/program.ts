@@ -1,4 +1,5 @@
 import { Metastore, MetastoreError, type MetastoreOptions } from 'metastore-server'
+import { type Client, connect } from 'metastore-server/client'
 import setUpJest from 'metastore-server/jest'
 
 const options: MetastoreOptions = { engine: 'memory' }
@@ -8,3 +9,7 @@ console.log(await server.client.get('greeting'))
 await server.close()
 const refusal = await Metastore.create({ engine: 'level' }).catch((error: unknown) => error)
 console.log(refusal instanceof MetastoreError && refusal.code, typeof setUpJest)
+
+// Only compiled: the variable's type includes undefined.
+export const fromEnvironment = (): Client => connect(process.env.METASTORE_ENDPOINTS)
+export const withConsole: MetastoreOptions = { logger: console }

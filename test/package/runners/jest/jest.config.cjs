@@ -5,18 +5,8 @@ const project = (testEnvironment, enableGlobally) => ({
   testMatch: ['<rootDir>/*.test.cjs'],
 })
 
-/** The jsdom environment is a separate package. */
-function environments() {
-  try {
-    require.resolve('jest-environment-jsdom')
-    return ['node', 'jsdom']
-  } catch {
-    return ['node']
-  }
-}
-
 module.exports = {
   globalSetup: 'metastore-server/jest',
   testTimeout: 60_000,
-  projects: environments().flatMap((name) => [project(name, false), project(name, true)]),
+  projects: ['node', 'jsdom'].flatMap((name) => [project(name, false), project(name, true)]),
 }

@@ -1,0 +1,100 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { getLibFiles, ts } from '@ts-morph/common'
+import { build } from 'esbuild'
+import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import { emptyProject, type Project, startCommand } from './project.js'
+import { nodeVersions, runtimeBin } from './user.js'
+
+let project: Project
+
+beforeAll(async () => {
+  project = await emptyProject()
+  const others = ['@types/node@20', 'jest@30', 'jest-environment-jsdom@30', 'vitest@4', 'pino@10']
+  await project.run('npm', 'install', '--prefer-offline', inject('tarball'), ...others)
+  project.add('programs')
+})
+
+afterAll(() => project.remove())
+
+test('publint reports nothing', async () => {
+  const publint = join(inject('tools'), '.bin', 'publint')
+  expect(await project.run(publint, '--strict', inject('tarball'))).toContain('All good!')
+})
+
+test('arethetypeswrong reports nothing', async () => {
+  const attw = join(inject('tools'), '.bin', 'attw')
+  expect(await project.run(attw, inject('tarball'))).toContain('No problems found')
+})
+
+test.each(nodeVersions)('on Node %s, import and require return the same classes', async (node) => {
+  expect(await project.runOn(node, 'node', 'same-classes.mjs')).toBe('ok\n')
+  expect(await project.runOn(node, 'node', 'embed.mjs')).toBe('ok\n')
+})
+
+test.each([
+  ['bun', []],
+  ['deno', ['run', ...['read', 'write', 'net', 'env', 'sys', 'ffi'].map((to) => `--allow-${to}`)]],
+])('the library works under %s', async (name, args) => {
+  expect(await project.run(join(runtimeBin(name), name), ...args, 'embed.mjs')).toBe('ok\n')
+})
+
+test('the client entry loads no library', async () => {
+  const code = `require('metastore-server/client'); console.log(Object.keys(require.cache).join('\\n'))`
+  const loaded = (await project.run('node', '-e', code)).trim().split('\n')
+  expect(loaded.filter((path) => !path.includes('/metastore-server/dist/'))).toEqual([])
+})
+
+test.each([
+  ['metastore-server/client', 'cjs', 'app.cjs'],
+  ['metastore-server/client', 'esm', 'app.mjs'],
+  ['metastore-server', 'cjs', 'app.cjs'],
+  ['metastore-server', 'esm', 'app.mjs'],
+] as const)('connect from %s bundles into one %s file', async (entry, format, name) => {
+  await using elsewhere = await emptyProject()
+  const source = readFileSync(join(project.path, 'connect.mjs'), 'utf8')
+  const contents = source.replace('metastore-server/client', entry)
+  const outfile = join(elsewhere.path, name)
+  const stdin = { contents, resolveDir: project.path }
+  const { warnings } = await build({ stdin, outfile, format, bundle: true, platform: 'node' })
+  expect(warnings).toEqual([])
+  expect(readFileSync(outfile, 'utf8').includes('classic-level')).toBe(false)
+  await using server = await startCommand(project, 'node_modules/.bin/metastore')
+  expect(await elsewhere.run('node', name, server.url)).toBe('hello\n')
+})
+
+test('works in Jest, with the node and jsdom environments and fake timers', async () => {
+  project.add('runners/jest', 'jest')
+  const output = await project.run('npx', 'jest', '--config', 'jest/jest.config.cjs', '--runInBand')
+  expect(output).toMatch(/Test Suites: +4 passed, 4 total/)
+})
+
+test('works in Vitest, with fake timers', async () => {
+  project.add('runners/vitest', 'vitest')
+  expect(await project.run('npx', 'vitest', 'run', '--root', 'vitest')).toMatch(/Tests +\d+ passed/)
+})
+
+test.each(['module', 'commonjs'])('a TypeScript program (%s) compiles and runs', async (kind) => {
+  project.add(kind, kind)
+  expect(compile(join(project.path, kind))).toEqual([])
+  expect(await project.run('node', join(kind, 'out', 'program.js'))).toBe(
+    'hello\nconfiguration-invalid function\n',
+  )
+})
+
+/** Compiles a project as tsc does, and answers what is wrong. Our own tsc no longer knows `node10`. */
+function compile(path: string): string[] {
+  const libraries = join(project.path, 'lib')
+  mkdirSync(libraries, { recursive: true })
+  for (const { fileName, text } of getLibFiles()) writeFileSync(join(libraries, fileName), text)
+  const { config } = ts.readConfigFile(join(path, 'tsconfig.json'), ts.sys.readFile)
+  const { fileNames, options } = ts.parseJsonConfigFileContent(config, ts.sys, path)
+  const host = ts.createCompilerHost(options)
+  host.getDefaultLibLocation = () => libraries
+  host.getDefaultLibFileName = () => join(libraries, ts.getDefaultLibFileName(options))
+  const program = ts.createProgram(fileNames, options, host)
+  const { diagnostics } = program.emit()
+  return [...ts.getPreEmitDiagnostics(program), ...diagnostics].map(({ file, messageText }) => {
+    return `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`
+  })
+}

@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict'
+import { createRequire } from 'node:module'
+import * as library from 'metastore-server'
+import * as client from 'metastore-server/client'
+
+const require = createRequire(import.meta.url)
+assert.deepEqual({ ...library }, { ...require('metastore-server') })
+assert.deepEqual({ ...client }, { ...require('metastore-server/client') })
+assert.equal(client.MetastoreError, library.MetastoreError)
+assert.match(require.resolve('metastore-server/proto/etcdserverpb/kv.proto'), /kv\.proto$/)
+assert.throws(() => require('metastore-server/main'), { code: 'ERR_PACKAGE_PATH_NOT_EXPORTED' })
+console.log('ok')
