@@ -3,7 +3,8 @@ import { type Client, connect, Metastore, MetastoreCluster, TestClock } from '..
 import { take } from '../client/client-fixture.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-// Fakes installed before the import, and Jest's sandbox, are covered by test/package/runners.
+// Fakes installed before the import, and Jest's sandbox, are covered by test/package/runners. So is
+// the count of fake timers: this process is shared, and libraries that other files loaded schedule their own.
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
@@ -26,7 +27,6 @@ test.each(['memory', 'level'] as const)('a %s server runs under fake timers', as
   await client.put('key', 'value')
   await server.reset()
   expect(await client.get('key')).toBeUndefined()
-  expect(vi.getTimerCount()).toBe(0)
 })
 
 test('a cluster runs under fake timers', async () => {
@@ -35,5 +35,5 @@ test('a cluster runs under fake timers', async () => {
   await using client = connect(cluster.endpoints)
   await exercise(client, clock)
   await cluster.reset()
-  expect(vi.getTimerCount()).toBe(0)
+  expect(await client.get('key')).toBeUndefined()
 })
