@@ -102,6 +102,9 @@ export class Proposer {
       return Promise.reject(error)
     }
     const { user, authRevision = auth.revision, refresh } = caller
+    if (user !== undefined && auth.deniesReversedRange(user, init)) {
+      return this.#denyUnlessStale(auth, init, options)
+    }
     const header = user === undefined ? undefined : CommandHeader.create({ user, authRevision })
     const proposed = this.#propose<Response>(init, header, options)
     if (refresh === undefined) return proposed
@@ -109,6 +112,19 @@ export class Proposer {
       if (!hasCode(error, 'auth-revision-old')) throw error
       return this.propose(init, { ...options, caller: refresh() })
     })
+  }
+
+  /** This member may lag, so a denial stands only if users and roles are the same after catching up. */
+  async #denyUnlessStale<Response extends CommandResponse>(
+    auth: AuthTable,
+    init: Partial<Command>,
+    options: WriteOptions,
+  ): Promise<Response> {
+    const { revision } = auth
+    await this.#parts.node.readIndex(options)
+    if (auth.revision === revision) throw new MetastoreError('permission-denied')
+    const { caller = program } = options
+    return this.propose(init, { ...options, caller: caller.refresh?.() ?? caller })
   }
 
   #propose<Response extends CommandResponse>(

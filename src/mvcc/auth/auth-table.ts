@@ -21,6 +21,7 @@ import { Refusal } from '../refusal.js'
 import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
+import { isReversed, PermissionTree } from './permission-tree.js'
 import { type Right, rightsForCommand } from './required-rights.js'
 
 /** The user and the role of whoever administers users and roles. */
@@ -34,6 +35,8 @@ interface UserRights {
   readonly isRoot: boolean
   readonly readable: KeySet
   readonly writable: KeySet
+  /** Built when the user first asks for a reversed range. */
+  readonly trees: { read?: PermissionTree; write?: PermissionTree }
 }
 
 /** Users and roles, by name, and whether they count. */
@@ -160,7 +163,33 @@ export class AuthTable {
   require(caller: Caller, ...rights: readonly Right[]): void {
     if (!this.#enabled || caller.hasAllRights === true) return
     this.requireToken(caller)
-    for (const right of rights) this.#requireRight(caller.user, right)
+    for (const right of rights) {
+      this.#requireRight(caller.user, right)
+      if (this.#deniesReversed(caller.user, right)) throw new Refusal('permission-denied')
+    }
+  }
+
+  /**
+   * Whether the command has a reversed range that etcd denies the user. This is checked before the command is proposed, not
+   * by {@link admit}: earlier releases apply such commands, and every member must reach the same result from the same log.
+   */
+  deniesReversedRange(user: string, command: Partial<Command>): boolean {
+    if (command.txn === undefined && command.deleteRange === undefined) return false
+    if (this.#rightsOf(user)?.isRoot !== false) return false
+    return rightsForCommand(command).some(
+      (right) =>
+        typeof right !== 'string' && 'access' in right && this.#deniesReversed(user, right),
+    )
+  }
+
+  #deniesReversed(user: string | undefined, right: Right): boolean {
+    if (typeof right === 'string' || !isReversed(right.keys) || user === undefined) return false
+    const rights = this.#rightsOf(user)
+    if (rights === undefined || rights.isRoot) return false
+    const tree =
+      rights.trees[right.access] ?? new PermissionTree(this.#rangesOf(user, right.access))
+    rights.trees[right.access] = tree
+    return !tree.permits(right.keys)
   }
 
   /** Whether the caller may read these keys. It does not check the token: call {@link require} first. */
@@ -224,22 +253,24 @@ export class AuthTable {
     this.#listener?.tokenGranted(token, user)
   }
 
+  #rangesOf(user: string, access: 'read' | 'write'): KeyRange[] {
+    const excluded = access === 'read' ? PermissionType.WRITE : PermissionType.READ
+    return (this.#users.get(user)?.roles ?? [])
+      .flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
+      .filter(({ permType }) => permType !== excluded)
+      .map(({ key, rangeEnd }) => keysOf(key, rangeEnd))
+  }
+
   #rightsOf(name: string): UserRights | undefined {
     const known = this.#rights.get(name)
     if (known !== undefined) return known
     const user = this.#users.get(name)
     if (user === undefined) return undefined
-    const permissions = user.roles.flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
-    const keysWithout = (other: number) =>
-      new KeySet(
-        permissions
-          .filter(({ permType }) => permType !== other)
-          .map(({ key, rangeEnd }) => keysOf(key, rangeEnd)),
-      )
     const rights = {
       isRoot: user.roles.includes(root),
-      readable: keysWithout(PermissionType.WRITE),
-      writable: keysWithout(PermissionType.READ),
+      readable: new KeySet(this.#rangesOf(name, 'read')),
+      writable: new KeySet(this.#rangesOf(name, 'write')),
+      trees: {},
     }
     this.#rights.set(name, rights)
     return rights

@@ -22,7 +22,7 @@ interface LeaseRight {
  * All rights that a command of the log needs of whoever asks for it. A kind that is not listed here is refused,
  * so that nothing new goes around the permissions.
  */
-export function rightsForCommand(command: Command): (Right | LeaseRight)[] {
+export function rightsForCommand(command: Partial<Command>): (Right | LeaseRight)[] {
   const { put, deleteRange, txn, leaseRevoke } = command
   if (put !== undefined) return rightsForPut(put)
   if (deleteRange !== undefined) return rightsForDeleteRange(deleteRange)

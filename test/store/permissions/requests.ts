@@ -32,10 +32,16 @@ const letter = fc.constantFrom(...letters)
 const lease = fc.constantFrom(...leases)
 
 /** Single keys, ranges, ranges without an end, and some in which no key can be. */
-export const range: fc.Arbitrary<ModelRange> = fc.record({
-  key: letter,
-  rangeEnd: fc.constantFrom('', '', '\0', 'b', 'c', 'd', 'f'),
-})
+/** Never reversed: etcd's rule for those depends on its data structure, and reversed-ranges.test.ts covers it. */
+export const range: fc.Arbitrary<ModelRange> = fc
+  .record({
+    key: letter,
+    rangeEnd: fc.constantFrom('', '', '\0', 'b', 'c', 'd', 'f'),
+  })
+  .map(({ key, rangeEnd }) => ({
+    key,
+    rangeEnd: rangeEnd >= 'a' && rangeEnd < key ? key : rangeEnd,
+  }))
 
 export const bytesOf = ({ key, rangeEnd }: ModelRange): Pick<Permission, 'key' | 'rangeEnd'> => ({
   key: bytes(key),
