@@ -1,6 +1,6 @@
-import { MetastoreError } from './errors.js'
+import { boundFields } from './log-fields.js'
 import { type LogFields, type Logger, silentLogger } from './logger.js'
-import { isError } from './realm.js'
+import { abridge } from './quoting.js'
 
 /** The part of `console` that metastore uses: the message comes first. Fatal lines go to `error`. */
 export interface ConsoleLike {
@@ -45,12 +45,6 @@ export function toLogger(target: LoggerOption | undefined): Logger {
   }, {})
 }
 
-/** Returns the message of an expected error and the stack of any other. Other values pass through. */
-export function describeError(error: unknown): unknown {
-  if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
-  return isError(error) ? (error.stack ?? error.message) : error
-}
-
 function isLogger(target: LoggerOption): target is Logger {
   return hasMethods(target, 'with')
 }
@@ -68,8 +62,9 @@ function hasMethods(value: unknown, ...names: readonly string[]): boolean {
 /** Merges the fields itself, because pino's `child` repeats a field that its parent also has. */
 function adapter(write: WriteLine, bound: LogFields): Logger {
   const method = (level: Level) => (message: string, fields?: LogFields) => {
-    const entries = Object.entries({ ...bound, ...fields })
-    write(level, message, Object.fromEntries(entries.map(([name, value]) => [name, plain(value)])))
+    const entries = Object.entries(boundFields({ ...bound, ...fields }))
+    const plainFields = Object.fromEntries(entries.map(([name, value]) => [name, plain(value)]))
+    write(level, abridge(message), plainFields)
   }
   return {
     debug: method('debug'),
@@ -81,8 +76,8 @@ function adapter(write: WriteLine, bound: LogFields): Logger {
   }
 }
 
-/** JSON would turn an error into `{}`, and its readers would round a 64-bit ID. */
+/** Readers of JSON would round a 64-bit ID. */
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString()
-  return Array.isArray(value) ? value.map(plain) : describeError(value)
+  return Array.isArray(value) ? value.map(plain) : value
 }

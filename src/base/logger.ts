@@ -28,6 +28,9 @@ export const silentLogger: Logger = {
   with: () => silentLogger,
 }
 
+/** Counters of the log outputs, which belong to the process and not to one member. */
+export const logCounts = { droppedLines: 0 }
+
 const warningIntervalMs = 30_000
 
 /** Writes each warning at most once in half a minute. The next one says how many were left out in between. */

@@ -2,6 +2,7 @@ import { collectDefaultMetrics, type Metric, Registry, register } from 'prom-cli
 import { statusNumbers } from '../api/index.js'
 import type { Histogram } from '../base/histogram.js'
 import { toHexId } from '../base/ids.js'
+import { logCounts } from '../base/logger.js'
 import type { CallCounts } from '../rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../rpc/host.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -109,6 +110,11 @@ export class MetricsPage {
       'etcd_server_leader_changes_seen_total',
       'New leaders since the start.',
       () => work.leaderChanges,
+    )
+    counter(
+      'metastore_log_lines_dropped_total',
+      'Log lines dropped because an output was full or broken.',
+      () => logCounts.droppedLines,
     )
     counter('etcd_server_health_success', 'Times that /health said yes.', () => work.healthy)
     counter('etcd_server_health_failures', 'Times that /health said no.', () => work.unhealthy)

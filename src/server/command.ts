@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { hasCode, messageOf } from '../base/errors.js'
 import { type Invocation, readInvocation } from './configuration/index.js'
+import { printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
 const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
@@ -28,7 +29,7 @@ export async function runCommand(process: CommandProcess): Promise<number> {
     const readFile = (path: string) => readFileSync(path, 'utf8')
     invocation = readInvocation({ words: argv.slice(2), environment: env, readFile })
   } catch (error) {
-    for (const line of messageOf(error).split('\n')) stderr.write(`metastore: ${line}\n`)
+    printProblem(stderr, messageOf(error))
     const isMisconfigured = hasCode(error, 'configuration-invalid')
     return isMisconfigured ? exitCodes.misconfigured : exitCodes.failed
   }

@@ -1,9 +1,11 @@
-import { openSync } from 'node:fs'
-import { type Logger as Pino, pino, stdTimeFunctions } from 'pino'
-import { messageOf } from '../base/errors.js'
-import type { LogFields, Logger } from '../base/logger.js'
-import { describeError } from '../base/logger-adapter.js'
-import { configurationError, type LogLevel, type LogOutput } from './configuration/index.js'
+import { type Level, type Logger as Pino, pino, stdTimeFunctions } from 'pino'
+import { systemClock } from '../base/clock.js'
+import { boundFields, type TextFilter } from '../base/log-fields.js'
+import { type LogFields, type Logger, logCounts } from '../base/logger.js'
+import { abridge, escapeControls } from '../base/quoting.js'
+import type { LogLevel, LogOutput } from './configuration/index.js'
+import { LogQueue } from './log-queue.js'
+import { type LogSink, openSink } from './log-sinks.js'
 
 /** Where log lines go; each call writes one whole line. */
 export interface LogDestination {
@@ -31,99 +33,126 @@ const pinoLevels = {
   fatal: 'fatal',
 } as const satisfies Record<LogLevel, string>
 
+/** The logger of a process, with its outputs. */
+export interface ProcessLogger extends Logger {
+  /** Plain text for stderr. It never blocks, and stays in order with the log lines. */
+  readonly stderr: LogDestination
+  /** Waits up to `timeoutMs` for queued lines to be written. Call it before exiting. */
+  flush(timeoutMs: number): Promise<void>
+}
+
+/** Turns a line of JSON into the line that is written. */
+type Format = (json: string) => string
+
 /**
- * Makes the logger of a process. A line is written before the call returns, so that none is lost
- * when the process ends. JSON lines use etcd's names: `level`, `ts`, `caller`, `msg`.
+ * Creates the logger of a process. A line is written before the call returns, unless its output is full: see
+ * {@link LogQueue}. JSON lines use etcd's names: `level`, `ts`, `caller`, `msg`.
  * @throws MetastoreError `configuration-invalid` for a file that cannot be written
  */
-export async function openLogger(options: LoggingOptions): Promise<Logger> {
-  const destination = options.destination ?? allOf(options.outputs ?? ['stderr'])
-  const format = options.format ?? (destination.isTTY ? 'console' : 'json')
-  const logger = pino(
+export async function openLogger(options: LoggingOptions): Promise<ProcessLogger> {
+  const outputs = options.destination === undefined ? (options.outputs ?? ['stderr']) : []
+  const sinks = outputs.map(openSink)
+  const { isTTY = false } = options.destination ?? { isTTY: sinks.every((sink) => sink.isTTY) }
+  const isConsole = (options.format ?? (isTTY ? 'console' : 'json')) === 'console'
+  const format = isConsole ? await consoleFormat(isTTY) : jsonFormat
+  const queues = sinks.map((sink) => queueFor(sink, format))
+  const destinations = options.destination === undefined ? [...queues] : [options.destination]
+  const root = pino(
     {
       level: pinoLevels[options.level],
       base: null,
       timestamp: () => stdTimeFunctions.isoTime().replace('"time"', '"ts"'),
       formatters: { level: (level) => ({ level }) },
-      serializers: { error: describeError },
     },
-    format === 'console' ? await forPeople(destination) : destination,
+    {
+      write(json) {
+        const line = format(json)
+        for (const destination of destinations) destination.write(line)
+      },
+    },
   )
-  return new PinoLogger(logger, {})
-}
-
-function allOf(outputs: readonly LogOutput[]): LogDestination {
-  const destinations = outputs.map(openOutput)
-  return {
-    write: (line) => {
-      for (const destination of destinations) destination.write(line)
+  let stderr = queues[outputs.indexOf('stderr')]
+  const writeToStderr = (text: string) => {
+    if (stderr === undefined) {
+      stderr = queueFor(openSink('stderr'), format)
+      queues.push(stderr)
+    }
+    stderr.write(text)
+  }
+  // The console format prints some strings raw, so they are escaped before it sees them.
+  return Object.assign(new PinoLogger(root, {}, isConsole ? escapeControls : (text) => text), {
+    stderr: { write: writeToStderr },
+    async flush(timeoutMs: number) {
+      await Promise.all(queues.map((queue) => queue.flush(timeoutMs)))
     },
-    isTTY: destinations.every(({ isTTY }) => isTTY),
+  })
+}
+
+function queueFor({ write }: LogSink, format: Format): LogQueue {
+  const describeGap = (dropped: number) => {
+    const header = { level: 'warn', ts: new Date().toISOString(), caller: 'server/logging.ts' }
+    return format(`${JSON.stringify({ ...header, dropped, msg: 'dropped log lines' })}\n`)
   }
+  const onDropped = () => logCounts.droppedLines++
+  return new LogQueue({ write, describeGap, onDropped, clock: systemClock })
 }
 
-function openOutput(output: LogOutput): LogDestination {
-  const { fd, isTTY } = typeof output === 'string' ? process[output] : openFile(output.path)
-  const stream = pino.destination({ fd, sync: true })
-  // The reader of a pipe has ended, or the disk is full. The member goes on without its log lines.
-  stream.on('error', () => {})
-  return { write: (line) => stream.write(line), isTTY }
+/** JSON allows DEL and the C1 controls unescaped, and terminals interpret them. */
+function jsonFormat(json: string): string {
+  return `${escapeControls(json.trimEnd())}\n`
 }
 
-/** Appends to a file that exists. */
-function openFile(path: string): { readonly fd: number; readonly isTTY: boolean } {
-  try {
-    return { fd: openSync(path, 'a', 0o600), isTTY: false }
-  } catch (error) {
-    throw configurationError(`log-outputs: ${messageOf(error)}`, error)
-  }
-}
-
-async function forPeople(destination: LogDestination): Promise<LogDestination> {
+async function consoleFormat(colorize: boolean): Promise<Format> {
   const { prettyFactory } = await import('pino-pretty')
-  const pretty = prettyFactory({
-    colorize: destination.isTTY ?? false,
+  return prettyFactory({
+    colorize,
     singleLine: true,
     timestampKey: 'ts',
     translateTime: 'SYS:yyyy-mm-dd HH:MM:ss.l',
     ignore: 'caller',
   })
-  return { write: (line) => destination.write(pretty(line)) }
 }
 
 class PinoLogger implements Logger {
   readonly #root: Pino
   readonly #fields: LogFields
+  readonly #filter: TextFilter
   readonly #pino: Pino
 
-  constructor(root: Pino, fields: LogFields) {
+  constructor(root: Pino, fields: LogFields, filter: TextFilter) {
     this.#root = root
     this.#fields = fields
-    this.#pino = root.child(fields)
+    this.#filter = filter
+    this.#pino = root.child(boundFields(fields, filter))
   }
 
-  debug(message: string, fields: LogFields = {}): void {
-    this.#pino.debug(fields, message)
+  debug(message: string, fields?: LogFields): void {
+    this.#log('debug', message, fields)
   }
 
-  info(message: string, fields: LogFields = {}): void {
-    this.#pino.info(fields, message)
+  info(message: string, fields?: LogFields): void {
+    this.#log('info', message, fields)
   }
 
-  warn(message: string, fields: LogFields = {}): void {
-    this.#pino.warn(fields, message)
+  warn(message: string, fields?: LogFields): void {
+    this.#log('warn', message, fields)
   }
 
-  error(message: string, fields: LogFields = {}): void {
-    this.#pino.error(fields, message)
+  error(message: string, fields?: LogFields): void {
+    this.#log('error', message, fields)
   }
 
-  fatal(message: string, fields: LogFields = {}): void {
-    this.#pino.fatal(fields, message)
+  fatal(message: string, fields?: LogFields): void {
+    this.#log('fatal', message, fields)
   }
 
   with(fields: LogFields): Logger {
     // Made from the root, because pino writes a field twice when a child and its child both have it.
-    return new PinoLogger(this.#root, { ...this.#fields, ...fields })
+    return new PinoLogger(this.#root, { ...this.#fields, ...fields }, this.#filter)
+  }
+
+  #log(level: Level, message: string, fields: LogFields = {}): void {
+    if (!this.#pino.isLevelEnabled(level)) return
+    this.#pino[level](boundFields(fields, this.#filter), this.#filter(abridge(message)))
   }
 }

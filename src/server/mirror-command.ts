@@ -1,9 +1,11 @@
 import { prefixRange, toByteString } from '../base/bytes.js'
 import { systemClock } from '../base/clock.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { abridge, excerpt } from '../base/quoting.js'
 import { connectStore, Mirror, type MirrorProgress } from '../client/index.js'
 import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
 import { configurationError } from './configuration/index.js'
+import { printLine } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
@@ -45,7 +47,7 @@ export async function runMirrorCommand(
     return
   }
   const [stray] = flags.operands
-  if (stray !== undefined) throw configurationError(`mirror: ${stray} has no meaning`)
+  if (stray !== undefined) throw configurationError(`mirror: ${excerpt(stray)} has no meaning`)
   const from = flags.get('from')
   if (from === undefined) throw configurationError('mirror: needs --from')
   const maxOperations = Number(flags.get('max-txn-ops') ?? 128)
@@ -105,7 +107,7 @@ class Report {
 
   #print(): void {
     this.#line.clear()
-    if (this.#text !== this.#printed) this.#process.stdout.write(`${this.#text}\n`)
+    if (this.#text !== this.#printed) printLine(this.#process.stdout, this.#text)
     this.#printed = this.#text
     this.#printedAtMs = systemClock.nowMs()
   }
@@ -118,8 +120,8 @@ function textOf(progress: MirrorProgress): string {
     case 'following':
       return `following: ${progress.behind} revisions behind`
     case 'waiting':
-      return `waiting: ${progress.error.message}`
+      return `waiting: ${abridge(progress.error.message)}`
     case 'restarting':
-      return `copying again: ${progress.error.message}`
+      return `copying again: ${abridge(progress.error.message)}`
   }
 }

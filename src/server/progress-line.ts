@@ -1,3 +1,4 @@
+import { escapeControls } from '../base/quoting.js'
 import type { CommandProcess } from './serve.js'
 
 /** One line of a terminal that says how far a command is. Elsewhere nothing is written. */
@@ -12,7 +13,7 @@ export class ProgressLine {
   show(text: string): void {
     if (text === this.#text) return
     // What is longer than the new text is erased.
-    this.#terminal?.write(`\r${text}\x1b[K`)
+    this.#terminal?.write(`\r${escapeControls(text)}\x1b[K`)
     this.#text = text
   }
 

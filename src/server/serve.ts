@@ -5,8 +5,9 @@ import { isError } from '../base/realm.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
 import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import type { Configuration, Invocation } from './configuration/index.js'
-import { openLogger } from './logging.js'
+import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
 import { Member } from './member.js'
+import { printProblem } from './printing.js'
 import { replacingItself } from './self-replacement.js'
 import { stopSignals } from './stop-signals.js'
 
@@ -18,6 +19,9 @@ export type CommandProcess = Pick<
 
 /** How long closing may take, not counting the hand-over of leadership. Acknowledged data is in the log in any case. */
 const closeTimeoutMs = 1300
+
+/** How long an exit waits for a log reader that has fallen behind. The reason for a failure is worth more. */
+const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
 
 /**
  * A signal that comes again within this time is the same one: at Ctrl-C the terminal sends it to npm and to the
@@ -34,25 +38,36 @@ export async function serve(
   process: CommandProcess,
 ): Promise<boolean> {
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
-  let logger: Logger
+  let log: ProcessLogger
   try {
-    logger = (await openLogger({ level, format, outputs })).with({ caller: 'server/serve.ts' })
+    log = await openLogger({ level, format, outputs })
   } catch (error) {
-    process.stderr.write(`metastore: ${describeFailure(error)}\n`)
+    printProblem(process.stderr, describeFailure(error))
     return false
   }
+  const logger = log.with({ caller: 'server/serve.ts' })
   for (const warning of warnings) logger.warn(warning)
   const stopRequest = new StopRequest(process, logger)
+  // A direct write to the real stderr could block, or be lost at exit.
+  const stderr = process.stderr === globalThis.process.stderr ? log.stderr : process.stderr
+  const serveAndFlush = async () => {
+    let isClean = false
+    try {
+      isClean = await serveUntil(stopRequest, configuration, logger, { env: process.env, stderr })
+      return isClean
+    } finally {
+      await log.flush(isClean ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
+    }
+  }
   // Sockets and timers of a member keep no process alive.
-  const processRef = new ProcessRef()
-  return processRef.during(serveUntil(stopRequest, configuration, logger, process))
+  return new ProcessRef().during(serveAndFlush())
 }
 
 async function serveUntil(
   stopRequest: StopRequest,
   configuration: Configuration,
   logger: Logger,
-  process: CommandProcess,
+  process: { readonly env: NodeJS.ProcessEnv; readonly stderr: LogDestination },
   discardsData = false,
 ): Promise<boolean> {
   let member: Member
@@ -62,7 +77,7 @@ async function serveUntil(
     member = await Member.start({ configuration, logger, signal, onFatal, discardsData })
   } catch (error) {
     if (stopRequest.signal.aborted) return true
-    process.stderr.write(`metastore: ${describeFailure(error)}\n`)
+    printProblem(process.stderr, describeFailure(error))
     return false
   }
   logger.info('ready to serve client requests', {

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { Command } from 'commander'
+import { excerpt } from '../base/quoting.js'
 import { configurationError, readInvocation } from './configuration/index.js'
+import { printLine } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from './restore.js'
 import type { CommandProcess } from './serve.js'
@@ -53,11 +55,12 @@ export async function runSnapshotCommand(
     return
   }
   if (!['status', 'restore'].includes(verb)) {
-    throw configurationError(`snapshot ${verb}: there are save, status and restore`)
+    throw configurationError(`snapshot ${excerpt(verb)}: there are save, status and restore`)
   }
   if (path === undefined) throw configurationError(`snapshot ${verb}: needs a file`)
   const excess = stray ?? (verb === 'status' ? flags[0] : undefined)
-  if (excess !== undefined) throw configurationError(`snapshot ${verb}: ${excess} has no meaning`)
+  if (excess !== undefined)
+    throw configurationError(`snapshot ${verb}: ${excerpt(excess)} has no meaning`)
   if (verb === 'status') {
     const text = await describe(path, progress).finally(() => progress.clear())
     stdout.write(`${text}\n`)
@@ -69,17 +72,20 @@ export async function runSnapshotCommand(
   const { configuration } = invocation
   const raise = Number(bumpRevision ?? defaultRaise)
   if (!Number.isSafeInteger(raise) || raise < 0) {
-    throw configurationError(`--bump-revision: ${bumpRevision} is no whole number from 0 on`)
+    throw configurationError(
+      `--bump-revision: ${excerpt(bumpRevision ?? '')} is no whole number from 0 on`,
+    )
   }
   const onRestored = (changes: number) => progress.show(`restoring: ${changes} changes`)
   const { revision, changes, leases } = await restoreDataDirectory({
     ...{ path, configuration, raisedBy: raise, onRestored },
   }).finally(() => progress.clear())
   const { dataDirectory, name } = configuration
-  stdout.write(
-    `restored ${changes} changes and ${leases} leases for member ${name} into ${dataDirectory}\n` +
-      `revision ${revision}\n`,
+  printLine(
+    stdout,
+    `restored ${changes} changes and ${leases} leases for member ${name} into ${dataDirectory}`,
   )
+  printLine(stdout, `revision ${revision}`)
 }
 
 function describe(path: string, progress: ProgressLine): Promise<string> {
@@ -96,7 +102,7 @@ function describe(path: string, progress: ProgressLine): Promise<string> {
       `leases: ${leases}`,
       `users: ${auth.users.length}`,
       `bytes: ${sizeBytes}`,
-      `storage version: ${storageVersion}`,
+      `storage version: ${excerpt(storageVersion)}`,
       `checksum: ${hasChecksum ? 'right' : 'none'}`,
     ].join('\n')
   })

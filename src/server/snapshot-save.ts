@@ -1,9 +1,11 @@
 import { writeSnapshotFile } from '../backup/index.js'
 import { systemFileSystem } from '../base/file-system.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { excerpt } from '../base/quoting.js'
 import { type ConnectOptions, readSnapshot } from '../client/index.js'
 import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
 import { configurationError } from './configuration/index.js'
+import { printLine } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
@@ -30,8 +32,9 @@ export async function saveSnapshot(
     }),
   )
   const { revision, changes, leases } = await saving.finally(() => progress.clear())
-  process.stdout.write(
-    `saved revision ${revision} with ${changes} changes and ${leases} leases to ${path}\n`,
+  printLine(
+    process.stdout,
+    `saved revision ${revision} with ${changes} changes and ${leases} leases to ${path}`,
   )
 }
 
@@ -39,7 +42,8 @@ function readWords(words: readonly string[], env: CommandProcess['env']): SaveRe
   const flags = new ClientFlags('snapshot save', words, env, ['endpoints', ...connectionFlags()])
   const [path, stray] = flags.operands
   if (path === undefined) throw configurationError('snapshot save: needs a file')
-  if (stray !== undefined) throw configurationError(`snapshot save: ${stray} has no meaning`)
+  if (stray !== undefined)
+    throw configurationError(`snapshot save: ${excerpt(stray)} has no meaning`)
   const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
   return { path, endpoints, options: flags.connectOptions() }
 }

@@ -3,11 +3,13 @@ import { createInterface } from 'node:readline'
 import { TopicsService } from '../api/index.js'
 import { toHexId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { excerpt } from '../base/quoting.js'
 import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
 import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
 import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
 import { configurationError } from './configuration/index.js'
+import { printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
@@ -69,13 +71,13 @@ export async function runTopicCommand(
     return
   }
   if (!verbs.some((known) => known === verb)) {
-    throw configurationError(`topic ${verb}: there are ${verbs.join(', ')}`)
+    throw configurationError(`topic ${excerpt(verb)}: there are ${verbs.join(', ')}`)
   }
   const isNamed = name !== '' || verb === 'list' || verb === 'reassignments'
   if (!isNamed) throw configurationError(`topic ${verb}: needs a name`)
   const takesMore = verb === 'append' || verb === 'alter' || verb === 'reassign'
   const stray = verb === 'list' ? name : takesMore ? '' : (operands[0] ?? '')
-  if (stray !== '') throw configurationError(`topic ${verb}: ${stray} has no meaning`)
+  if (stray !== '') throw configurationError(`topic ${verb}: ${excerpt(stray)} has no meaning`)
   const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
   const store = connectStore(endpoints, { timeoutMs, ...flags.connectOptions() })
   const command = new TopicCommand(store, flags, process, name)
@@ -137,7 +139,7 @@ class TopicCommand {
       this.#store.call(TopicsService.createTopic, request, { repeatable: true }),
     )
     if (topic !== undefined) this.#printTopic(topic)
-    for (const warning of warnings) this.#process.stderr.write(`metastore: ${warning}\n`)
+    for (const warning of warnings) printProblem(this.#process.stderr, warning)
   }
 
   async #list(): Promise<void> {
@@ -166,7 +168,7 @@ class TopicCommand {
     )
     const stopped = `${raftGroupsStopped} of their Raft groups have stopped`
     this.#print(`deleted topic ${this.#name} with ${partitionsDeleted} partitions; ${stopped}`)
-    for (const failure of failures) this.#process.stderr.write(`metastore: ${failure}\n`)
+    for (const failure of failures) printProblem(this.#process.stderr, failure)
   }
 
   async #alter(settings: readonly string[]): Promise<void> {
@@ -179,7 +181,7 @@ class TopicCommand {
     }
     const config = settings.map((setting) => {
       const end = setting.indexOf('=')
-      if (end < 0) throw configurationError(`topic alter: ${setting} is no NAME=VALUE`)
+      if (end < 0) throw configurationError(`topic alter: ${excerpt(setting)} is no NAME=VALUE`)
       return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
     })
     const options = { repeatable: true }
@@ -190,7 +192,7 @@ class TopicCommand {
       const { warnings } = await this.#showing('waiting for the leaders', () =>
         this.#store.call(TopicsService.createPartitions, { name, partitions }, options),
       )
-      for (const warning of warnings) this.#process.stderr.write(`metastore: ${warning}\n`)
+      for (const warning of warnings) printProblem(this.#process.stderr, warning)
     }
     await this.#describe()
   }
@@ -240,7 +242,7 @@ class TopicCommand {
       const known = [`${state} ${nameOf(brokerId)}`, records, ...lags]
       this.#print(`partition ${partition}: ${known.join(', ')}`)
     }
-    for (const failure of failures) this.#process.stderr.write(`metastore: ${failure}\n`)
+    for (const failure of failures) printProblem(this.#process.stderr, failure)
   }
 
   async #append(texts: readonly string[]): Promise<void> {
@@ -301,13 +303,11 @@ class TopicCommand {
     const text = this.#flags.get(flag)
     const value = Number(text ?? otherwise)
     if (Number.isSafeInteger(value) && text !== '') return value
-    throw configurationError(`--${flag}: ${text} is no whole number`)
+    throw configurationError(`--${flag}: ${excerpt(text ?? '')} is no whole number`)
   }
 
   #print(line: string | Buffer): void {
-    const { stdout } = this.#process
-    stdout.write(line)
-    stdout.write('\n')
+    printLine(this.#process.stdout, line)
   }
 
   #showing<T>(text: string, work: () => Promise<T>): Promise<T> {

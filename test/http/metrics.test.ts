@@ -116,6 +116,10 @@ test('a member that makes backups says how old the last one is', async () => {
   expect((await scrape(ofTwo)).has('metastore_backup_age_seconds')).toBe(false)
 })
 
+test('dropped log lines are counted', async () => {
+  expect((await scrape(alone)).get('metastore_log_lines_dropped_total')).toBe(0)
+})
+
 test('leases are counted as long as they last', async () => {
   const leases = async () => (await scrape(alone)).get('metastore_leases')
   expect(await leases()).toBe(0)

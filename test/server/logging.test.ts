@@ -1,10 +1,12 @@
+import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
 import type { Logger } from '../../src/base/logger.js'
-import { silentLogger } from '../../src/base/logger.js'
+import { logCounts, silentLogger } from '../../src/base/logger.js'
 import { type LoggingOptions, openLogger } from '../../src/server/logging.js'
+import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
 async function linesOf(
@@ -94,6 +96,45 @@ describe('files', () => {
       "log-outputs: ENOENT: no such file or directory, open '/no/such/folder/x.log'",
     )
   })
+})
+
+describe.each(['json', 'console'] as const)('untrusted text in the %s format', (format) => {
+  const logEverywhere = (text: string) => (logger: Logger) => {
+    const fields = { user: text, urls: Array(1000).fill(text), nested: { text } }
+    logger.with({ bound: text }).warn(text, { ...fields, error: new TypeError(text) })
+  }
+
+  test('is truncated', async () => {
+    const [line = ''] = await linesOf({ format }, logEverywhere('x'.repeat(1_000_000)))
+    expect(line.length).toBeLessThan(16 * 1024)
+    expect(line).toMatch(/"user":"x{147}\.{3}x{50}"/)
+    expect(line).toContain('logging.test.ts')
+  })
+
+  test('cannot control a terminal or forge a line', async () => {
+    const [line = ''] = await linesOf({ format }, logEverywhere('\x1b[2J\x9b\x7f\r\nforged'))
+    expect(line).not.toMatch(/(?!\n)\p{Cc}/u)
+    expect(line).not.toMatch(/^\s*forged/m)
+  })
+})
+
+test('a FIFO that nobody reads blocks nothing, and its reader learns of the gap', async () => {
+  await using folder = await temporaryFolder('logging')
+  const path = join(folder.path, 'fifo')
+  execFileSync('mkfifo', [path])
+  const logger = await openLogger({ level: 'info', format: 'json', outputs: [{ path }] })
+  const droppedBefore = logCounts.droppedLines
+  for (let count = 0; count < 4000; count++) logger.info('x'.repeat(1000))
+  logger.fatal('last')
+  const dropped = logCounts.droppedLines - droppedBefore
+  await using reader = await StartedProcess.start({
+    ...{ command: 'grep', args: ['--line-buffered', '-v', 'xxx', path], readyText: '"last"}\n' },
+  })
+  const lines = reader.output.trimEnd().split('\n')
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { level: 'warn', msg: 'dropped log lines', dropped },
+    { level: 'fatal', msg: 'last' },
+  ])
 })
 
 describe('console', () => {

@@ -1,0 +1,19 @@
+import { abridge, escapeControls } from '../base/quoting.js'
+
+interface Output {
+  write(data: string | Buffer): unknown
+  readonly isTTY?: boolean
+}
+
+/** Prints one line of a command's result: escaped on a terminal, byte for byte into a pipe or file. */
+export function printLine(output: Output, line: string | Buffer): void {
+  output.write(output.isTTY ? escapeControls(line.toString()) : line)
+  output.write('\n')
+}
+
+/** Prints an error or a warning. It is always escaped, because a redirected stderr often reaches a terminal too. */
+export function printProblem(output: { write(text: string): unknown }, message: string): void {
+  for (const line of message.split('\n')) {
+    output.write(`metastore: ${escapeControls(abridge(line))}\n`)
+  }
+}
