@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { FileHandle, FileSystem } from '../base/file-system.js'
-import { isError } from '../base/realm.js'
+import { isNoSpace, systemCodeOf } from '../base/io-errors.js'
 
 /**
  * Creates a directory and its missing parents. Each is synced before the next one is created, so
@@ -29,7 +29,7 @@ export async function makeDurableDirectory(
  * be synced.
  */
 function isForbidden(error: unknown): boolean {
-  return isError(error) && 'code' in error && error.code === 'EACCES'
+  return systemCodeOf(error) === 'EACCES'
 }
 
 const readAheadBytes = 1024 * 1024
@@ -54,11 +54,6 @@ export class BufferedFileReader {
     }
     return this.buffer.subarray(position - this.bufferStart, end - this.bufferStart)
   }
-}
-
-export function isNoSpace(error: unknown): boolean {
-  if (!isError(error) || !('code' in error)) return false
-  return error.code === 'ENOSPC' || error.code === 'EDQUOT' || error.code === 'no-space'
 }
 
 /**

@@ -1,6 +1,6 @@
+import { isNoSpace } from '../base/io-errors.js'
 import type { LogPosition, Raft, SnapshotMetadata, StoredLog } from '../raft/index.js'
 import { isSingleMember } from './applier.js'
-import { isNoSpace } from './disk-io.js'
 import type { LogStorage } from './log-storage.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import type { SnapshotCapture, StateMachine } from './state-machine.js'

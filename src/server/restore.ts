@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { EtcdSnapshot, raiseRevision } from '../backup/index.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
+import { systemCodeOf } from '../base/io-errors.js'
 import { SystemRandom } from '../base/random.js'
 import { MemoryEngine, type ReplaceableEngine, ReplaceableLevelEngine } from '../engine/index.js'
 import { type Change, type Lease, restoreContents, type StateContents } from '../mvcc/index.js'
@@ -30,10 +31,11 @@ export async function withSnapshot<T>(
   }
 }
 
-/** Makes the error of a damaged snapshot name its file. */
+/** Makes the error of a damaged or unreadable snapshot name its file. */
 export function nameFile(path: string): (error: unknown) => never {
   return (error) => {
-    throw new MetastoreError('data-corrupt', `${path}: ${messageOf(error)}`, { cause: error })
+    const code = systemCodeOf(error) === undefined ? 'data-corrupt' : 'configuration-invalid'
+    throw new MetastoreError(code, `${path}: ${messageOf(error)}`, { cause: error })
   }
 }
 

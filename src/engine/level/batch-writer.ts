@@ -1,10 +1,10 @@
 import { orderedNumber, readOrderedNumber } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
-import { isError } from '../../base/realm.js'
+import { classifyIoError, isNoSpace } from '../../base/io-errors.js'
 import { nextTurn, queueMicrotask } from '../../base/timers.js'
 import type { OrderedMap } from '../ordered-map.js'
-import type { LevelDatabase, RowChecksum } from './level-database.js'
+import { type LevelDatabase, openFailure, type RowChecksum } from './level-database.js'
 
 interface BatchWriterEvents {
   /** A batch starts. Returns all rows that it has to write; they must not change any more. */
@@ -226,9 +226,7 @@ export class ReusableBatch {
 /** A full disk has its own error code: the stored rows are intact, and the member can go on when there is space. */
 export function writeFailure(thrown: unknown): MetastoreError {
   if (thrown instanceof MetastoreError) return thrown
-  const cause = isError(thrown) ? messageOf(thrown.cause) : ''
-  const isFull = /No space left on device|ENOSPC/.test(`${messageOf(thrown)} ${cause}`)
-  if (isFull) return new MetastoreError('no-space', undefined, { cause: thrown })
+  if (isNoSpace(thrown)) return new MetastoreError('no-space', undefined, { cause: thrown })
   const message = `writing to LevelDB failed: ${messageOf(thrown)}`
   return new MetastoreError('disk-failed', message, { cause: thrown })
 }
@@ -352,6 +350,7 @@ async function readInternal(
       rows.set(name, checksum.decode(name, stored).toString('latin1'))
     }
   } catch (thrown) {
+    if (classifyIoError(thrown) !== 'corruption') throw openFailure(folder, thrown)
     throw damaged(folder, messageOf(thrown), thrown)
   }
   return rows

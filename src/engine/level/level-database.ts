@@ -3,6 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import type { ByteString } from '../../base/bytes.js'
 import { crc32c } from '../../base/crc32c.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { classifyIoError, systemCodeOf } from '../../base/io-errors.js'
 import { isError } from '../../base/realm.js'
 
 /**
@@ -91,18 +92,17 @@ export function getStored(
     : database.getSync<string, Buffer>(key, options)
 }
 
-/** Converts the error of a failed read. */
-export function readFailure(thrown: unknown): MetastoreError {
-  if (thrown instanceof MetastoreError) return thrown
-  const message = messageOf(thrown)
-  if (codeOf(thrown) === 'LEVEL_CORRUPTION') {
-    return new MetastoreError('data-corrupt', `stored data is damaged: ${message}`, {
-      cause: thrown,
-    })
+/**
+ * The names in a folder; none if it does not exist. A folder that cannot be read must never pass for an empty one.
+ * @throws MetastoreError `data-directory-unusable`
+ */
+export async function listFolder(folder: string): Promise<string[]> {
+  try {
+    return await readdir(folder)
+  } catch (thrown) {
+    if (classifyIoError(thrown) === 'missing') return []
+    throw openFailure(folder, thrown)
   }
-  return new MetastoreError('disk-failed', `reading stored data failed: ${message}`, {
-    cause: thrown,
-  })
 }
 
 /**
@@ -130,16 +130,18 @@ async function refuseForeignFolder(folder: string): Promise<void> {
   }
 }
 
-function openFailure(folder: string, cause: unknown): MetastoreError {
+/** Converts an error that prevents the database in `folder` from being opened. */
+export function openFailure(folder: string, cause: unknown): MetastoreError {
+  if (cause instanceof MetastoreError) return cause
   const message = messageOf(cause)
-  const code = codeOf(cause)
-  if (code === 'LEVEL_LOCKED' && !/permission denied/i.test(message)) {
-    return unusable(folder, 'is in use by another process', cause)
-  }
-  if (code === 'EACCES' || code === 'EPERM' || /permission denied/i.test(message)) {
+  const code = systemCodeOf(cause)
+  if (code === 'EACCES' || code === 'EPERM') {
     return unusable(folder, `lacks a permission: ${message}`, cause)
   }
-  if (code === 'LEVEL_CORRUPTION') {
+  if (codeOf(cause) === 'LEVEL_LOCKED') {
+    return unusable(folder, 'is in use by another process', cause)
+  }
+  if (classifyIoError(cause) === 'corruption') {
     return new MetastoreError('data-corrupt', `data directory "${folder}" is damaged: ${message}`, {
       cause,
     })

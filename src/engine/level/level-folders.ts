@@ -1,7 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { MetastoreError, messageOf } from '../../base/errors.js'
+import { classifyIoError } from '../../base/io-errors.js'
 import { type PlatformFiles, platformFiles } from '../../base/platform-files.js'
+import { listFolder, openFailure } from './level-database.js'
 
 /**
  * The file that names the folder in use. Without it, the database is in the root itself. That is so until it is replaced
@@ -30,23 +32,26 @@ export class LevelFolders {
 
   /**
    * Returns the folder in use, or the root if there is no database yet.
-   * @throws MetastoreError `data-corrupt` if the file that names it is damaged or lost
+   * @throws MetastoreError `data-corrupt` if the file that names it is damaged or lost; `data-directory-unusable` if it
+   *   cannot be read
    */
   async active(): Promise<string> {
-    const names = await this.#names()
+    const names = await listFolder(this.#root)
     for (const name of names) this.#lastNumber = Math.max(this.#lastNumber, numberOf(name) ?? 0)
     if (!names.includes(activeName)) {
       const stray = names.find((name) => numberOf(name) !== undefined)
       if (stray === undefined || names.includes('CURRENT')) return this.#root
       throw this.#damaged(`it holds "${stray}", but its file ${activeName} is missing`)
     }
-    const text = await readFile(join(this.#root, activeName), 'latin1')
+    const text = await readFile(join(this.#root, activeName), 'latin1').catch((error: unknown) => {
+      throw openFailure(this.#root, error)
+    })
     const name = text.trimEnd()
     if (text !== `${name}\n` || numberOf(name) === undefined) {
       throw this.#damaged(`its file ${activeName} names no folder`)
     }
     const folder = join(this.#root, name)
-    const inside = await readdir(folder).catch((): string[] => [])
+    const inside = await listFolder(folder)
     if (!inside.includes('CURRENT')) throw this.#damaged(`it lacks "${name}", which is in use`)
     return folder
   }
@@ -92,28 +97,19 @@ export class LevelFolders {
       await this.#files.remove(folder)
       return
     }
-    for (const name of await this.#names()) {
+    for (const name of await listFolder(this.#root)) {
       if (levelPattern.test(name)) await this.#files.remove(join(this.#root, name))
     }
   }
 
   /** Removes all other databases. A crash can leave some that were not finished, or already replaced. */
   async removeAllBut(active: string): Promise<void> {
-    for (const name of await this.#names()) {
+    for (const name of await listFolder(this.#root)) {
       const folder = join(this.#root, name)
       if (numberOf(name) !== undefined && folder !== active) await this.remove(folder)
     }
     await this.#files.remove(join(this.#root, nextActiveName))
     if (active !== this.#root) await this.remove(this.#root)
-  }
-
-  async #names(): Promise<string[]> {
-    try {
-      return await readdir(this.#root)
-    } catch {
-      // Opening the database there will fail with the reason.
-      return []
-    }
   }
 
   #damaged(what: string): MetastoreError {
@@ -131,7 +127,9 @@ async function synced(path: string, syncing: Promise<void>): Promise<void> {
   try {
     await syncing
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
+    const kind = classifyIoError(error)
+    if (kind === 'missing') return
+    if (kind === 'no-space') throw new MetastoreError('no-space', undefined, { cause: error })
     throw new MetastoreError('disk-failed', `disk failed: syncing ${path}: ${messageOf(error)}`, {
       cause: error,
     })

@@ -1,6 +1,7 @@
 import type { Iterator as LevelIterator } from 'classic-level'
 import type { ByteString } from '../../base/bytes.js'
 import { invariant } from '../../base/errors.js'
+import { readFailure } from '../../base/io-errors.js'
 import {
   closedError,
   type EngineView,
@@ -16,7 +17,6 @@ import {
   getStored,
   type LevelDatabase,
   type RowChecksum,
-  readFailure,
   type StoredReadOptions,
 } from './level-database.js'
 import { getFromLayers, type OverlayLayers } from './overlay.js'

@@ -4,10 +4,11 @@ import type { ByteString } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
+import { readFailure } from '../../base/io-errors.js'
 import { closedError, type EngineSizes, type RowChanges } from '../engine.js'
 import { TaskQueue } from '../scan-scheduling.js'
 import { internalPrefix } from './batch-writer.js'
-import { type LevelDatabase, readFailure } from './level-database.js'
+import type { LevelDatabase } from './level-database.js'
 
 /** Two keys are compared by so many bytes after those that they share. A number can hold six exactly. */
 const comparedBytes = 6

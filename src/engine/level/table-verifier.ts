@@ -1,14 +1,18 @@
-import { readdir, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { emptyBuffer } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError, messageOf } from '../../base/errors.js'
-import { type FileHandle, systemFileSystem } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, systemFileSystem } from '../../base/file-system.js'
+import { classifyIoError } from '../../base/io-errors.js'
+import { listFolder, openFailure } from './level-database.js'
 
 /** While the engine is in use, so much is verified between two pauses. That takes about 2 % of the time. */
 const stepBytes = 2 * 1024 * 1024
 const pauseMs = 100
+/** The pause after a table could not be read for lack of descriptors, memory or permissions. */
+const retryMs = 1000
 /** Bytes that are read and verified at once: about a quarter of a millisecond. */
 const sliceBytes = 256 * 1024
 
@@ -39,44 +43,60 @@ export class TableVerifier {
   readonly #folder: string
   readonly #clock: Clock
   readonly #tables: ListedTable[] = []
-  readonly #slices = this.#verifyTables()
+  readonly #files: Pick<FileSystem, 'open'>
+  #slices = this.#verifyTables()
   #isDone = false
   #timer: Timer | undefined
 
-  constructor(folder: string, clock: Clock) {
+  constructor(folder: string, clock: Clock, files: Pick<FileSystem, 'open'> = systemFileSystem) {
+    this.#files = files
     this.#folder = folder
     this.#clock = clock
   }
 
   /** Lists the tables. To be called before LevelDB opens the folder. */
   async list(): Promise<void> {
-    const names = await readdir(this.#folder).catch(() => [])
+    const names = await listFolder(this.#folder)
     const tables = names
       .filter((name) => /^\d+\.(ldb|sst)$/.test(name))
       .sort((left, right) => Number.parseInt(left, 10) - Number.parseInt(right, 10))
     for (const name of tables) {
-      const identity = await this.#identify(name)
+      const identity = await this.#identify(name).catch((error: unknown) => {
+        throw openFailure(this.#folder, error)
+      })
       if (identity !== undefined) this.#tables.push({ name, identity })
     }
   }
 
   /**
    * Verifies at least `sizeBytes` more of the tables, or all that is left.
-   * @throws MetastoreError `data-corrupt`
+   * @throws MetastoreError `data-corrupt`; `disk-failed` if a table cannot be read: a later call tries it again
    */
   async verify(sizeBytes: number): Promise<void> {
     for (let bytes = 0; bytes < sizeBytes && !this.#isDone; ) {
-      const slice = await this.#slices.next()
+      const slice = await this.#slices.next().catch((error: unknown) => {
+        this.#slices = this.#verifyTables()
+        throw error
+      })
       if (slice.done === true) this.#isDone = true
       else bytes += slice.value
     }
   }
 
-  /** Verifies the rest step by step, until a table is damaged or this is closed. */
-  start(onDamage: (error: MetastoreError) => void): void {
+  /**
+   * Verifies the rest step by step, until it is closed or calls `onFailure`. A table that cannot be read for lack of
+   * descriptors, memory or permissions is no failure, and is tried again later.
+   */
+  start(onFailure: (error: MetastoreError) => void, delayMs = pauseMs): void {
     if (this.#isDone) return
-    this.#timer = this.#clock.schedule(pauseMs, () => {
-      this.verify(stepBytes).then(() => this.start(onDamage), onDamage)
+    this.#timer = this.#clock.schedule(delayMs, () => {
+      this.verify(stepBytes).then(
+        () => this.start(onFailure),
+        (error: MetastoreError) => {
+          if (classifyIoError(error) === 'unavailable') this.start(onFailure, retryMs)
+          else onFailure(error)
+        },
+      )
     })
   }
 
@@ -89,25 +109,40 @@ export class TableVerifier {
 
   /** Yields the size of each slice that it has verified. */
   async *#verifyTables(): AsyncGenerator<number, void> {
-    for (const { name, identity } of this.#tables.toReversed()) {
+    for (let table = this.#tables.pop(); table !== undefined; table = this.#tables.pop()) {
       let file: FileHandle | undefined
       try {
-        file = await systemFileSystem.open(join(this.#folder, name), 'read')
+        file = await this.#files.open(join(this.#folder, table.name), 'read')
         yield* verifyTable(file)
       } catch (cause) {
         // LevelDB may have removed the table, or may be writing another one with its name.
-        if ((await this.#identify(name)) !== identity) continue
-        const message = `data directory "${this.#folder}" is damaged: table ${name}: ${messageOf(cause)}`
-        throw new MetastoreError('data-corrupt', message, { cause })
+        const { name, identity } = table
+        if ((await this.#identify(name).catch(() => identity)) !== identity) continue
+        // Its next turn comes last, so that it does not hold up the other tables.
+        this.#tables.unshift(table)
+        throw this.#failure(name, cause)
       } finally {
         await file?.close()
       }
     }
   }
 
+  #failure(table: string, cause: unknown): MetastoreError {
+    const isDamaged = classifyIoError(cause) === 'corruption'
+    const state = isDamaged ? 'is damaged' : 'cannot be read'
+    const message = `data directory "${this.#folder}" ${state}: table ${table}: ${messageOf(cause)}`
+    return new MetastoreError(isDamaged ? 'data-corrupt' : 'disk-failed', message, { cause })
+  }
+
+  /** Undefined if the table no longer exists. */
   async #identify(name: string): Promise<string | undefined> {
-    const status = await stat(join(this.#folder, name)).catch(() => undefined)
-    return status && `${status.ino} ${status.size} ${status.mtimeMs}`
+    try {
+      const { ino, size, mtimeMs } = await stat(join(this.#folder, name))
+      return `${ino} ${size} ${mtimeMs}`
+    } catch (error) {
+      if (classifyIoError(error) === 'missing') return undefined
+      throw error
+    }
   }
 }
 
@@ -179,6 +214,7 @@ async function read(file: FileHandle, start: number, end: number): Promise<Buffe
 
 /** Reads an index block. Each entry has three lengths, a part of a key, and the handle of a block. */
 function readHandles(block: Buffer): BlockHandle[] {
+  if (block.length < 4) throw damaged('an index block of the table is too short')
   const restarts = block.readUInt32LE(block.length - 4)
   const end = block.length - 4 - restarts * 4
   const handles: BlockHandle[] = []
