@@ -2,6 +2,7 @@ import { type ErrorCode, errorCatalogue, type StatusName } from '../base/error-c
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
 import type { CallStatus, ErrorToStatus } from '../rpc/call-context.js'
+import { withoutUnsafeRetry } from './write-outcomes.js'
 
 /** gRPC's numbers by their names. */
 export const statusNumbers: Readonly<Record<StatusName, number>> = {
@@ -40,13 +41,13 @@ const troubles: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
  */
 export function errorMapping(memberLogger: Logger): ErrorToStatus {
   const logger = memberLogger.with({ caller: 'api/error-mapping.ts' })
-  return (thrown) => {
+  return (thrown, call) => {
     if (!(thrown instanceof MetastoreError)) {
       logger.error('a handler failed unexpectedly', { error: thrown })
       return { code: statusNumbers.Unknown, message: messageOf(thrown) }
     }
     if (troubles.has(thrown.code)) logger.error('a handler met trouble', { error: thrown })
-    return statusOf(thrown)
+    return statusOf(call === undefined ? thrown : withoutUnsafeRetry(thrown, call))
   }
 }
 

@@ -80,9 +80,10 @@ export function readCanceledError(reason: unknown): MetastoreError {
 
 /**
  * The error of a write whose signal aborted for `reason`. It leaves open whether the write takes
- * place: it still may.
+ * place: it still may. A shutdown is not reported as a cancellation, which etcd's Go client retries.
  */
 export function writeCanceledError(reason: unknown): MetastoreError {
+  if (hasCode(reason, 'server-stopped')) return reason
   const late = hasCode(reason, 'deadline-exceeded')
   return new MetastoreError(late ? 'request-timed-out' : 'request-canceled')
 }

@@ -131,8 +131,9 @@ export const errorCatalogue = {
   'lease-ttl-too-large': row('OutOfRange', 'etcdserver: too large lease TTL'),
   'no-space': row('ResourceExhausted', 'etcdserver: mvcc: database space exceeded'),
   'too-many-requests': row('ResourceExhausted', 'etcdserver: too many requests'),
+  // Not ResourceExhausted: the write was applied, and etcd3 resends after that status.
   'response-too-large': row(
-    'ResourceExhausted',
+    'OutOfRange',
     'the write was done, but its response would take more than 256 MiB: read fewer keys in it',
   ),
   'leader-changed': row('Unavailable', 'etcdserver: leader changed'),

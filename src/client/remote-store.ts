@@ -194,7 +194,10 @@ export class RemoteStore implements StoreCalls {
     for (let failures = 1; ; failures++) {
       if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
       try {
-        return await this.#send(path, request, signal)
+        const link = await this.#connect(signal)
+        // From here on the request may take effect, so a timeout must not claim that it was never sent.
+        unreachable = undefined
+        return await this.#send(link, path, request, signal)
       } catch (error) {
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
         const canBeSentAgain = hadNoEffect(error) || this.#channel.needsLogin(error)
@@ -206,12 +209,15 @@ export class RemoteStore implements StoreCalls {
     }
   }
 
-  async #send(path: string, request: Buffer, signal: CancelSignal): Promise<Buffer> {
+  async #connect(signal: CancelSignal): Promise<Link> {
     // A watch sees what is written after it was created, so it has to be at its server first.
     for (const watch of this.#watches) {
       if (!watch.isCreated) await abortable(watch.created, signal)
     }
-    const link = await this.#channel.connect(signal)
+    return this.#channel.connect(signal)
+  }
+
+  async #send(link: Link, path: string, request: Buffer, signal: CancelSignal): Promise<Buffer> {
     try {
       return await callUnary(link, path, request, signal)
     } catch (error) {

@@ -38,6 +38,8 @@ interface ForwardedRequest {
   readonly deadlineMs: number
   /** The leader that has the request now; none while no leader is known. */
   leaderId: MemberId
+  /** Whether any leader may have received it. */
+  wasSent: boolean
 }
 
 /** Forwards requests to the leader, and handles requests while this member leads. */
@@ -60,8 +62,17 @@ export class LeaderRequests {
     if (this.closed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw readCanceledError(signal.reason)
     const deadlineMs = clock.nowMs() + timeoutMs
-    const run = (source: CancelSource) =>
-      this.sendUntilDeadline({ payload, source, leaderId: noMember, deadlineMs })
+    const run = async (source: CancelSource) => {
+      const request = { payload, source, leaderId: noMember, deadlineMs, wasSent: false }
+      try {
+        return await this.sendUntilDeadline(request)
+      } catch (error) {
+        const mayBeApplied = options.isWrite === true && request.wasSent
+        throw mayBeApplied && hasCode(error, 'no-leader')
+          ? new MetastoreError('leader-failed')
+          : error
+      }
+    }
     return withLinkedSource(signal, run, readCanceledError)
   }
 
@@ -90,8 +101,8 @@ export class LeaderRequests {
     const { source, deadlineMs } = request
     const { clock } = this.options
     const timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
-      const wasSent = request.leaderId !== noMember
-      source.abort(new MetastoreError(wasSent ? 'request-timed-out' : 'no-leader'))
+      const isInFlight = request.leaderId !== noMember
+      source.abort(new MetastoreError(isInFlight ? 'request-timed-out' : 'no-leader'))
     })
     this.forwarded.add(source)
     try {
@@ -110,6 +121,7 @@ export class LeaderRequests {
     while (true) {
       const maySend = (leaderId: MemberId) => leaderId !== refusedBy || clock.nowMs() >= retryAtMs
       request.leaderId = await this.waitForLeader(maySend, request)
+      request.wasSent = true
       try {
         const { source } = request
         return await withLinkedSource(source, (attempt) => this.sendOnce(request, attempt))

@@ -122,6 +122,8 @@ export interface WaitOptions {
   readonly signal?: CancelSignal | undefined
   /** Default `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
+  /** A forwarded request changes state. Once sent, it never fails with `no-leader`, which promises no effect. */
+  readonly isWrite?: boolean
 }
 
 const mebibyte = 1024 * 1024

@@ -57,8 +57,16 @@ export interface CallStatus {
   readonly message: string
 }
 
+/** The request that an error belongs to. */
+export interface FailedCall {
+  /** Such as `/etcdserverpb.KV/Put`. */
+  readonly path: string
+  /** Why its signal was aborted; undefined if it was not. */
+  readonly reason: unknown
+}
+
 /** Makes the status that a client gets of what a handler threw. Must not throw. */
-export type ErrorToStatus = (thrown: unknown) => CallStatus
+export type ErrorToStatus = (thrown: unknown, call?: FailedCall) => CallStatus
 
 /** The status codes that this folder uses itself. */
 export const statusCodes = {

@@ -253,7 +253,8 @@ export class UnaryCall extends ServerCall {
   }
 
   #fail(thrown: unknown): void {
-    this.#end(this.registry.errorToStatus(thrown))
+    const call = { path: this.#route.method.path, reason: this.reason }
+    this.#end(this.registry.errorToStatus(thrown, call))
   }
 
   #end(status: CallStatus, response?: unknown): void {
@@ -345,7 +346,8 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
       await stream(this.#requests, this, this)
       this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : success)
     } catch (thrown) {
-      this.sendStatus(this.registry.errorToStatus(thrown))
+      const call = { path: this.#route.method.path, reason: this.reason }
+      this.sendStatus(this.registry.errorToStatus(thrown, call))
     }
     this.#requests.end()
     this.registry.remove(this)

@@ -213,7 +213,7 @@ export class ClusterService implements Cluster {
   async #askLeader(request: Partial<MemberChangeRequest>, { signal }: CallOptions = {}) {
     const memberChange = MemberChangeRequest.create(request)
     const encoded = ForwardedRequest.encode(ForwardedRequest.create({ memberChange }))
-    const response = await this.#parts.node.forwardToLeader(encoded, { signal })
+    const response = await this.#parts.node.forwardToLeader(encoded, { signal, isWrite: true })
     return MemberListResponse.decode(response).members
   }
 

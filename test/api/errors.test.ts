@@ -4,7 +4,7 @@ import { statusNumbers } from '../../src/api/error-mapping.js'
 import { KvService, WatchService } from '../../src/api/generated/services.js'
 import { type ErrorCode, errorCatalogue } from '../../src/base/error-catalogue.js'
 import { MetastoreError } from '../../src/base/errors.js'
-import { PutRequest } from '../../src/wire/index.js'
+import { PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { type ServedMember, serveMember } from './member.js'
 
 const codes = Object.keys(errorCatalogue) as ErrorCode[]
@@ -21,9 +21,10 @@ describe('an error of the store', () => {
     for (const code of codes) {
       const { status: name, message } = errorCatalogue[code]
       const sent = code === 'too-many-requests' ? 'Unknown' : name
-      expect(await failureOfPut(member, new MetastoreError(code))).toEqual({
-        code: status[statusNumbers[sent]],
-        message,
+      member.store.failure = new MetastoreError(code)
+      // A read, because writes never get some of these statuses: see write-retries.test.ts.
+      expect(await member.client.unary(KvService.range, RangeRequest.create())).toEqual({
+        failure: { code: status[statusNumbers[sent]], message },
       })
     }
   })

@@ -72,3 +72,25 @@ test('a single member handles its own requests', async () => {
   await group.close()
   expect(await codeOf(new SimulatedClock(), node.forwardToLeader(request))).toBe('server-stopped')
 })
+
+test('a write that a lost leader may have received does not fail with no-leader', async () => {
+  const group = await RaftGroup.start()
+  const { id, node } = await group.leader()
+  const [follower, other] = group.followers()
+  if (follower === undefined || other === undefined) throw new Error('two followers expected')
+  const forward = () => follower.node.forwardToLeader(request, { isWrite: true, timeoutMs: 5000 })
+  let received = 0
+  node.onForwardedRequest(async () => {
+    received++
+    // The error that the peer transport reports when the connection breaks before the response.
+    throw new MetastoreError('no-leader')
+  })
+  const sent = forward().catch((error: MetastoreError) => error.code)
+  await group.clock.advance(10)
+  expect(received).toBe(1)
+  await group.kill(id)
+  await group.kill(other.id)
+  expect(await group.clock.complete(sent)).toBe('leader-failed')
+  expect(await codeOf(group.clock, forward())).toBe('no-leader')
+  await group.close()
+})
