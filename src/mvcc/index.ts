@@ -27,6 +27,7 @@ export {
   downgradeTarget,
   firstVersion,
   kindOf,
+  namedGrantsVersion,
   type Release,
   thisRelease,
 } from './release.js'

@@ -439,7 +439,9 @@ export class KeyValueState implements History, SweepTarget {
     const stage = this.#stage
     const { leases, alarms, auth } = this
     const write = new WriteTransaction(this.#writeParts, readable.revision, isAwaited)
-    return { stage, leases, alarms, auth, index, write, readable, quota: readable.quota }
+    const { quota } = readable
+    const requiredVersion = this.#requiredVersion
+    return { stage, leases, alarms, auth, index, write, readable, quota, requiredVersion }
   }
 
   #applied(

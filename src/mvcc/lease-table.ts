@@ -9,6 +9,11 @@ export interface Lease {
    * checkpoint.
    */
   readonly remainingSeconds: number | undefined
+  /**
+   * The log index of the grant, which tells it from other grants of the same id. Undefined if the state did not yet
+   * require `namedGrantsVersion` then, or if the lease comes from a backup.
+   */
+  readonly grantIndex?: number | undefined
 }
 
 /** Called for each change of a lease. The leader uses it to keep the deadlines. */
@@ -83,18 +88,25 @@ export class LeaseTable {
   }
 }
 
-/** The value of a lease's row: the granted seconds, and those that were left at a checkpoint if there was one. */
-export function encodeLease({ ttlSeconds, remainingSeconds }: Lease): Buffer {
-  const bytes = Buffer.allocUnsafe(remainingSeconds === undefined ? 8 : 16)
+/**
+ * The value of a lease's row: the granted seconds, the seconds left at a checkpoint (0: none), and the grant index.
+ * Absent fields at the end are omitted, so a lease without a grant index has the row that version 0.1.0 writes.
+ */
+export function encodeLease({ ttlSeconds, remainingSeconds, grantIndex }: Lease): Buffer {
+  const length = grantIndex !== undefined ? 24 : remainingSeconds !== undefined ? 16 : 8
+  const bytes = Buffer.allocUnsafe(length)
   bytes.writeDoubleLE(ttlSeconds, 0)
-  if (remainingSeconds !== undefined) bytes.writeDoubleLE(remainingSeconds, 8)
+  if (length >= 16) bytes.writeDoubleLE(remainingSeconds ?? 0, 8)
+  if (grantIndex !== undefined) bytes.writeDoubleLE(grantIndex, 16)
   return bytes
 }
 
 export function decodeLease(id: bigint, bytes: Buffer): Lease {
+  const remainingSeconds = bytes.length < 16 ? 0 : bytes.readDoubleLE(8)
   return {
     id,
     ttlSeconds: bytes.readDoubleLE(0),
-    remainingSeconds: bytes.length < 16 ? undefined : bytes.readDoubleLE(8),
+    remainingSeconds: remainingSeconds === 0 ? undefined : remainingSeconds,
+    grantIndex: bytes.length < 24 ? undefined : bytes.readDoubleLE(16),
   }
 }

@@ -16,6 +16,7 @@ import {
 import { Applier, Membership } from './applier.js'
 import { type BootstrappedNode, bootstrap } from './bootstrap.js'
 import { ForwardedProposals } from './forwarded-proposals.js'
+import { LeaderHealth } from './leader-health.js'
 import { LeaderRequests, type RequestHandler } from './leader-requests.js'
 import { Elections, LeaderConditions, type RoleListener, RoleListeners } from './leadership.js'
 import { LogCompactor } from './log-compactor.js'
@@ -163,6 +164,11 @@ export class RaftNode {
     return this.stopped ? 0 : this.raft.term
   }
 
+  /** A clock that stops while this member leads but cannot serve linearizable requests. */
+  get servingClock(): Clock {
+    return this.components.health.clock
+  }
+
   /** The index of the last entry in this member's log, whether it is committed or not. */
   get lastIndex(): number {
     return this.raft.logStatus.lastIndex
@@ -268,6 +274,7 @@ export class RaftNode {
     this.components.reads.expire(nowMs)
     this.raft.tick()
     this.components.elections.tick()
+    this.components.health.tick()
     this.components.snapshotSender.tick(nowMs)
     this.components.snapshotReceiver.tick(nowMs)
     this.components.conditions.check()
@@ -383,6 +390,7 @@ class NodeComponents {
   readonly roles = new RoleListeners()
   readonly conditions: LeaderConditions
   readonly elections: Elections
+  readonly health: LeaderHealth
   readonly leaderRequests: LeaderRequests
   readonly snapshotSender: SnapshotSender
   readonly snapshotReceiver: SnapshotReceiver
@@ -411,18 +419,20 @@ class NodeComponents {
     this.applier = this.createApplier(common)
     const { proposals, reads, roles, conditions, snapshotSender, snapshotReceiver, applier } = this
     const forwardedReads = new ForwardedReads(common)
+    const handOver = () => void this.elections.tryTransfer()
+    this.health = new LeaderHealth({ ...common, onDiskStalled: handOver })
     this.loop = new ReadyLoop({
       ...{ ...common, proposals, reads, forwardedReads, roles, conditions },
       ...{ snapshotSender, snapshotReceiver, applier },
       onSnapshotInstalled: (snapshot) => this.snapshotInstalled(snapshot),
       onLogReplaced: () => this.membership.snapshotInstalled(),
-      onOutOfSpace: () => void this.elections.tryTransfer(),
+      onOutOfSpace: handOver,
     })
     this.elections = new Elections({ ...common, conditions, onWork: () => this.loop.schedule() })
     this.leaderRequests = new LeaderRequests({ ...common, conditions, retryMs: settings.tickMs })
     const forwardedProposals = new ForwardedProposals(common)
     this.dispatcher = new MessageDispatcher({
-      ...{ ...common, proposals, forwardedProposals, reads, forwardedReads },
+      ...{ ...common, proposals, forwardedProposals, reads, forwardedReads, health: this.health },
     })
   }
 
@@ -505,6 +515,7 @@ interface MessageDispatcherOptions {
   readonly forwardedProposals: ForwardedProposals
   readonly reads: LinearizableReads
   readonly forwardedReads: ForwardedReads
+  readonly health: LeaderHealth
   readonly limits: ProposalLimits
   readonly onDropped: RaftNodeOptions['onDropped']
 }
@@ -555,9 +566,10 @@ class MessageDispatcher {
   /** Returns why the message is invalid, or undefined. */
   private handleRaftMessage(message: Message): string | undefined {
     if (message.type === 'snapshot-request') return 'it came without its snapshot'
-    const { raft, limits } = this.options
+    const { raft, limits, health } = this.options
     const problem = raft.validate(message)
     if (problem !== undefined) return problem
+    if (message.type === 'heartbeat-response') health.heartbeatAnswered(message.from)
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     if (!hasEntries || !isApplyingBehind(raft.logStatus, limits)) raft.step(message)
     return undefined

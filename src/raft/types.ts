@@ -173,6 +173,8 @@ export type ChangeResult =
 export type TransferResult = 'started' | 'done' | 'not-leader' | 'not-voter'
 
 export interface LogStatus {
+  /** The last index that is durable on this member. */
+  readonly stable: number
   readonly commit: number
   /** The last index that the driver has reported as applied. */
   readonly applied: number
@@ -181,7 +183,7 @@ export interface LogStatus {
   readonly unappliedBytes: number
 }
 
-export interface BasicStatus extends LogStatus {
+export interface BasicStatus extends Omit<LogStatus, 'stable'> {
   readonly id: MemberId
   readonly term: number
   readonly leaderId: MemberId

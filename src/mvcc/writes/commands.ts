@@ -15,6 +15,7 @@ import {
   type DeleteRangeRequest,
   DeleteRangeResponse,
   type Event,
+  type ExpiredGrant,
   type GrantToken,
   GrantTokenResponse,
   type LeaseCheckpointRequest,
@@ -43,7 +44,7 @@ import { encodeLease, type LeaseTable } from '../lease-table.js'
 import { changeMembers, publishMember } from '../member-record.js'
 import type { Readable } from '../reads/range.js'
 import { Refusal } from '../refusal.js'
-import { clusterVersion } from '../release.js'
+import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
 import { costOf, storedBytes } from '../space.js'
 import type { Steps } from '../steps.js'
@@ -82,6 +83,8 @@ export interface CommandContext {
   readonly readable: Readable
   /** 0 bytes: there is no limit. */
   readonly quota: SetQuota
+  /** The oldest version that understands the state, this command included. The same on all members. */
+  readonly requiredVersion: string
 }
 
 export interface CommandResult {
@@ -113,7 +116,7 @@ export function* applyCommand(context: CommandContext, command: Command): Steps<
     return { response: yield* deleteRange(context, command.deleteRange) }
   }
   if (command.leaseRevoke !== undefined) {
-    return { response: yield* revoke(context, command.leaseRevoke) }
+    return { response: yield* revoke(context, command.leaseRevoke, command.header?.expiredGrant) }
   }
   return applyAtOnce(context, command)
 }
@@ -184,7 +187,11 @@ function* deleteRange(
 
 function grant(context: CommandContext, request: LeaseGrantRequest): LeaseGrantResponse {
   if (context.leases.get(request.id) !== undefined) throw new Refusal('lease-exists')
-  const lease = { id: request.id, ttlSeconds: request.ttl, remainingSeconds: undefined }
+  // Before that version, older members may apply this entry too, and all members must write the same row.
+  const grantIndex = isOlder(context.requiredVersion, namedGrantsVersion)
+    ? undefined
+    : context.index
+  const lease = { id: request.id, ttlSeconds: request.ttl, remainingSeconds: undefined, grantIndex }
   context.stage.set(leaseRow(request.id), encodeLease(lease))
   context.leases.grant(lease)
   return LeaseGrantResponse.create({
@@ -203,7 +210,7 @@ function checkpoint(
     const known = context.leases.get(id)
     if (known === undefined) continue
     const remainingSeconds = remainingTtl > 0 ? remainingTtl : undefined
-    const lease = { id, ttlSeconds: known.ttlSeconds, remainingSeconds }
+    const lease = { ...known, remainingSeconds }
     context.stage.set(leaseRow(id), encodeLease(lease))
     context.leases.checkpoint(lease)
   }
@@ -211,8 +218,14 @@ function checkpoint(
 }
 
 /** Deletes the lease and, in the order of keys and in one revision, its keys. */
-function* revoke(context: CommandContext, request: LeaseRevokeRequest): Steps<LeaseRevokeResponse> {
-  context.leases.require(request.id)
+function* revoke(
+  context: CommandContext,
+  request: LeaseRevokeRequest,
+  expired: ExpiredGrant | undefined,
+): Steps<LeaseRevokeResponse> {
+  const { grantIndex = 0 } = context.leases.require(request.id)
+  if (expired !== undefined && expired.grantIndex !== grantIndex)
+    throw new Refusal('lease-not-found')
   yield* context.write.deleteKeys(context.write.index.attached.of(request.id))
   context.stage.delete(leaseRow(request.id))
   context.leases.remove(request.id)

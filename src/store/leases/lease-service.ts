@@ -34,6 +34,7 @@ import type { Proposer } from '../proposer.js'
 import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 import type { Pace } from './due-batches.js'
+import { expireLeases } from './expire-leases.js'
 import { type LeaseRemainder, Lessor } from './lessor.js'
 
 /** The largest time to live a lease can be granted (seconds), as etcd bounds it. */
@@ -248,8 +249,9 @@ export function startLeases(options: LeasesOptions): LeaseService {
   let term = 0
   const lessor = new Lessor({
     clock,
-    leaseClock: options.leaseClock,
-    expire: (ids) => revokeExpired(proposer, ids, term),
+    // Leases are not charged for time in which this leader could not have renewed them.
+    leaseClock: options.leaseClock ?? node.servingClock,
+    expire: (ids) => expireLeases({ proposer, state }, ids, term),
     pace: expiryPace,
     checkpoint: (remainders) => proposeCheckpoints(proposer, remainders, term),
     checkpoints: options.leaseCheckpoints === true,
@@ -281,24 +283,6 @@ export function startLeases(options: LeasesOptions): LeaseService {
  */
 function isExpected(error: unknown): boolean {
   return hasCode(error, 'not-leader', 'leader-changed', 'leader-failed', 'cluster-corrupt')
-}
-
-/** A client may have revoked a lease meanwhile, so `lease-not-found` is no failure. */
-async function revokeExpired(
-  proposer: Proposer,
-  ids: readonly bigint[],
-  term: number,
-): Promise<void> {
-  const outcomes = await Promise.allSettled(
-    ids.map((id) =>
-      proposer.propose({ leaseRevoke: LeaseRevokeRequest.create({ id }) }, { onlyInTerm: term }),
-    ),
-  )
-  for (const outcome of outcomes) {
-    if (outcome.status === 'fulfilled') continue
-    const { reason } = outcome
-    if (!hasCode(reason, 'lease-not-found')) throw reason
-  }
 }
 
 async function proposeCheckpoints(

@@ -110,7 +110,7 @@ export class Lessor {
     const lease = this.leases.get(id)
     if (lease === undefined) return
     lease.remainingSeconds = remainingSeconds
-    this.checkpoints.changed(lease)
+    this.checkpoints.applied(lease)
   }
 
   /** Called on every member when a revocation is applied. Ignores unknown ids. */
@@ -413,6 +413,19 @@ class LeaseCheckpoints {
     this.leave(lease)
     const entry = this.enter(lease)
     if (entry !== undefined) this.due.add(entry, entry.dueMs)
+  }
+
+  /**
+   * A checkpoint names only an id. One that this leader did not propose for this lease was meant for
+   * an earlier grant of the id, and is deleted: the next leader would give the lease that time.
+   */
+  applied(lease: TimedLease): void {
+    this.changed(lease)
+    if (!this.leading || lease.remainingSeconds === undefined || this.unconfirmed.has(lease)) return
+    // Not while the entry is being applied.
+    this.options.paceClock.schedule(0, () => {
+      if (this.leading) this.clear(lease).catch((error: unknown) => this.options.onError?.(error))
+    })
   }
 
   gone(lease: TimedLease): void {

@@ -30,6 +30,7 @@ export interface CommandHeader {
   requiredVersion: string
   allRights: boolean
   keepsTopics: boolean
+  expiredGrant: ExpiredGrant | undefined
 }
 
 export const CommandHeader: MessageCodec<CommandHeader> = {
@@ -40,6 +41,7 @@ export const CommandHeader: MessageCodec<CommandHeader> = {
     requiredVersion: init.requiredVersion ?? '',
     allRights: init.allRights ?? false,
     keepsTopics: init.keepsTopics ?? false,
+    expiredGrant: init.expiredGrant,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -57,6 +59,7 @@ function readCommandHeader(reader: Reader): CommandHeader {
   let requiredVersion = ''
   let allRights = false
   let keepsTopics = false
+  let expiredGrant: ExpiredGrant | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -75,6 +78,13 @@ function readCommandHeader(reader: Reader): CommandHeader {
       case 40:
         keepsTopics = reader.bool()
         break
+      case 50: {
+        const outer = reader.enter()
+        reader.once(expiredGrant)
+        expiredGrant = readExpiredGrant(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -85,15 +95,61 @@ function readCommandHeader(reader: Reader): CommandHeader {
     requiredVersion,
     allRights,
     keepsTopics,
+    expiredGrant,
   }
 }
 
 function writeCommandHeader(message: CommandHeader, writer: Writer): void {
+  if (message.expiredGrant !== undefined) {
+    const mark = writer.mark()
+    writeExpiredGrant(message.expiredGrant, writer)
+    writer.message(50, mark)
+  }
   if (message.keepsTopics) writer.bool(40, message.keepsTopics)
   if (message.allRights) writer.bool(32, message.allRights)
   if (message.requiredVersion !== '') writer.string(26, message.requiredVersion)
   if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
   if (message.user !== '') writer.string(10, message.user)
+}
+
+export interface ExpiredGrant {
+  grantIndex: number
+}
+
+export const ExpiredGrant: MessageCodec<ExpiredGrant> = {
+  name: 'metastore.v1.ExpiredGrant',
+  create: (init = {}) => ({
+    grantIndex: init.grantIndex ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeExpiredGrant(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readExpiredGrant(new Reader(bytes)),
+  read: readExpiredGrant,
+  write: writeExpiredGrant,
+}
+
+function readExpiredGrant(reader: Reader): ExpiredGrant {
+  let grantIndex = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        grantIndex = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    grantIndex,
+  }
+}
+
+function writeExpiredGrant(message: ExpiredGrant, writer: Writer): void {
+  if (message.grantIndex !== 0) writer.uint64(8, message.grantIndex)
 }
 
 export interface PublishMember {
