@@ -125,6 +125,11 @@ export class Bootstrap {
         '--initial-cluster has no effect: there is data, and it says who founded the cluster',
       )
     }
+    if (directory?.hasFragileLock) {
+      logger.warn(
+        'the data directory has only a POSIX record lock here; do not copy it or open it again from this process',
+      )
+    }
     return directory
   }
 

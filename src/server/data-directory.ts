@@ -1,6 +1,5 @@
 import { access, constants, readFile } from 'node:fs/promises'
 import { dirname, isAbsolute, join, relative, sep } from 'node:path'
-import { ClassicLevel } from 'classic-level'
 import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
@@ -8,6 +7,7 @@ import { toHexId } from '../base/ids.js'
 import { isError } from '../base/realm.js'
 import type { IndexFolder } from '../mvcc/index.js'
 import type { NodeStorage } from '../node/index.js'
+import { DirectoryLock, lockFolderName } from './directory-lock.js'
 
 export interface DataDirectoryOptions {
   /** Absolute. */
@@ -18,9 +18,8 @@ export interface DataDirectoryOptions {
   readonly configured: ConfiguredIdentity
 }
 
+const inUse = 'is in use by another process'
 const logFolders = ['log', 'snapshots'] as const
-/** The folder with the lock of a directory. */
-const lockFolderName = 'lock'
 /** The folder with certificates that the member has made by itself. It may be there before the data is. */
 export const tlsFolderName = 'tls'
 /** The file that says to which member a directory belongs. */
@@ -36,16 +35,6 @@ const discardedName = 'discarded'
 const namesInNewDirectory: readonly string[] = [
   ...[lockFolderName, newRecordFileName, tlsFolderName, 'lost+found'],
 ]
-/** LevelDB reports errors of the operating system by their text, without their code. */
-const codesByText = [
-  ['Permission denied', 'EACCES'],
-  ['Read-only file system', 'EROFS'],
-  ['No space left on device', 'ENOSPC'],
-  ['Not a directory', 'ENOTDIR'],
-  ['Access is denied', 'EACCES'],
-  ['The media is write protected', 'EROFS'],
-  ['not enough space on the disk', 'ENOSPC'],
-] as const
 
 /**
  * The directory with the data of a member, locked by one process at a time. It contains `member.json` (the identity of
@@ -116,9 +105,9 @@ export class DataDirectory {
   static async discard(options: DataDirectoryOptions): Promise<void> {
     for (const spec of directorySpecs(options)) {
       await withReason(spec, async () => {
-        const lock = await DirectoryLock.acquire(join(spec.path, lockFolderName))
-        if (lock === undefined) throw unusable(spec, 'is in use by another process')
+        const lock = await lockDirectory(spec)
         try {
+          await lockRecord(spec, lock)
           await (await files.open(join(spec.path, discardedName), 'create')).close()
           await files.syncDirectory(spec.path)
           await removeDiscarded(spec.path)
@@ -127,6 +116,11 @@ export class DataDirectory {
         }
       })
     }
+  }
+
+  /** See {@link DirectoryLock.isFragile}. */
+  get hasFragileLock(): boolean {
+    return this.#locks.some((lock) => lock.isFragile)
   }
 
   /** Idempotent. */
@@ -234,19 +228,29 @@ async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | u
 async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
   return withReason(spec, async () => {
     await makeSyncedDirectory(spec.path)
-    const lock = await DirectoryLock.acquire(join(spec.path, lockFolderName))
-    if (lock === undefined) throw unusable(spec, 'is in use by another process')
+    const lock = await lockDirectory(spec)
     try {
       await removeDiscarded(spec.path)
       // Another process may have created the directory before it gave the lock back.
       const found = await inspectDirectory(spec)
       if (found === undefined) await createContents(spec)
+      await lockRecord(spec, lock)
       return { lock, identity: found ?? spec.configured.identity }
     } catch (error) {
       await lock.close()
       throw error
     }
   })
+}
+
+async function lockDirectory(spec: DirectorySpec): Promise<DirectoryLock> {
+  const lock = await DirectoryLock.acquire(spec.path)
+  if (lock === undefined) throw unusable(spec, inUse)
+  return lock
+}
+
+async function lockRecord(spec: DirectorySpec, lock: DirectoryLock): Promise<void> {
+  if (!(await lock.extendTo(join(spec.path, recordFileName)))) throw unusable(spec, inUse)
 }
 
 /** The file that says so goes last. */
@@ -342,43 +346,6 @@ function codeOf(error: unknown): unknown {
 
 function unusable(spec: DirectorySpec, problem: string, cause?: unknown): MetastoreError {
   return directoryError(`${spec.role} ${spec.path}: ${problem}`, cause)
-}
-
-/**
- * Allows one user of a directory at a time, also within one process. It is the lock of an empty LevelDB database, which
- * the operating system releases when the process ends, even after a crash.
- */
-class DirectoryLock {
-  readonly #database: ClassicLevel
-  #closing: Promise<void> | undefined
-
-  private constructor(database: ClassicLevel) {
-    this.#database = database
-  }
-
-  /** Answers undefined when the lock is taken. Rejects with the `code` of the operating system where it is known. */
-  static async acquire(folder: string): Promise<DirectoryLock | undefined> {
-    const database = new ClassicLevel(folder, { cacheSize: 0, writeBufferSize: 65_536 })
-    try {
-      await database.open()
-      return new DirectoryLock(database)
-    } catch (error) {
-      const cause = isError(error) ? error.cause : undefined
-      if (isError(cause) && 'code' in cause && cause.code === 'LEVEL_LOCKED') return undefined
-      throw withCode(new Error(messageOf(cause ?? error), { cause: error }))
-    }
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    this.#closing ??= this.#database.close()
-    return this.#closing
-  }
-}
-
-function withCode(error: Error): Error {
-  const known = codesByText.find(([text]) => error.message.includes(text))
-  return known === undefined ? error : Object.assign(error, { code: known[1] })
 }
 
 /** The format of data directories that this version writes. Older formats are read, newer ones are refused. */

@@ -37,6 +37,7 @@ test.each([
   ['deno', ['run', ...['read', 'write', 'net', 'env', 'sys', 'ffi'].map((to) => `--allow-${to}`)]],
 ])('the library works under %s', async (name, args) => {
   expect(await project.run(join(runtimeBin(name), name), ...args, 'embed.mjs')).toBe('ok\n')
+  expect(await project.run(join(runtimeBin(name), name), ...args, 'lock.mjs')).toBe('ok\n')
 })
 
 test('the client entry loads no library', async () => {
