@@ -17,9 +17,10 @@ export type Interceptor = (
 export interface MethodInterceptor {
   /**
    * Runs before the handler: of a unary call when the request is there, of a stream before the first request. An
-   * error that it throws becomes the call's status, and the handler does not run.
+   * error that it throws becomes the call's status, and the handler does not run. If it returns a promise, later
+   * interceptors and the handler wait for it.
    */
-  onCall?(context: CallContext): void
+  onCall?(context: CallContext): void | Promise<void>
   /**
    * Runs for each request after {@link onCall} and before the handler gets the request. An error that it throws ends
    * the call and becomes its status.

@@ -14,7 +14,7 @@ import {
   statusCodes,
 } from './call-context.js'
 import type { CallCounts } from './call-counts.js'
-import type { Intercepted } from './interceptor.js'
+import type { Intercepted, MethodInterceptor } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
 
 /** What a host does for one call: it reads and writes the call's messages. */
@@ -207,12 +207,19 @@ export class UnaryCall extends ServerCall {
     if (!this.#handlerStarted) this.#fail(reason)
   }
 
-  #runHandler(request: unknown): void {
+  /** `waitedFor`: the index of the interceptor whose `onCall` has just resolved. */
+  #runHandler(request: unknown, waitedFor = -1): void {
     this.#handlerStarted = true
     try {
+      if (waitedFor >= 0 && this.aborted) throw this.reason
       const { interceptors, unary } = this.#route
-      for (const interceptor of interceptors) {
-        interceptor.onCall?.(this)
+      for (let at = Math.max(waitedFor, 0); at < interceptors.length; at++) {
+        const interceptor = interceptors[at] as MethodInterceptor
+        const waiting = at === waitedFor ? undefined : interceptor.onCall?.(this)
+        if (waiting !== undefined && isPromise(waiting)) {
+          this.#resumeAfter(waiting, request, at)
+          return
+        }
         interceptor.onRequest?.(request, this)
       }
       const response = unary(request, this)
@@ -221,6 +228,13 @@ export class UnaryCall extends ServerCall {
     } catch (thrown) {
       this.#fail(thrown)
     }
+  }
+
+  #resumeAfter(waiting: Promise<unknown>, request: unknown, at: number): void {
+    waiting.then(
+      () => this.#runHandler(request, at),
+      (thrown) => this.#fail(thrown),
+    )
   }
 
   /** Uses `then` because awaiting the promise would cost each call more. */
@@ -342,7 +356,12 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   async #runHandler(): Promise<void> {
     try {
       const { interceptors, stream } = this.#route
-      for (const interceptor of interceptors) interceptor.onCall?.(this)
+      for (const interceptor of interceptors) {
+        const waiting = interceptor.onCall?.(this)
+        if (!isPromise(waiting)) continue
+        await waiting
+        if (this.aborted) throw this.reason
+      }
       await stream(this.#requests, this, this)
       this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : success)
     } catch (thrown) {

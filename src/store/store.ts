@@ -96,6 +96,15 @@ export interface Auth {
    * when the caller needs a right.
    */
   identify(credentials: () => Credentials): Caller
+  /**
+   * If the caller's token was issued after the last entry that this member applied, returns a promise that resolves when the
+   * member has caught up, or has failed to within the timeout of a linearizable read. Identify the caller again then.
+   */
+  catchUp(
+    caller: Caller,
+    token: () => string | undefined,
+    options: Pick<CallOptions, 'signal'>,
+  ): Promise<void> | undefined
   /** @throws MetastoreError unless the caller has the right, for example to be some user, or to have the role root */
   require(right: Right, options: CallOptions | undefined): void
 }

@@ -70,6 +70,7 @@ export class FakeStore implements Store {
   /** Everybody may do everything. */
   readonly auth: Store['auth'] = {
     identify: () => anonymous,
+    catchUp: () => undefined,
     require: () => {},
     change: (request, options) =>
       this.#answer('auth.change', request, options, ChangeAuthResponse.create({ header })),

@@ -43,6 +43,26 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     })
   }
 
+  test('wait for one that returns a promise, and stop if it rejects', async () => {
+    const waiting: Interceptor = () => ({
+      async onCall() {
+        await Promise.resolve()
+        if (log.includes('handler: first')) throw new MetastoreError('permission-denied')
+        log.push('waited')
+      },
+    })
+    await serveWith(waiting, logging('next'))
+    expect(await running.client.unary(askPath, 'first')).toBe('first')
+    await expect(running.client.unary(askPath, 'second')).rejects.toThrow()
+    expect(log).toEqual([
+      'waited',
+      'next: call with token undefined',
+      'next: first',
+      'handler: first',
+      'next: ended with 0',
+    ])
+  })
+
   test('run before the handler of a unary call, one after the other', async () => {
     await serveWith(logging('outer'), logging('inner'))
     expect(await running.client.unary(askPath, 'hello')).toBe('hello')

@@ -22,7 +22,7 @@ import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { Auth, CallOptions, Credentials } from '../store.js'
 import type { JsonWebTokens } from './json-web-tokens.js'
 import type { Passwords } from './passwords.js'
-import { randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
+import { logIndexOf, randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
 
 export interface AuthServiceParts {
   readonly state: ReplicatedState
@@ -60,6 +60,28 @@ export class AuthService implements Auth, AuthListener {
     if (token !== undefined) return this.#callerWith(token)
     if (!commonName) return anonymous
     return { ...anonymous, user: commonName, refresh: () => this.identify(credentials) }
+  }
+
+  catchUp(
+    caller: Caller,
+    token: () => string | undefined,
+    { signal }: Pick<CallOptions, 'signal'>,
+  ): Promise<void> | undefined {
+    const isAhead =
+      caller.user === undefined
+        ? this.#isAhead(token())
+        : (caller.authRevision ?? 0) > this.#table.revision
+    // After a failure the request is handled with what this member knows.
+    return isAhead ? this.#parts.node.readIndex({ signal }).catch(() => {}) : undefined
+  }
+
+  /** For a token that identified nobody, possibly because this member has yet to enable authentication. */
+  #isAhead(token: string | undefined): boolean {
+    if (token === undefined) return false
+    const { jsonWebTokens, state } = this.#parts
+    if (jsonWebTokens === undefined) return logIndexOf(token) > state.appliedIndex
+    if (this.#table.isEnabled) return false
+    return (jsonWebTokens.read(token)?.authRevision ?? 0) >= this.#table.revision
   }
 
   #callerWith(token: string): Caller {

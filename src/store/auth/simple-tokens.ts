@@ -12,6 +12,11 @@ export function randomTokenPrefix(random: Random): string {
   return Array.from({ length: prefixLength }, () => letters[random.below(letters.length)]).join('')
 }
 
+/** The index of the log entry that issued a token; 0 for a malformed one. */
+export function logIndexOf(token: string): number {
+  return Number(/^[A-Za-z]+\.(\d{1,16})$/.exec(token)?.[1] ?? 0)
+}
+
 /** A token whose time begins anew moves to the end of all tokens, which is not worth it for less than this part. */
 const leastUsedPart = 0.01
 
