@@ -59,6 +59,6 @@ function credentialsOf(context: CallContext): Credentials {
   const token =
     context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /, '')
   if (token !== undefined) return { token }
-  const name = context.peer.certificate?.subject.CN
+  const name = context.peer.certificate?.subject?.CN
   return { token, commonName: typeof name === 'string' ? name : undefined }
 }

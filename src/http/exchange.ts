@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import { emptyBuffer } from '../base/bytes.js'
+import { containErrors } from '../base/contain-errors.js'
 import {
   errorCodes,
   type Http2Stream,
@@ -83,6 +84,14 @@ export class Http2Exchange extends Exchange implements StreamListener {
     stream.listener = this
     // Who reads the body hears of its end in the middle by `onLost`.
     this.body.on('error', () => {})
+  }
+
+  /** Makes an exception in a listener of the body reset this stream only. */
+  containErrors(onInternalError: (error: unknown) => void): void {
+    containErrors(this.body, (thrown) => {
+      onInternalError(thrown)
+      this.abort()
+    })
   }
 
   get method(): string {

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
+import { containErrors } from '../base/contain-errors.js'
 import { SocketPeer } from '../rpc/call-context.js'
 import { Exchange, type Fields } from './exchange.js'
 
@@ -17,7 +18,11 @@ export class Http1Server {
   readonly #peers = new WeakMap<Socket, SocketPeer>()
   #isDraining = false
 
-  constructor(onExchange: (exchange: Exchange) => void) {
+  /** `onInternalError` receives what is thrown while a request is handled; its connection is closed. */
+  constructor(
+    onExchange: (exchange: Exchange) => unknown,
+    onInternalError: (error: unknown) => void,
+  ) {
     this.#server = createServer(
       {
         headersTimeout: headersTimeoutMs,
@@ -29,7 +34,16 @@ export class Http1Server {
       },
       (request, response) => {
         if (this.#isDraining) response.shouldKeepAlive = false
-        onExchange(new Http1Exchange(request, response, this.#peerOf(request.socket)))
+        const { socket } = request
+        const onThrown = (thrown: unknown) => {
+          socket.destroy()
+          onInternalError(thrown)
+        }
+        containErrors(request, onThrown)
+        containErrors(response, onThrown)
+        const serve = async () =>
+          onExchange(new Http1Exchange(request, response, this.#peerOf(socket)))
+        serve().catch(onThrown)
       },
     )
     // Node begins to look for slow clients when a server listens. This one never does.
@@ -66,8 +80,6 @@ class Http1Exchange extends Exchange {
     this.#request = request
     this.#response = response
     this.peer = peer
-    request.on('error', () => {})
-    response.on('error', () => {})
     response.once('close', () => {
       if (!response.writableFinished) this.listener.onLost()
     })

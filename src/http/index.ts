@@ -27,12 +27,19 @@ export class WebServer implements WebHandler {
   }
 
   accept(socket: Socket): void {
-    this.#use(({ http1 }) => http1.accept(socket))
+    this.#use(
+      ({ http1 }) => http1.accept(socket),
+      () => socket.destroy(),
+    )
   }
 
   serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void {
     const exchange = new Http2Exchange(stream, headers, peer)
-    this.#use(({ site }) => site.serve(exchange))
+    exchange.containErrors(this.#onInternalError)
+    this.#use(
+      ({ site }) => site.serve(exchange),
+      () => exchange.abort(),
+    )
   }
 
   drain(): void {
@@ -40,11 +47,24 @@ export class WebServer implements WebHandler {
     if (this.#loading !== undefined) this.#use(({ http1 }) => http1.drain())
   }
 
-  #use(answer: (loaded: Loaded) => unknown): void {
-    this.#loading ??= this.#load()
-    this.#loading.then(answer).catch((error: unknown) => {
-      this.#options.logger.error('cannot serve HTTP', { error })
+  /** `abort` frees the connection or stream if it cannot be served. */
+  #use(answer: (loaded: Loaded) => unknown, abort?: () => void): void {
+    this.#loading ??= this.#load().catch((error: unknown) => {
+      // The cause may be temporary, so the next request tries again.
+      this.#loading = undefined
+      throw error
     })
+    this.#loading
+      .then(answer)
+      .catch((error: unknown) => {
+        this.#onInternalError(error)
+        abort?.()
+      })
+      .catch(this.#onInternalError)
+  }
+
+  readonly #onInternalError = (error: unknown): void => {
+    this.#options.logger.error('cannot serve HTTP', { error })
   }
 
   async #load(): Promise<Loaded> {
@@ -53,7 +73,7 @@ export class WebServer implements WebHandler {
       import('./http1.js'),
     ])
     const site = new Site(this.#options, this.#calls)
-    const http1 = new Http1Server((exchange) => site.serve(exchange))
+    const http1 = new Http1Server((exchange) => site.serve(exchange), this.#onInternalError)
     if (this.#isDraining) http1.drain()
     return { site, http1 }
   }

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { Clock } from '../base/clock.js'
-import { MetastoreError } from '../base/errors.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
 import { type CallStatus, statusCodes } from '../rpc/call-context.js'
 import { type ClientCallListener, ClientConnection } from '../rpc/client-connection.js'
 import { PeerCluster, PeerClusterRequest } from '../wire/index.js'
@@ -42,9 +42,16 @@ export function describeCluster(
       },
       onDrain: () => {},
       onEnd: ({ code, message }: CallStatus) => {
-        const bytes = answer
-        if (code !== statusCodes.ok || bytes === undefined) fail(message)
-        else finish(() => resolve(PeerCluster.decode(bytes)))
+        if (code !== statusCodes.ok || answer === undefined) {
+          fail(message)
+          return
+        }
+        try {
+          const cluster = PeerCluster.decode(answer)
+          finish(() => resolve(cluster))
+        } catch (error) {
+          fail(`malformed response: ${messageOf(error)}`)
+        }
       },
     }
     const connection = new ClientConnection({
@@ -52,6 +59,7 @@ export function describeCluster(
       tls: address.isSecure ? tls() : undefined,
       ...{ clock, maxReceiveBytes, pingIntervalMs: timeoutMs },
       onLost: fail,
+      onInternalError: (error) => fail(messageOf(error)),
     })
     const timer = clock.schedule(timeoutMs, () => fail('no answer in time'))
     const call = connection.call(PeerService.describe.path, {}, listener)

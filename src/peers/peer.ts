@@ -1,7 +1,7 @@
 import { type CancelSignal, readCanceledError } from '../base/cancel-signal.js'
 import type { Timer } from '../base/clock.js'
 import { type ErrorCode, errorCatalogue } from '../base/error-catalogue.js'
-import { MetastoreError } from '../base/errors.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../base/logger.js'
 import type { PeerMessage } from '../node/index.js'
@@ -151,7 +151,7 @@ export class Peer {
   }
 
   #connect(): void {
-    const { clock, pingIntervalMs, maxMessageBytes, connectTimeoutMs } = this.#settings
+    const { clock, connectTimeoutMs } = this.#settings
     const address = this.#addresses[this.#failedAttempts % Math.max(this.#addresses.length, 1)]
     if (address === undefined) {
       this.#failed('no address is known')
@@ -163,6 +163,15 @@ export class Peer {
       this.#failed('no answer in time')
       this.isLate = true
     })
+    try {
+      this.#open(address)
+    } catch (error) {
+      this.#failed(messageOf(error))
+    }
+  }
+
+  #open(address: PeerAddress): void {
+    const { clock, pingIntervalMs, maxMessageBytes } = this.#settings
     this.#connection = new ClientConnection({
       ...address,
       tls: address.isSecure ? this.#settings.tls() : undefined,
@@ -171,6 +180,8 @@ export class Peer {
       onPong: (durationMs) => this.#settings.onRoundTrip(this.id, durationMs),
       maxReceiveBytes: maxMessageBytes,
       onLost: (reason) => this.#failed(reason),
+      onInternalError: (error) =>
+        this.#logger.error('an internal error closed the connection to a peer', { error }),
     })
     this.#connection.unref()
     for (const stream of [this.#controlStream, this.#dataStream]) {

@@ -48,6 +48,7 @@ export class OutgoingSnapshot implements ClientCallListener {
       pingIntervalMs,
       maxReceiveBytes: maxMessageBytes,
       onLost: (reason) => this.#lost(reason),
+      onInternalError: (error) => this.#fail(error),
     })
     const { path } = PeerService.sendSnapshot
     this.#call = this.#connection.call(path, callMetadata(settings, to), this)

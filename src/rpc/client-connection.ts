@@ -1,5 +1,6 @@
 // Must be evaluated before node:http2, which would otherwise capture fake timers.
 import '../base/timers.js'
+import type { EventEmitter } from 'node:events'
 import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
@@ -11,6 +12,7 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { type Address, endpointOf } from '../base/address.js'
 import type { Clock, Timer } from '../base/clock.js'
+import { containErrors } from '../base/contain-errors.js'
 import { messageOf } from '../base/errors.js'
 import { setImmediate } from '../base/timers.js'
 import { connectTls, describeTlsFailure } from '../tls/index.js'
@@ -36,6 +38,8 @@ export interface ClientConnectionOptions extends Address {
   readonly onClosing?: () => void
   /** The connection is lost or could not be made. Called once, and not after {@link ClientConnection.destroy}. */
   readonly onLost: (reason: string) => void
+  /** Receives what a callback or a call's listener throws; the connection is then lost. Default: it is not caught. */
+  readonly onInternalError?: (error: unknown) => void
 }
 
 const wasClosed = 'the connection was closed'
@@ -66,6 +70,8 @@ export class ClientConnection {
     this.#options = options
     this.#socket =
       tls === undefined ? connectSocket({ host, port, noDelay: true }) : connectTls(options, tls)
+    // The session handles socket errors, but creating it may throw.
+    this.#socket.on('error', () => {})
     this.#lastError = tls === undefined ? wasClosed : wasClosedAfterHandshake
     this.#session = connectHttp2(
       `${tls === undefined ? 'http' : 'https'}://${endpointOf(options)}`,
@@ -74,6 +80,7 @@ export class ClientConnection {
         settings: { enablePush: false },
       },
     )
+    this.#contain(this.#session)
     this.#session.on('error', (error) => {
       this.#lastError = describeTlsFailure(error) ?? messageOf(error)
     })
@@ -130,9 +137,23 @@ export class ClientConnection {
       [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
       [constants.HTTP2_HEADER_TE]: 'trailers',
     })
+    this.#contain(stream)
     this.#openCalls++
     stream.once('close', () => this.#openCalls--)
     return stream
+  }
+
+  #contain(emitter: EventEmitter): void {
+    const { onInternalError } = this.#options
+    if (onInternalError === undefined) return
+    containErrors(emitter, (thrown) => {
+      onInternalError(thrown)
+      try {
+        this.#lose(`internal error: ${messageOf(thrown)}`)
+      } catch (thrownAgain) {
+        onInternalError(thrownAgain)
+      }
+    })
   }
 
   /** Node has already closed the session: after its open calls for NO_ERROR, else at once. */
@@ -164,7 +185,8 @@ export class ClientConnection {
 
   /** While one ping is unanswered, no other is sent. */
   #ping(): void {
-    if (this.#missedPings++ > 0) return
+    // A destroyed session throws on ping, and emits `close` only after its socket has closed.
+    if (this.#missedPings++ > 0 || this.#session.destroyed) return
     this.#session.ping((error, durationMs) => {
       if (error !== null) return
       this.#missedPings = 0

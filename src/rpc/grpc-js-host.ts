@@ -1,3 +1,4 @@
+import type { Http2Server } from 'node:http2'
 import type { Socket } from 'node:net'
 import {
   type ConnectionInjector,
@@ -10,6 +11,7 @@ import {
   type ServerInterceptor,
   status,
 } from '@grpc/grpc-js'
+import { containErrors } from '../base/contain-errors.js'
 import { setImmediate } from '../base/timers.js'
 import type { CallStatus, Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
@@ -41,6 +43,7 @@ export class GrpcJsHost extends BaseHost {
     }
     interceptUnknownPaths(this.#server)
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
+    containSessionErrors(this.#server, this.onInternalError)
   }
 
   protected override serve(socket: Socket): void {
@@ -61,9 +64,29 @@ export class GrpcJsHost extends BaseHost {
       const { code, message } = this.routes.statusOfUnknown(definition.path)
       call.sendStatus({ code, details: message })
     } else {
-      new GrpcJsCall(call, (transport) => this.calls.add(route, transport)).start()
+      const createCall = (transport: CallTransport) => this.calls.add(route, transport)
+      new GrpcJsCall(call, createCall, this.onInternalError).start()
     }
     return new ServerInterceptingCall(call, neverStarts)
+  }
+}
+
+/**
+ * Makes an exception in a listener of a session or stream close that connection only. grpc-js has no public way to reach
+ * its HTTP/2 servers.
+ */
+function containSessionErrors(server: Server, onInternalError: (error: unknown) => void): void {
+  const { http2Servers } = server as unknown as { http2Servers?: Map<Http2Server, unknown> }
+  for (const http2Server of http2Servers?.keys() ?? []) {
+    http2Server.prependListener('session', (session) => {
+      const onThrown = (thrown: unknown) => {
+        // Node may use freed memory if a session is destroyed during one of its events.
+        setImmediate(() => session.destroy())
+        onInternalError(thrown)
+      }
+      containErrors(session, onThrown)
+      session.prependListener('stream', (stream) => containErrors(stream, onThrown))
+    })
   }
 }
 
@@ -99,6 +122,7 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   readonly #inner: ServerInterceptingCallInterface
   readonly #sendStatus: ServerInterceptingCallInterface['sendStatus']
   readonly #createCall: (transport: CallTransport) => ServerCall
+  readonly #onInternalError: (error: unknown) => void
   #call: ServerCall | undefined
   #metadata: Metadata | undefined
   #deadlineMs = Number.POSITIVE_INFINITY
@@ -108,7 +132,9 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   constructor(
     inner: ServerInterceptingCallInterface,
     createCall: (transport: CallTransport) => ServerCall,
+    onInternalError: (error: unknown) => void,
   ) {
+    this.#onInternalError = onInternalError
     this.#inner = inner
     this.#createCall = createCall
     this.#sendStatus = inner.sendStatus
@@ -174,17 +200,33 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   }
 
   onReceiveMessage(bytes: Buffer): void {
-    this.#call?.onMessage(bytes)
+    try {
+      this.#call?.onMessage(bytes)
+    } catch (thrown) {
+      this.#abandon(thrown)
+    }
   }
 
   /** Waits a turn, because grpc-js reports a stream that breaks as half-closed first, and as cancelled after that. */
   onReceiveHalfClose(): void {
-    setImmediate(() => this.#call?.onHalfClose())
+    setImmediate(() => {
+      try {
+        this.#call?.onHalfClose()
+      } catch (thrown) {
+        this.#abandon(thrown)
+      }
+    })
   }
 
   /** grpc-js calls this at the end of each call, also when all went well. */
   onCancel(): void {
     this.#call?.onCancel()
+  }
+
+  /** For exceptions in callbacks that run from promises and timers, outside the events of the stream. */
+  #abandon(thrown: unknown): void {
+    this.#onInternalError(thrown)
+    this.sendStatus({ code: status.INTERNAL, message: 'internal error' })
   }
 
   #onTransportStatus(code: number, details = ''): void {

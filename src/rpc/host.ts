@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { LinkedSet } from '../base/collections.js'
+import { containErrors } from '../base/contain-errors.js'
 import { invariant, MetastoreError } from '../base/errors.js'
 import { clearTimeout, setTimeout } from '../base/timers.js'
 import type { Http2Stream, RequestHeaders } from '../http2/index.js'
@@ -41,6 +42,10 @@ export interface HostOptions {
   readonly timesCalls?: boolean
   /** Makes what answers requests that are no gRPC calls. Default: they are refused, and HTTP/1.1 is not spoken. */
   readonly web?: ((calls: CallStarter) => WebHandler) | undefined
+  /** Decides whether a connection to one of the host's listeners is served or closed. Default: all are served. */
+  readonly admit?: ((socket: Socket) => boolean) | undefined
+  /** Receives unexpected errors that closed a connection. Must not throw. */
+  readonly onInternalError?: (error: unknown) => void
 }
 
 /** Answers the requests on a host's connections that are no gRPC calls. */
@@ -108,13 +113,20 @@ export abstract class BaseHost implements Host {
   protected readonly calls: RunningCalls
   /** Answers what is no gRPC call; undefined: nobody does. */
   protected readonly web: WebHandler | undefined
-  readonly #listeners = new Listeners((socket) => this.accept(socket))
+  protected readonly onInternalError: (error: unknown) => void
+  readonly #listeners: Listeners
   readonly #tlsServers: TlsServer[] = []
   readonly #sockets = new Set<Socket>()
   #closing: Promise<void> | undefined
   #idleListener: (() => void) | undefined
 
   constructor(options: HostOptions) {
+    this.onInternalError = options.onInternalError ?? (() => {})
+    this.#listeners = new Listeners({
+      accept: (socket) => this.accept(socket),
+      admit: options.admit,
+      onError: this.onInternalError,
+    })
     this.routes = new RouteTable(options)
     this.calls = new RunningCalls(options.errorToStatus, () => this.#checkIdle())
     this.web = options.web?.({
@@ -150,6 +162,10 @@ export abstract class BaseHost implements Host {
       socket.destroy()
       return
     }
+    containErrors(socket, (thrown) => {
+      socket.destroy()
+      this.onInternalError(thrown)
+    })
     this.#sockets.add(socket)
     socket.unref()
     socket.once('close', () => {

@@ -16,13 +16,22 @@ export function socketPathProblem(path: string, platform: NodeJS.Platform): stri
   return `the path of a socket has ${maxBytes} bytes at most`
 }
 
+export interface ListenerOptions {
+  /** Takes each new connection. */
+  readonly accept: (socket: Socket) => void
+  /** Is asked first. A connection for which it returns false is closed. */
+  readonly admit?: ((socket: Socket) => boolean) | undefined
+  /** A connection could not be accepted. The listener keeps running. */
+  readonly onError: (error: unknown) => void
+}
+
 /** The addresses on which a host listens. */
 export class Listeners {
-  readonly #accept: (socket: Socket) => void
+  readonly #options: ListenerOptions
   readonly #servers = new Set<Server>()
 
-  constructor(accept: (socket: Socket) => void) {
-    this.#accept = accept
+  constructor(options: ListenerOptions) {
+    this.#options = options
   }
 
   /**
@@ -30,7 +39,7 @@ export class Listeners {
    * usual one.
    * @throws MetastoreError `address-unusable`
    */
-  async listen(host: string, port: number, accept = this.#accept): Promise<number> {
+  async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
     const server = await this.#listen({ host, port }, accept).catch(
       (error: NodeJS.ErrnoException) => {
         throw unusable(endpointOf({ host, port }), error)
@@ -50,7 +59,7 @@ export class Listeners {
       const problem = socketPathProblem(path, process.platform)
       if (problem !== undefined) throw new Error(problem)
       if (await isAbandonedSocket(path)) await unlink(path)
-      await this.#listen({ path }, this.#accept)
+      await this.#listen({ path }, this.#options.accept)
     } catch (error) {
       throw unusable(path, error as NodeJS.ErrnoException)
     }
@@ -67,16 +76,33 @@ export class Listeners {
   }
 
   #listen(address: ListenOptions, accept: (socket: Socket) => void): Promise<Server> {
-    const server = createServer({ noDelay: true }, accept)
+    const server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket, accept))
     this.#servers.add(server)
     server.unref()
     return new Promise((resolve, reject) => {
-      server.once('error', (error) => {
+      server.on('error', (error) => {
+        // A failed accept(2), for example with ENFILE or ENOBUFS, is reported here too.
+        if (server.listening) {
+          this.#options.onError(error)
+          return
+        }
         this.#servers.delete(server)
         reject(error)
       })
       server.listen(address, () => resolve(server))
     })
+  }
+
+  #onConnection(socket: Socket, accept: (socket: Socket) => void): void {
+    const { admit, onError } = this.#options
+    socket.on('error', () => {})
+    try {
+      if (admit?.(socket) === false) socket.destroy()
+      else accept(socket)
+    } catch (error) {
+      socket.destroy()
+      onError(error)
+    }
   }
 }
 

@@ -20,7 +20,7 @@ export function addressOf(url: Pick<HostUrl, 'host'>): string {
  * @throws MetastoreError `address-unusable`
  */
 export async function checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void> {
-  const listeners = new Listeners((socket) => socket.destroy())
+  const listeners = new Listeners({ accept: (socket) => socket.destroy(), onError: () => {} })
   try {
     for (const url of urls) {
       if ('path' in url) await listeners.listenOnSocket(url.path)

@@ -175,15 +175,15 @@ async function makeHost(
     maxReceiveBytes: maxMessageBytes(configuration),
     maxConcurrentStreams,
     timesCalls,
+    onInternalError: (error: unknown) =>
+      logger.error('an internal error ended a connection', { error }),
   }
   if (grpcServer === 'grpc-js') {
     const { GrpcJsHost } = await import('../rpc/grpc-js-host.js')
     return new GrpcJsHost(options)
   }
-  const onInternalError = (error: unknown) =>
-    logger.error('an internal error ended a connection', { error })
   const warnings = new RateLimitedLogger(logger, systemClock)
   const onWrongProtocol = (client: string, reason: string) =>
     warnings.warn(`refused a connection: ${reason}`, { client })
-  return new Http2Host({ ...options, clock: systemClock, onInternalError, onWrongProtocol })
+  return new Http2Host({ ...options, clock: systemClock, onWrongProtocol })
 }

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import { commonNameOf, serialNumberOf } from './certificate-fields.js'
 
 /** Which certificates are accepted among those that an authority has signed. */
 export interface CertificateCheck {
@@ -17,8 +18,8 @@ export function problemOf(
 ): string | undefined {
   if (isRevoked(certificate, revokedSerialNumbers)) return 'has been revoked'
   if (allowedCommonNames !== undefined) {
-    const { CN } = certificate.toLegacyObject().subject
-    if (!allowedCommonNames.some((name) => name === CN)) {
+    const commonName = commonNameOf(certificate.toLegacyObject())
+    if (!allowedCommonNames.some((name) => name === commonName)) {
       return 'has a common name that is not allowed'
     }
   }
@@ -32,7 +33,7 @@ export function problemOf(
 function isRevoked(certificate: X509Certificate, serialNumbers: ReadonlySet<bigint>): boolean {
   if (serialNumbers.size === 0) return false
   for (let each: X509Certificate | undefined = certificate; each !== undefined; ) {
-    if (serialNumbers.has(BigInt(`0x${each.serialNumber}`))) return true
+    if (serialNumbers.has(serialNumberOf(each))) return true
     each = each.issuerCertificate
   }
   return false

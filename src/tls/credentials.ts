@@ -1,8 +1,9 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import type { SecureContextOptions, SecureVersion } from 'node:tls'
+import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
+import { subjectText } from './certificate-fields.js'
 
 /** A file, and the setting that names it, such as `--cert-file`. */
 export interface CredentialFile {
@@ -104,6 +105,7 @@ export class Credentials {
       ...identity,
       ...(authorities && { ca: readAuthorities(authorities) }),
     }
+    if (certificate !== undefined) requireUsable(context, certificate)
     const revokedSerialNumbers =
       revocationList === undefined
         ? new Set<bigint>()
@@ -129,7 +131,7 @@ export class Credentials {
     }
     const fields = {
       file: certificate.path,
-      subject: shown.subject.replaceAll('\n', ', '),
+      subject: subjectText(shown),
       validUntil: shown.validTo,
     }
     if (new Date(shown.validTo).getTime() < Date.now()) {
@@ -142,11 +144,27 @@ export class Credentials {
   #stampOfFiles(): string {
     const { certificate, key, authorities, revocationList } = this.#files
     return [certificate, key, authorities, revocationList]
-      .map((file) => {
-        const stats = file && statSync(file.path, { bigint: true, throwIfNoEntry: false })
-        return stats && `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`
-      })
+      .map((file) => file && stampOf(file))
       .join()
+  }
+}
+
+/** Never throws, because it runs for each connection. Reading the file reports the problem. */
+function stampOf({ path }: CredentialFile): string {
+  try {
+    const stats = statSync(path, { bigint: true })
+    return `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`
+  } catch {
+    return 'unreadable'
+  }
+}
+
+/** OpenSSL rejects some files that parse, such as a short key or a damaged chain. Find out before a connection does. */
+function requireUsable(context: SecureContextOptions, certificate: CredentialFile): void {
+  try {
+    createSecureContext(context)
+  } catch (error) {
+    throw unusable(certificate, `cannot be used for TLS: ${messageOf(error)}`, error)
   }
 }
 

@@ -21,7 +21,9 @@ export function readRevocationList(file: Buffer): ReadonlySet<bigint> {
     // RFC 5280 requires it, and the library finds no certificates in a list without it.
     if (nextUpdate === undefined) throw new Error('it has no time of its next update')
     for (const { userCertificate } of revokedCertificates) {
-      serialNumbers.add(BigInt(`0x${Buffer.from(userCertificate).toString('hex')}`))
+      const unsigned = BigInt(`0x${Buffer.from(userCertificate).toString('hex')}`)
+      // DER integers are signed, but some tools omit the leading zero of a positive one. Revoke both readings.
+      serialNumbers.add(unsigned).add(BigInt.asIntN(8 * userCertificate.byteLength, unsigned))
     }
   }
   return serialNumbers

@@ -2,6 +2,8 @@ import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { type ConnectionOptions, checkServerIdentity, connect, type TLSSocket } from 'node:tls'
 import type { Address } from '../base/address.js'
+import { containErrors } from '../base/contain-errors.js'
+import { messageOf } from '../base/errors.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
 import type { Credentials } from './credentials.js'
 
@@ -12,6 +14,10 @@ export function connectTls({ host, port }: Address, options: ConnectionOptions):
     ...{ host, port, ALPNProtocols: ['h2'] },
     // RFC 6066 has no names for IP addresses.
     ...(isIP(host) === 0 && { servername: host }),
+  })
+  // Node inspects the server's certificate in a listener, and throws on some malformed ones.
+  containErrors(socket, (cause) => {
+    socket.destroy(new Error(`the TLS connection failed: ${messageOf(cause)}`, { cause }))
   })
   return socket.setNoDelay(true)
 }

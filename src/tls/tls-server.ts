@@ -4,6 +4,7 @@ import { endpointOf } from '../base/address.js'
 import { messageOf } from '../base/errors.js'
 import type { RateLimitedLogger } from '../base/logger.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
+import { subjectText } from './certificate-fields.js'
 import type { Credentials, LoadedCredentials } from './credentials.js'
 import { certificateProblem, describeTlsFailure } from './failures.js'
 
@@ -47,17 +48,25 @@ export class TlsServer {
       // Node would close the connection before anybody could say whose certificate it was.
       rejectUnauthorized: false,
     })
-    this.#server.on('secureConnection', (socket) => this.#onHandshakeDone(socket))
-    this.#server.on('tlsClientError', (error, socket) => this.#onHandshakeFailed(error, socket))
+    this.#server.on('secureConnection', (socket) => {
+      this.#guard(socket, () => this.#onHandshakeDone(socket))
+    })
+    this.#server.on('tlsClientError', (error, socket) => {
+      this.#guard(socket, () => this.#onHandshakeFailed(error, socket))
+    })
   }
 
   accept(socket: Socket): void {
     const client = addressOf(socket)
+    // Two connections share a client address if they go to different local addresses, or were reset already.
+    this.#pending.get(client)?.destroy()
     this.#pending.set(client, socket)
     socket.unref()
     socket.once('close', () => {
+      if (this.#pending.get(client) !== socket) return
+      this.#pending.delete(client)
       // Who connects and sends nothing only looks whether somebody listens.
-      if (!this.#pending.delete(client) || socket.bytesRead === 0) return
+      if (socket.bytesRead === 0) return
       this.#warn(client, 'the client left during the handshake; does it trust the certificate?')
     })
     const loaded = this.#options.credentials.current
@@ -75,16 +84,33 @@ export class TlsServer {
     for (const socket of sockets) socket.destroy()
   }
 
+  /** An exception in `handle` closes this connection only. */
+  #guard(socket: TLSSocket, handle: () => void): void {
+    const client = addressOf(socket)
+    socket.on('error', () => {})
+    try {
+      handle()
+    } catch (error) {
+      socket.destroy()
+      this.#options.warnings.warn('closed a TLS connection after an internal error', {
+        client,
+        error,
+      })
+    }
+  }
+
   #onHandshakeDone(socket: TLSSocket): void {
     const client = addressOf(socket)
-    if (!this.#pending.delete(client)) return
+    if (!this.#pending.delete(client)) {
+      socket.destroy()
+      return
+    }
     const problem = this.#problemOf(socket)
     if (problem === undefined) {
       this.#onSecure(socket)
       return
     }
     this.#warn(client, problem, socket)
-    socket.on('error', () => {})
     socket.destroy()
   }
 
@@ -114,7 +140,7 @@ export class TlsServer {
     this.#options.warnings.warn(`refused a TLS connection: ${reason}`, {
       client,
       ...(certificate && {
-        certificate: certificate.subject.replaceAll('\n', ', '),
+        certificate: subjectText(certificate),
         serialNumber: certificate.serialNumber,
         validUntil: certificate.validTo,
       }),
