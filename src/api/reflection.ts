@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { PackageDefinition } from '@grpc/proto-loader'
 import { invariant } from '../base/errors.js'
 import { packagePath } from '../base/package-files.js'
+import { excerpt } from '../base/quoting.js'
 import type { CallContext } from '../rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../rpc/method.js'
 import { reflectionV1 } from '../wire/index.js'
@@ -64,19 +65,22 @@ function answerTo(
     return { listServicesResponse: { service: serviceNames.map((name) => ({ name })) } }
   }
   if (request.fileByFilename !== undefined) {
-    return filesOr(descriptors.file(request.fileByFilename), `file ${request.fileByFilename}`)
+    return filesOr(
+      descriptors.file(request.fileByFilename),
+      `file ${excerpt(request.fileByFilename)}`,
+    )
   }
   if (request.fileContainingSymbol !== undefined) {
     const symbol = request.fileContainingSymbol
-    return filesOr(descriptors.fileOfSymbol(symbol), `symbol ${symbol}`)
+    return filesOr(descriptors.fileOfSymbol(symbol), `symbol ${excerpt(symbol)}`)
   }
   if (request.fileContainingExtension !== undefined) {
     const { containingType, extensionNumber } = request.fileContainingExtension
-    return notFound(`extension ${extensionNumber} of ${containingType}`)
+    return notFound(`extension ${extensionNumber} of ${excerpt(containingType)}`)
   }
   if (request.allExtensionNumbersOfType !== undefined) {
     const name = request.allExtensionNumbersOfType
-    if (!descriptors.isMessage(name)) return notFound(`message ${name}`)
+    if (!descriptors.isMessage(name)) return notFound(`message ${excerpt(name)}`)
     return { allExtensionNumbersResponse: { baseTypeName: name, extensionNumber: [] } }
   }
   return failure(statusNumbers.InvalidArgument, 'the request asks for nothing')

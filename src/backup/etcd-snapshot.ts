@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { emptyBuffer } from '../base/bytes.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { FileHandle } from '../base/file-system.js'
+import { excerpt } from '../base/quoting.js'
 import type { AuthContents, CapturedContents, Change, Lease, StateContents } from '../mvcc/index.js'
 import { Alarm, AlarmMember, KeyValue, Role, StoredLease, User } from '../wire/index.js'
 import { BoltReader } from './bolt-reader.js'
@@ -328,7 +329,7 @@ function decodeRevision(key: Buffer): Omit<Change, 'keyValue'> {
       return { main, sub: key.readUInt32BE(13), isDeletion }
     }
   }
-  throw new MetastoreError('data-corrupt', `${key.toString('hex')} should be a revision`)
+  throw new MetastoreError('data-corrupt', `${excerpt(key.toString('hex'))} should be a revision`)
 }
 
 /**

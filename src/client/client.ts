@@ -3,6 +3,7 @@ import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { ProcessRef } from '../base/process-ref.js'
+import { quote } from '../base/quoting.js'
 import { Ownership, readFirst, type StoreCalls, Watch, watchFirst } from '../concurrency/index.js'
 import {
   Compare,
@@ -299,7 +300,10 @@ export class Client<Value = string> implements AsyncDisposable {
     const request = { compare: [unchanged], success: [RequestOp.create(write)] }
     const { succeeded, header } = await this.#calls.txn(request, { signal })
     if (succeeded) return header
-    throw new MetastoreError('revision-mismatch', `"${key}" is no longer at revision ${revision}`)
+    throw new MetastoreError(
+      'revision-mismatch',
+      `${quote(key)} is no longer at revision ${revision}`,
+    )
   }
 
   #entryOf(keyValue: KeyValue): Entry<Value> {
@@ -319,7 +323,7 @@ export class Client<Value = string> implements AsyncDisposable {
       return this.#values.decode(value)
     } catch (error) {
       if (!hasCode(error, 'value-unreadable')) throw error
-      throw new MetastoreError(error.code, `"${key}": ${error.message}`)
+      throw new MetastoreError(error.code, `${quote(key)}: ${error.message}`)
     }
   }
 }

@@ -2,6 +2,7 @@ import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import { systemClock } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
+import { quote } from '../base/quoting.js'
 import type { ServerAddress } from './channel.js'
 import { type Client, textClient } from './client.js'
 import { RemoteStore, type RemoteStoreOptions } from './remote-store.js'
@@ -132,13 +133,13 @@ function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): Se
   if (host === undefined || !(Number(port) > 0 && Number(port) < 65_536)) {
     throw new MetastoreError(
       'configuration-invalid',
-      `endpoint: "${endpoint}" is not like 127.0.0.1:2379`,
+      `endpoint: ${quote(endpoint)} is not like 127.0.0.1:2379`,
     )
   }
   if (scheme === 'http' && tls !== undefined) {
     throw new MetastoreError(
       'configuration-invalid',
-      `endpoint: "${endpoint}" is for plain text, and tls was given; use https://`,
+      `endpoint: ${quote(endpoint)} is for plain text, and tls was given; use https://`,
     )
   }
   return { host, port: Number(port), tls: tls ?? (scheme === 'https' ? {} : undefined) }

@@ -2,6 +2,7 @@ import { keyAfter } from '../base/bytes.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { excerpt } from '../base/quoting.js'
 import { isReservedKey } from '../base/reserved-keys.js'
 import { type StoreCalls, Watch } from '../concurrency/index.js'
 import {
@@ -104,7 +105,7 @@ export class Mirror {
     if (kvs[0] !== undefined && !mayOverwrite) {
       throw new MetastoreError(
         'configuration-invalid',
-        `--overwrite: is needed, because the destination has keys already, such as ${kvs[0].key}`,
+        `--overwrite: is needed, because the destination has keys already, such as ${excerpt(kvs[0].key.toString())}`,
       )
     }
   }

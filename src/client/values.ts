@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
+import { excerpt } from '../base/quoting.js'
 import { isUint8Array } from '../base/realm.js'
 
 /** Turns the values of a client into bytes and back. */
@@ -72,11 +73,13 @@ export function checkOptions(options: unknown, ...known: readonly string[]): voi
   }
   for (const [name, value] of Object.entries(options)) {
     if (!known.includes(name)) {
-      throw new TypeError(`${name}: is not an option here; there are ${known.join(', ')}`)
+      throw new TypeError(`${excerpt(name)}: is not an option here; there are ${known.join(', ')}`)
     }
     const [expected, holds] = optionRules[name] ?? []
     if (value !== undefined && holds?.(value) === false) {
-      throw new TypeError(`${name} must be ${expected}, not ${inspect(value, { depth: -1 })}`)
+      throw new TypeError(
+        `${name} must be ${expected}, not ${inspect(value, { depth: -1, maxStringLength: 50 })}`,
+      )
     }
   }
 }

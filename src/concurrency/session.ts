@@ -1,6 +1,7 @@
 import { type CancelSignal, readCanceledError, withLinkedSource } from '../base/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import { FilterType, type ResponseHeader } from '../wire/index.js'
 import { enqueue, proclaim, type QueueKey, waitUntilFirst } from './queue.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'
@@ -187,6 +188,6 @@ function untilFirst(session: Session, options: OwnershipOptions): Promise<QueueK
 }
 
 function gaveUpError(name: Buffer, reason: unknown): MetastoreError {
-  const message = `gave up waiting for "${name}": ${messageOf(reason)}`
+  const message = `gave up waiting for ${quote(name.toString())}: ${messageOf(reason)}`
   return new MetastoreError(readCanceledError(reason).code, message, { cause: reason })
 }

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { MetastoreError } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../wire/index.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 
@@ -100,7 +101,7 @@ export class Watch implements WatchListener {
     const key = this.#request.key?.toString() ?? ''
     return new MetastoreError(
       'compacted',
-      `the history that the watch of "${key}" needs is compacted up to revision ${compactRevision}: ` +
+      `the history that the watch of ${quote(key)} needs is compacted up to revision ${compactRevision}: ` +
         'read the keys again and watch from there',
     )
   }

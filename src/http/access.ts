@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { statusNumbers } from '../api/index.js'
+import { excerpt } from '../base/quoting.js'
 import type { Exchange, Fields } from './exchange.js'
 
 export interface AccessRules {
@@ -23,7 +24,10 @@ export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): bo
   const host = nameOf(exchange.header('host'))
   const { isSecure } = exchange.peer
   if (!isSecure && !hosts.has('*') && !hosts.has(host)) {
-    exchange.respondText(421, `${host} is not among the names that --host-whitelist allows\n`)
+    exchange.respondText(
+      421,
+      `${excerpt(host)} is not among the names that --host-whitelist allows\n`,
+    )
     return true
   }
   const origin = exchange.header('origin')
@@ -33,8 +37,8 @@ export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): bo
   } else if (origin !== undefined && exchange.method !== 'OPTIONS') {
     const isOwnPage = /^https?:\/\/(.*)$/.exec(origin)?.[1] === exchange.header('host')
     if (isOwnPage && (isSecure || isOwnName(host) || hosts.has(host))) return false
-    const remedy = isOwnPage ? `--host-whitelist ${host}` : `--cors ${origin}`
-    const message = `scripts of ${origin} may not use this server; ${remedy} lets them`
+    const remedy = isOwnPage ? `--host-whitelist ${excerpt(host)}` : `--cors ${excerpt(origin)}`
+    const message = `scripts of ${excerpt(origin)} may not use this server; ${remedy} lets them`
     exchange.respondJson(403, { code: statusNumbers.PermissionDenied, message })
     return true
   }

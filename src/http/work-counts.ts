@@ -1,4 +1,5 @@
 import { doubled, Histogram } from '../base/histogram.js'
+import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import type { CallContext } from '../rpc/call-context.js'
 import type { Interceptor } from '../rpc/interceptor.js'
 import { TopicCounts } from '../topics/index.js'
@@ -62,7 +63,7 @@ class ClientRequests {
 }
 
 function count(counts: Map<string, number>, context: CallContext): void {
-  const named = context.metadata('client-api-version') ?? 'unknown'
+  const named = abridge(context.metadata('client-api-version') ?? 'unknown', maxQuotedBytes)
   const isCounted = counts.has(named) || counts.size < maxClientVersions
   const version = isCounted ? named : 'unknown'
   counts.set(version, (counts.get(version) ?? 0) + 1)

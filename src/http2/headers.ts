@@ -1,3 +1,4 @@
+import { excerpt, quote } from '../base/quoting.js'
 import { type DecodedBlock, HpackDecoder } from './hpack/decoder.js'
 import { HpackEncoder, type OutgoingField } from './hpack/encoder.js'
 import { type HeaderField, HpackError } from './hpack/tables.js'
@@ -155,7 +156,7 @@ export class RequestHeaders {
     for (; at < list.length; at++) {
       const field = list[at]
       if (field === undefined || !field.name.startsWith(':')) break
-      if (!requestPseudoFields.has(field.name)) return `unknown pseudo field ${field.name}`
+      if (!requestPseudoFields.has(field.name)) return `unknown pseudo field ${excerpt(field.name)}`
       if (pseudo.has(field.name)) return `${field.name} twice`
       if (hasForbiddenByte(field.value)) return `a forbidden byte in ${field.name}`
       pseudo.set(field.name, field.value)
@@ -192,11 +193,12 @@ const connectionFields: ReadonlySet<string> = new Set([
 /** Why a list of header fields or trailers, without pseudo-header fields, is malformed; undefined: it is not. */
 export function findMistake(fields: readonly HeaderField[]): string | undefined {
   for (const { name, value } of fields) {
-    if (!isFieldName(name)) return `not a field name: ${JSON.stringify(name)}`
-    if (hasForbiddenByte(value)) return `a forbidden byte in ${name}`
+    if (!isFieldName(name)) return `not a field name: ${quote(name)}`
+    if (hasForbiddenByte(value)) return `a forbidden byte in ${excerpt(name)}`
     if (connectionFields.has(name)) return `${name} belongs to HTTP/1.1`
-    if (name === 'te' && value !== 'trailers') return `te: ${value}`
-    if (name === 'content-length' && !/^\d+$/.test(value)) return `content-length: ${value}`
+    if (name === 'te' && value !== 'trailers') return `te: ${excerpt(value)}`
+    if (name === 'content-length' && !/^\d+$/.test(value))
+      return `content-length: ${excerpt(value)}`
   }
   return undefined
 }

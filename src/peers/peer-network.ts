@@ -1,5 +1,6 @@
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../node/index.js'
 import type { MemberId } from '../raft/index.js'
 import type { Route } from '../rpc/method.js'
@@ -247,7 +248,7 @@ class GroupTransport implements Transport {
 /** @throws MetastoreError `configuration-invalid` when `url` is not like `http://host:port` or `https://host:port` */
 export function parsePeerUrl(url: string): PeerAddress {
   if (!isPeerUrl(url)) {
-    throw new MetastoreError('configuration-invalid', `not a peer URL: ${JSON.stringify(url)}`)
+    throw new MetastoreError('configuration-invalid', `not a peer URL: ${quote(url)}`)
   }
   const parsed = new URL(url)
   const isSecure = parsed.protocol === 'https:'

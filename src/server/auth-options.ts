@@ -2,6 +2,7 @@ import * as v from 'valibot'
 import { prefixRange, toByteString } from '../base/bytes.js'
 import type { ErrorCode } from '../base/error-catalogue.js'
 import { hasCode } from '../base/errors.js'
+import { excerpt, quote } from '../base/quoting.js'
 import type { Store } from '../store/index.js'
 import { type ChangeAuth, PermissionType, UserAddOptions } from '../wire/index.js'
 import { configurationError } from './configuration/index.js'
@@ -51,7 +52,9 @@ export function checkRoles({ users, roles = {} }: AuthOptions): void {
   for (const [name, { roles: given = [] }] of Object.entries(users)) {
     const unknown = given.find((role) => role !== root && !Object.hasOwn(roles, role))
     if (unknown === undefined) continue
-    throw configurationError(`auth.users.${name}: there is no role "${unknown}" in auth.roles`)
+    throw configurationError(
+      `auth.users.${excerpt(name)}: there is no role ${quote(unknown)} in auth.roles`,
+    )
   }
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { MetastoreError, messageOf } from '../base/errors.js'
+import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import type { ConnectOptions } from '../client/index.js'
 import { configurationError } from './configuration/index.js'
 import type { CommandProcess } from './serve.js'
@@ -38,7 +39,7 @@ export class ClientFlags {
       this.#values = parsed.values as Record<string, string | boolean | undefined>
       this.operands = parsed.positionals
     } catch (error) {
-      throw configurationError(`${command}: ${messageOf(error)}`)
+      throw configurationError(`${command}: ${abridge(messageOf(error), maxQuotedBytes)}`)
     }
     this.#env = env
   }

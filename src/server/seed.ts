@@ -1,5 +1,6 @@
 import { topicKeeper } from '../base/caller.js'
 import { hasCode, messageOf } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import { isUint8Array } from '../base/realm.js'
 import { monotonicMs, sleep } from '../base/timers.js'
 import type { Store } from '../store/store.js'
@@ -111,10 +112,12 @@ function seedValue(key: string, value: unknown): Buffer {
   try {
     json = JSON.stringify(value)
   } catch (error) {
-    throw configurationError(`seed: the value of "${key}" is no JSON: ${messageOf(error)}`)
+    throw configurationError(`seed: the value of ${quote(key)} is no JSON: ${messageOf(error)}`)
   }
   if (json === undefined) {
-    throw configurationError(`seed: the value of "${key}" is ${typeof value}, which is no JSON`)
+    throw configurationError(
+      `seed: the value of ${quote(key)} is ${typeof value}, which is no JSON`,
+    )
   }
   return Buffer.from(json)
 }

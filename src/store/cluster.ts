@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { excerpt } from '../base/quoting.js'
 import { type Random, randomPositiveId } from '../base/random.js'
 import { chooseSuccessor, type MemberChange, type RaftNode } from '../node/index.js'
 import {
@@ -303,7 +304,7 @@ export class ClusterService implements Cluster {
       this.#parts.clock.nowMs() - (this.#heardMs.get(replaced.id) ?? this.#leadsSinceMs)
     if (silentMs < add.silentMs) {
       const seconds = Math.ceil((add.silentMs - silentMs) / 1000)
-      const message = `member ${add.replaces} is replaced if nobody hears of it for ${seconds} s more`
+      const message = `member ${excerpt(add.replaces)} is replaced if nobody hears of it for ${seconds} s more`
       throw new MetastoreError('member-runs', message)
     }
     const earlier = condition.members.filter(({ replaces }) => replaces === replaced.id)

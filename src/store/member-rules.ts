@@ -1,5 +1,6 @@
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import { excerpt, quote } from '../base/quoting.js'
 import type { MemberInfo } from './members.js'
 
 /** What the leader knows of the members when it is asked to change them. */
@@ -51,15 +52,18 @@ export function requireReplaceable(
     (member) => member.name === name && member.replaces === undefined,
   )
   if (replaced === undefined) {
-    throw new MetastoreError('member-not-found', `no member is called ${JSON.stringify(name)}`)
+    throw new MetastoreError('member-not-found', `no member is called ${quote(name)}`)
   }
   if (other !== undefined) {
     const both = `members ${toHexId(replaced.id)} and ${toHexId(other.id)}`
-    const message = `${both} are called ${JSON.stringify(name)}: remove the lost one by its id, and add a new member`
+    const message = `${both} are called ${quote(name)}: remove the lost one by its id, and add a new member`
     throw new MetastoreError('member-name-exists', message)
   }
   if (active.has(replaced.id)) {
-    throw new MetastoreError('member-runs', `member ${name} still runs, so it is not replaced`)
+    throw new MetastoreError(
+      'member-runs',
+      `member ${excerpt(name)} still runs, so it is not replaced`,
+    )
   }
   return replaced
 }
@@ -82,7 +86,7 @@ export function requireFreeName(
   for (const member of members.filter((each) => each.name === name)) {
     if (member.peerUrls.some((url) => peerUrls.includes(url))) continue
     if (replaced.some(({ id }) => id === member.replaces)) continue
-    const message = `member ${toHexId(member.id)} is called ${JSON.stringify(name)} already: give this one another --name`
+    const message = `member ${toHexId(member.id)} is called ${quote(name)} already: give this one another --name`
     throw new MetastoreError('member-name-exists', message)
   }
 }

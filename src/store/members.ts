@@ -1,5 +1,6 @@
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import { excerpt } from '../base/quoting.js'
 import { isOlder, minorVersionOf } from '../base/version.js'
 import type { Engine } from '../engine/index.js'
 import {
@@ -170,9 +171,10 @@ export class MemberVersions {
   #problemWith(required: string): string | undefined {
     for (const id of this.#members()) {
       const { name = '', version = '' } = recordedMember(this.#parts.engine, id) ?? {}
-      const member = name === '' ? `member ${toHexId(id)}` : `member ${name} (${toHexId(id)})`
+      const member =
+        name === '' ? `member ${toHexId(id)}` : `member ${excerpt(name)} (${toHexId(id)})`
       if (version === '') return `${member} has not said yet which one it runs`
-      if (isOlder(version, required)) return `${member} runs ${version}`
+      if (isOlder(version, required)) return `${member} runs ${excerpt(version)}`
     }
     return undefined
   }

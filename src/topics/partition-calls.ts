@@ -2,6 +2,7 @@ import { type CancelSignal, type CancelSource, withLinkedSource } from '../base/
 import { type Clock, pause } from '../base/clock.js'
 import type { ErrorCode } from '../base/error-catalogue.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { excerpt } from '../base/quoting.js'
 import type { CallOptions } from '../store/index.js'
 import { AppendRequest, AppendResponse, ReadRequest, ReadResponse } from '../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
@@ -175,13 +176,13 @@ export class PartitionCalls {
     if (called.topicId !== topic.id) throw topicNotFound(`${name} with the id ${called.topicId}`)
     if (partition >= 0 && isKnown()) return groupIdOf(topic.id, partition)
     const last = topic.partitions.length - 1
-    const message = `topic ${name} has the partitions 0 to ${last}, and no partition ${partition}`
+    const message = `topic ${excerpt(name)} has the partitions 0 to ${last}, and no partition ${partition}`
     throw new MetastoreError('topic-not-found', message)
   }
 }
 
 export function topicNotFound(name: string): MetastoreError {
-  return new MetastoreError('topic-not-found', `topic ${name} does not exist`)
+  return new MetastoreError('topic-not-found', `topic ${excerpt(name)} does not exist`)
 }
 
 function leaderFailed(name: PartitionName): MetastoreError {
@@ -190,5 +191,5 @@ function leaderFailed(name: PartitionName): MetastoreError {
 }
 
 function nameOf({ topic, partition }: PartitionName): string {
-  return `partition ${partition} of topic ${topic}`
+  return `partition ${partition} of topic ${excerpt(topic)}`
 }

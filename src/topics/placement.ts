@@ -1,4 +1,5 @@
 import { MetastoreError } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 
 const maxPartitions = 10_000
 const maxNameLength = 249
@@ -28,7 +29,7 @@ function checkName(name: string): void {
   }
   if (!/^[A-Za-z0-9._-]+$/.test(name) || name === '.' || name === '..') {
     throw invalid(
-      `a topic cannot be called ${JSON.stringify(name)}: letters, digits, ".", "_" and "-" are allowed`,
+      `a topic cannot be called ${quote(name)}: letters, digits, ".", "_" and "-" are allowed`,
     )
   }
 }

@@ -2,6 +2,7 @@ import { BackgroundTask } from '../base/background-task.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import type { PartitionGroups, Retention } from '../partitions/index.js'
 import type { Metadata } from './metadata.js'
 import { groupIdOf, type TopicRecord } from './records.js'
@@ -17,12 +18,12 @@ const names = ['retention.ms', 'retention.bytes'] as const
  */
 export function readConfig(name: string, value: string): number | undefined {
   if (!names.some((known) => known === name)) {
-    throw invalid(`${JSON.stringify(name)} cannot be configured: there are ${names.join(' and ')}`)
+    throw invalid(`${quote(name)} cannot be configured: there are ${names.join(' and ')}`)
   }
   if (value === '' || value === '-1') return undefined
   const number = Number(value)
   if (/^\d+$/.test(value) && Number.isSafeInteger(number)) return number
-  throw invalid(`${name} is a whole number, or -1, not ${JSON.stringify(value)}`)
+  throw invalid(`${name} is a whole number, or -1, not ${quote(value)}`)
 }
 
 export interface CleanerOptions {

@@ -3,6 +3,7 @@ import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import { excerpt } from '../base/quoting.js'
 import type { CallOptions, Store } from '../store/index.js'
 import {
   type AlterTopicConfigRequest,
@@ -131,7 +132,7 @@ export class TopicChanges {
     const spec = { name, partitions: wanted, replicationFactor: record.replicationFactor }
     checkTopic(spec)
     if (wanted < present) {
-      const message = `topic ${name} has ${present} partitions already, and keeps them`
+      const message = `topic ${excerpt(name)} has ${present} partitions already, and keeps them`
       throw new MetastoreError('invalid-topic', message)
     }
     const added = { ...spec, partitions: wanted - present, dryRun: false }
@@ -328,7 +329,7 @@ export class TopicChanges {
       for (const broker of new Set(partitions.flat())) {
         this.#parts.broker.ask(broker, { started }, signal).catch((error: unknown) => {
           if (signal.aborted || isUnavailable(error)) return
-          const message = `topic ${name}: broker ${toHexId(broker)} cannot start its partitions: ${messageOf(error)}`
+          const message = `topic ${excerpt(name)}: broker ${toHexId(broker)} cannot start its partitions: ${messageOf(error)}`
           reject(new MetastoreError('partition-failed', message, { cause: error }))
         })
       }
@@ -381,7 +382,7 @@ export class TopicChanges {
       ...{ header, name, topicId, partitionsDeleted: partitions.length },
       raftGroupsStopped: partitions.filter(isStopped).length,
       failures: [...failures].map(([id, error]) => {
-        const broker = `broker ${names.get(id) ?? ''} (${toHexId(id)})`
+        const broker = `broker ${excerpt(names.get(id) ?? '')} (${toHexId(id)})`
         return `${broker} has not stopped its partitions yet: ${messageOf(error)}`
       }),
     })
@@ -415,7 +416,7 @@ export class TopicChanges {
 /** @throws MetastoreError `topic-exists` */
 function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec: TopicSpec): void {
   if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
-  const message = `topic ${name} exists with ${partitions.length} partitions and ${replicationFactor} replicas of each`
+  const message = `topic ${excerpt(name)} exists with ${partitions.length} partitions and ${replicationFactor} replicas of each`
   throw new MetastoreError('topic-exists', message)
 }
 
@@ -428,7 +429,7 @@ function targetOf(
   { partition, replicas }: Reassignment,
   brokers: readonly Broker[],
 ): readonly bigint[] {
-  const what = `partition ${partition} of topic ${name}`
+  const what = `partition ${partition} of topic ${excerpt(name)}`
   if (partitions[partition] === undefined) {
     throw new MetastoreError('topic-not-found', `there is no ${what}`)
   }
@@ -438,7 +439,7 @@ function targetOf(
       brokerId === 0n ? each.name === broker : each.brokerId === brokerId,
     )
     if (known !== undefined) return known.brokerId
-    const message = `${what} cannot move to ${broker || toHexId(brokerId)}, which is no broker`
+    const message = `${what} cannot move to ${excerpt(broker) || toHexId(brokerId)}, which is no broker`
     throw new MetastoreError('invalid-topic', message)
   })
   if (ids.length === replicationFactor && new Set(ids).size === ids.length) return ids

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
+import { quote } from '../../base/quoting.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
 import type { ClientCheck, CredentialFile, CredentialFiles, TlsProtocol } from '../../tls/index.js'
 import type { Setting } from './setting.js'
@@ -263,7 +264,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   const founders =
     text === '' ? [{ name: values.name, peerUrls }] : foundingMembers(text, values.name, peerUrls)
   checks.compare('initial-cluster', ['name', 'initial-advertise-peer-urls'], () =>
-    typeof founders === 'string' ? `${founders}, in ${JSON.stringify(text)}` : undefined,
+    typeof founders === 'string' ? `${founders}, in ${quote(text)}` : undefined,
   )
   return {
     listenPeerUrls: values['listen-peer-urls'],
@@ -339,7 +340,7 @@ class Checks {
     const text = this.#raw.get(name)?.text ?? defaultText
     const read = readValue(schema, text)
     if ('value' in read) return read.value
-    this.#add(name, `${read.problem}, not ${JSON.stringify(text)}`)
+    this.#add(name, `${read.problem}, not ${quote(text)}`)
     return fallback()
   }
 

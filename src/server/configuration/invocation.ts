@@ -2,6 +2,7 @@ import { createRequire } from 'node:module'
 import { Command, CommanderError, Option } from 'commander'
 import type { YAMLMap } from 'yaml'
 import { messageOf } from '../../base/errors.js'
+import { excerpt, quote } from '../../base/quoting.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import { type Configuration, resolveConfiguration } from './configuration.js'
 import {
@@ -146,7 +147,7 @@ function readCommandLine({ words, environment }: InvocationSources): CommandLine
     const problem = isFromNpm
       ? 'is not a flag (with npm start, put -- before the flags)'
       : 'is neither a flag nor a command: these are snapshot, mirror and topic'
-    throw configurationError(`${JSON.stringify(stray)}: ${problem}`)
+    throw configurationError(`${quote(stray)}: ${problem}`)
   }
   const given = command.opts<Record<string, unknown>>()
   const values = new Map<SettingName, RawValue>()
@@ -236,10 +237,10 @@ function translate(error: CommanderError): Error {
     const hint = flagsOfOthers.has(flag)
       ? ' (the address is a URL: --listen-client-urls http://localhost:2379)'
       : ofCommander
-    return configurationError(`${flag}: is not a flag${hint}`, error)
+    return configurationError(`${excerpt(flag)}: is not a flag${hint}`, error)
   }
   if (error.code === 'commander.optionMissingArgument' && flag !== undefined) {
-    return configurationError(`${flag}: needs a value`, error)
+    return configurationError(`${excerpt(flag)}: needs a value`, error)
   }
   return configurationError(named ?? error.message, error)
 }

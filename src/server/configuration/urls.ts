@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { quote } from '../../base/quoting.js'
 import { readWith, type ValueSchema } from './values.js'
 
 /** One `http://host:port` or `https://host:port`. */
@@ -136,7 +137,7 @@ export function foundingMembers(
   }
   const own = urlsByName.get(name)
   if (own === undefined) {
-    return `couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration`
+    return `couldn't find local name ${quote(name)} in the initial cluster configuration`
   }
   return (
     differingUrls(name, own, ownUrls) ??

@@ -1,5 +1,6 @@
 import { getCiphers } from 'node:tls'
 import * as v from 'valibot'
+import { excerpt } from '../../base/quoting.js'
 import type { CompactionRetention } from '../../store/index.js'
 
 /**
@@ -173,7 +174,8 @@ export function cipherSuites(): ValueSchema<CipherSuites> {
     for (const part of text.split(',').map((each) => each.trim())) {
       if (names.includes(part)) continue
       const name = openSslName(part)
-      if (!getCiphers().includes(name.toLowerCase())) return `${part} is not a cipher suite`
+      if (!getCiphers().includes(name.toLowerCase()))
+        return `${excerpt(part)} is not a cipher suite`
       names.push(name)
     }
     return { openSslList: names.join(':') }
@@ -245,7 +247,7 @@ function readGate(part: string, on: Set<FeatureGate>): string | undefined {
     else on.delete(gate)
     return undefined
   }
-  if (!onlyOff.includes(name)) return `${name} is not a feature gate`
+  if (!onlyOff.includes(name)) return `${excerpt(name)} is not a feature gate`
   return value ? `${name} is a feature gate that metastore does not support yet` : undefined
 }
 

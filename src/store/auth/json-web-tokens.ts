@@ -11,6 +11,7 @@ import {
   verify,
 } from 'node:crypto'
 import { MetastoreError, messageOf } from '../../base/errors.js'
+import { quote } from '../../base/quoting.js'
 
 export interface JsonWebTokenOptions {
   /** By its name in JSON Web Tokens, such as `RS256`. Tokens with any other one are refused. */
@@ -172,7 +173,7 @@ function signMethodOf(name: string): SignMethod {
       return { digest, keyType: 'ec', curve: curves[bits], options: { dsaEncoding: 'ieee-p1363' } }
   }
   throw unusable(
-    `sign-method must be EdDSA, or one of HS, RS, PS and ES with 256, 384 or 512, not "${name}"`,
+    `sign-method must be EdDSA, or one of HS, RS, PS and ES with 256, 384 or 512, not ${quote(name)}`,
   )
 }
 
