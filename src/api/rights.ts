@@ -36,11 +36,17 @@ export function allowedCallers(path: string): (typeof allowedTo)[string] | undef
   return allowedTo[`${service}/${method}`] ?? allowedTo[service]
 }
 
-/** Says on whose behalf a call is made. */
+/** Identifies the caller. A client may use its token on any member as soon as it has logged in on one. */
 export function identity({ auth }: Store): Interceptor {
+  const identify = (context: CallContext): void => {
+    context.caller = auth.identify(() => credentialsOf(context))
+  }
   return () => ({
     onCall(context) {
-      context.caller = auth.identify(() => credentialsOf(context))
+      identify(context)
+      return auth
+        .catchUp(context.caller, () => tokenOf(context), context)
+        ?.then(() => identify(context))
     },
   })
 }
@@ -55,9 +61,12 @@ export function methodRights({ auth }: Store): Interceptor {
   }
 }
 
+function tokenOf(context: CallContext): string | undefined {
+  return context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /, '')
+}
+
 function credentialsOf(context: CallContext): Credentials {
-  const token =
-    context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /, '')
+  const token = tokenOf(context)
   if (token !== undefined) return { token }
   const name = context.peer.certificate?.subject?.CN
   return { token, commonName: typeof name === 'string' ? name : undefined }
