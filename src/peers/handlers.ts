@@ -125,6 +125,7 @@ export class PeerHandlers {
     // Groups begin and end on one member before the other.
     if (receiver === undefined) return
     for (const wire of messages) {
+      if (wire.proposals !== undefined && this.#rejectsUntrusted(from)) continue
       const message = fromWire(wire, from, this.#options.settings.memberId)
       if (message !== undefined) receiver.receive(message)
       else this.#warnings.warn('dropped an invalid message', { from: toHexId(from) })
@@ -139,7 +140,9 @@ export class PeerHandlers {
     const receiver = this.#options.receiverOf(groupId)
     this.#calls.set(context, { from, groupId })
     try {
-      if (receiver === undefined) throw new MetastoreError('no-leader')
+      // A new member retries `no-leader` until this one has heard of it.
+      if (receiver === undefined || this.#rejectsUntrusted(from))
+        throw new MetastoreError('no-leader')
       const response = await receiver.handleRequest(from, payload, context.signal)
       return { payload: response, error: undefined }
     } catch (error) {
@@ -172,6 +175,12 @@ export class PeerHandlers {
     } finally {
       this.#calls.delete(context)
     }
+  }
+
+  #rejectsUntrusted(from: MemberId): boolean {
+    if (!this.#options.settings.isUntrusted(from)) return false
+    this.#warnings.warn('rejected a request from an unknown peer', { from: toHexId(from) })
+    return true
   }
 
   /** @throws MetastoreError when the caller is refused, which is logged */

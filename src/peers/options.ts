@@ -31,6 +31,11 @@ export interface PeerNetworkOptions {
   readonly ownUrls?: () => readonly string[]
   /** Whether there was such a member that was removed. It is refused. Default: there was none. */
   readonly isRemoved?: (id: MemberId) => boolean
+  /**
+   * Whether the caller's requests and proposals are rejected. Its Raft messages still pass, because it may be a leader that
+   * this member has not heard of yet. Default: all callers are trusted.
+   */
+  readonly isUntrusted?: (id: MemberId) => boolean
   /** Called when a peer says that this member was removed. */
   readonly onRemoved?: () => void
   /** What a member that joins is told; undefined, the default: nothing is known yet. */
@@ -95,6 +100,7 @@ export interface PeerSettings extends PeerLimits {
   readonly tls: () => ConnectionOptions
   readonly ownUrls: () => readonly string[]
   readonly isRemoved: (id: MemberId) => boolean
+  readonly isUntrusted: (id: MemberId) => boolean
   readonly onRemoved: () => void
   readonly describeCluster: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
   readonly onRoundTrip: (peer: MemberId, durationMs: number) => void
@@ -108,10 +114,10 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
   const { memberId, clusterId, clock, random, logger, limits, defer = queueMicrotask } = options
   const { tls = () => ({}), onRoundTrip = () => {}, onSendFailed = () => {} } = options
   const { onSent = () => {}, onReceived = () => {}, onRemoved = () => {} } = options
-  const { ownUrls = () => [], isRemoved = () => false } = options
+  const { ownUrls = () => [], isRemoved = () => false, isUntrusted = () => false } = options
   const { describeCluster = () => Promise.resolve(undefined) } = options
   const base = { memberId, clusterId, clock, random, logger, tls, defer }
   const listeners = { onRoundTrip, onSendFailed, onSent, onReceived }
-  const membership = { ownUrls, isRemoved, onRemoved, describeCluster }
+  const membership = { ownUrls, isRemoved, isUntrusted, onRemoved, describeCluster }
   return { ...defaultPeerLimits, ...limits, ...base, ...listeners, ...membership }
 }

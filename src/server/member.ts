@@ -26,7 +26,7 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck, corruptError } from './corruption-check.js'
 import type { ClusterMember, DataDirectory, MemberIdentity } from './data-directory.js'
 import { openTopics } from './open-topics.js'
-import { PeerHost, peerConnectionOptions } from './peer-host.js'
+import { hasOpenPeerPort, PeerHost, peerConnectionOptions } from './peer-host.js'
 import { ProcessStatuses } from './process-statuses.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 import { entriesLostError, removedError, replacingItself } from './self-replacement.js'
@@ -359,6 +359,7 @@ async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedS
     jsonWebTokens,
     staticMembers: identity.founders,
     memberLimits: configuration.memberLimits,
+    hasOpenPeerPort: hasOpenPeerPort(configuration),
     forceNewCluster: configuration.forceNewCluster,
     node: nodeOptions(options),
     nextTurn,

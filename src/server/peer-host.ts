@@ -85,6 +85,7 @@ export class PeerHost {
       },
       ...{ peers: members.peers, ownUrls: () => members.ownUrls },
       isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+      isUntrusted: (id) => members.isUntrusted(id),
       onRemoved: options.onRemoved,
       describeCluster: (request) => members.describe(request),
       limits: {
@@ -140,6 +141,12 @@ export class PeerHost {
       invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
       const port = await this.#host.bind(addressOf(url), url.port, url.isSecure ? tls : undefined)
       logger.info('listening for peers', { host: addressOf(url), port })
+    }
+    // Authentication can be enabled at any time, so the warning does not depend on it.
+    if (hasOpenPeerPort(configuration)) {
+      logger.warn(
+        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall',
+      )
     }
   }
 
@@ -213,6 +220,14 @@ class KnownMembers {
     return self?.peerUrls ?? configuration.initialAdvertisePeerUrls
   }
 
+  /** Whether a caller is neither a known member nor vouched for by a certificate, while authentication is enabled. */
+  isUntrusted(id: bigint): boolean {
+    if (this.all.some((member) => member.id === id)) return false
+    return (
+      hasOpenPeerPort(this.#options.configuration) && this.history?.auth.status().enabled === true
+    )
+  }
+
   /**
    * Tells a member that joins of the cluster; adds it first if it is to replace another one. Undefined while the store is
    * not open.
@@ -222,6 +237,10 @@ class KnownMembers {
     if (history === undefined) return undefined
     requireFreeName(await history.members(), request)
     const { peerUrls, replaces, silentMs } = request
+    // The leader checks too, but it may be an earlier release or have other TLS settings.
+    if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
+      await history.checkAnonymousReplacement(replaces, peerUrls)
+    }
     const { clusterId, founders } = this.#options.identity
     const joiningId =
       replaces === ''
@@ -240,6 +259,12 @@ class KnownMembers {
     const { identity, work } = this.#options
     for (const { id } of this.all) if (id !== identity.memberId) work.peer(id)
   }
+}
+
+/** Whether some peer listener accepts connections without a verified certificate. */
+export function hasOpenPeerPort({ peerTls, listenPeerUrls = [] }: MemberConfiguration): boolean {
+  if (peerTls === undefined || !peerTls.clients.isRequired) return true
+  return listenPeerUrls.some(({ isSecure }) => !isSecure)
 }
 
 function haveSameUrls(left: readonly string[], right: readonly string[]): boolean {

@@ -18,6 +18,7 @@ import { type MemberInfo, Members, MemberVersions, type StaticMember } from './m
 import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
 import { ReadBudget } from './reads.js'
+import { requireRecordedUrls } from './replacement-urls.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
 import { ReplicatedStore } from './replicated-store.js'
 import { SelfPublisher } from './self-publisher.js'
@@ -93,6 +94,8 @@ export interface OpenStoreOptions {
   readonly forceNewCluster?: boolean | undefined
   /** What changes of the members are refused. */
   readonly memberLimits?: Partial<MemberLimits> | undefined
+  /** Whether anyone can connect as a peer. With authentication on, replacements then cannot move. Default: false. */
+  readonly hasOpenPeerPort?: boolean | undefined
   /** Only for an engine that keeps its rows. Default: each start reads all rows. */
   readonly indexSaving?: IndexSaving | undefined
   /** The version of this program. Tests set others to run members of different versions. */
@@ -270,6 +273,10 @@ function openCluster(
   node.onForwardedRequest(async (request, signal) => {
     const forwarded = ForwardedRequest.decode(request)
     const { memberChange } = forwarded
+    if (options.hasOpenPeerPort && memberChange?.add?.replaces) {
+      await node.readIndex({ signal })
+      if (state.keyValues.auth.isEnabled) requireRecordedUrls(members.list(), memberChange.add)
+    }
     return memberChange === undefined
       ? leases.answer(forwarded, signal)
       : cluster.answer(memberChange, signal)

@@ -59,6 +59,7 @@ import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './me
 import type { OperationCounts } from './operation-counts.js'
 import type { Proposer } from './proposer.js'
 import { RangeStreams, type ReadBudget } from './reads.js'
+import { requireRecordedUrls } from './replacement-urls.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
 import {
   checkDeleteRange,
@@ -271,6 +272,15 @@ export class ReplicatedStore implements Store {
   async members(options: MembersOptions = {}): Promise<readonly MemberInfo[]> {
     if (options.linearizable === true) await this.#parts.node.readIndex(options)
     return this.#parts.members.list()
+  }
+
+  /**
+   * Checks a request to replace a member that came from an unauthenticated peer.
+   * @throws MetastoreError as {@link requireRecordedUrls}, if authentication is enabled
+   */
+  async checkAnonymousReplacement(replaces: string, peerUrls: readonly string[]): Promise<void> {
+    const members = await this.members({ linearizable: true })
+    if (this.auth.status().enabled) requireRecordedUrls(members, { replaces, peerUrls })
   }
 
   clusterVersion(): string | undefined {

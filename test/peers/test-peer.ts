@@ -80,6 +80,7 @@ export class TestPeer {
       memberId: options.id,
       clusterId: options.clusterId ?? clusterId,
       peers: options.peers ?? new Map(),
+      ownUrls: () => options.ownUrls ?? [],
       clock,
       random: seededRandom(Number(options.id)),
       logger: recordingLogger(lines),
@@ -122,6 +123,7 @@ interface TestPeerOptions {
   readonly kind?: HostKind
   readonly clusterId?: bigint
   readonly peers?: PeerUrls
+  readonly ownUrls?: readonly string[]
   readonly limits?: Partial<PeerLimits>
   readonly port?: number
 }
