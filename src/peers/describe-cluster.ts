@@ -1,6 +1,7 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
+import { excerpt } from '../base/quoting.js'
 import { type CallStatus, statusCodes } from '../rpc/call-context.js'
 import { type ClientCallListener, ClientConnection } from '../rpc/client-connection.js'
 import { PeerCluster, PeerClusterRequest } from '../wire/index.js'
@@ -35,7 +36,7 @@ export function describeCluster(
       settle()
     }
     const fail = (reason: string) =>
-      finish(() => reject(new MetastoreError('no-leader', `${url}: ${reason}`)))
+      finish(() => reject(new MetastoreError('no-leader', `${excerpt(url)}: ${reason}`)))
     const listener: ClientCallListener = {
       onMessage: (bytes) => {
         answer = bytes

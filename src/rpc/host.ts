@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls'
 import { LinkedSet } from '../base/collections.js'
 import { containErrors } from '../base/contain-errors.js'
 import { invariant, MetastoreError } from '../base/errors.js'
+import { excerpt, quote } from '../base/quoting.js'
 import { clearTimeout, setTimeout } from '../base/timers.js'
 import type { Http2Stream, RequestHeaders } from '../http2/index.js'
 import { TlsServer, type TlsServerOptions } from '../tls/index.js'
@@ -266,13 +267,13 @@ export class RouteTable {
   statusOfUnknown(path: string): CallStatus {
     const slash = path.lastIndexOf('/')
     if (slash < 1 || !path.startsWith('/')) {
-      return unimplemented(`malformed method name: ${JSON.stringify(path)}`)
+      return unimplemented(`malformed method name: ${quote(path)}`)
     }
     const service = path.slice(1, slash)
     const method = path.slice(slash + 1)
     return this.#services.has(service)
-      ? unimplemented(`unknown method ${method} for service ${service}`)
-      : unimplemented(`unknown service ${service}`)
+      ? unimplemented(`unknown method ${excerpt(method)} for service ${service}`)
+      : unimplemented(`unknown service ${excerpt(service)}`)
   }
 }
 

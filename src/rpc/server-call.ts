@@ -2,6 +2,7 @@ import type { Caller } from '../base/caller.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { Linked } from '../base/collections.js'
 import { invariant, MetastoreError, messageOf } from '../base/errors.js'
+import { abridge } from '../base/quoting.js'
 import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/request-timing.js'
 import { monotonicMs } from '../base/timers.js'
@@ -157,7 +158,10 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected sendStatus(status: CallStatus): void {
     if (this.#statusSent) return
     this.#statusSent = true
-    this.transport.sendStatus(status)
+    // The backstop for all hosts: clients stall or disconnect on oversized trailers.
+    this.transport.sendStatus(
+      status.code === statusCodes.ok ? status : { ...status, message: abridge(status.message) },
+    )
     const { ended, seconds } = this.counts
     ended[status.code] = (ended[status.code] ?? 0) + 1
     seconds?.add((monotonicMs() - this.#startedMs) / 1000)
