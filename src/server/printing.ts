@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream'
 import { abridge, escapeControls } from '../base/quoting.js'
 
 interface Output {
@@ -16,4 +17,20 @@ export function printProblem(output: { write(text: string): unknown }, message: 
   for (const line of message.split('\n')) {
     output.write(`metastore: ${escapeControls(abridge(line))}\n`)
   }
+}
+
+/**
+ * Resolves when a pipe has taken everything printed so far, or when the signal aborts. Node queues what a full pipe
+ * does not take, and discards that queue at exit.
+ */
+export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (!output.writableLength || signal?.aborted) return resolve()
+    const finish = () => {
+      signal?.removeEventListener('abort', finish)
+      resolve()
+    }
+    signal?.addEventListener('abort', finish)
+    output.write('', finish)
+  })
 }

@@ -9,7 +9,7 @@ import { connectStore, type RemoteStore } from '../client/index.js'
 import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
 import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
 import { configurationError } from './configuration/index.js'
-import { printLine, printProblem } from './printing.js'
+import { drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
@@ -83,6 +83,8 @@ export async function runTopicCommand(
   const command = new TopicCommand(store, flags, process, name)
   // Sockets of a client keep no process alive.
   await new ProcessRef().during(command.run(verb as Verb, operands)).finally(() => store.close())
+  // A read has waited already, and must not wait again after a signal.
+  if (verb !== 'read') await drained(process.stdout)
 }
 
 class TopicCommand {
@@ -280,6 +282,7 @@ class TopicCommand {
       })
       if (found === undefined) return
       for (const record of found.records) this.#print(record)
+      await drained(this.#process.stdout, signal)
       offset = found.nextOffset
       if (!isFollowing && offset >= found.endOffset) return
     }

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import { PassThrough, Readable } from 'node:stream'
+import { PassThrough, Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { runCommand } from '../../src/server/command.js'
 import { createMetastore } from '../support/embedded-server.js'
@@ -122,4 +122,29 @@ test('users read and fill the topics whose keys they may read and write', async 
   expect(await run('delete orders --user bob:his')).toEqual(denied)
   expect(await run('list --user bob:his')).toEqual(denied)
   expect((await run('delete orders --user root:secret'))[0]).toBe(0)
+})
+
+test('a read ends only when a slow pipe has taken every byte', async () => {
+  await using server = await createMetastore()
+  await topic(server.endpoints, 'create orders')
+  const records = '\x1b[2Jrecord\n'.repeat(500)
+  await topic(server.endpoints, 'append orders', records)
+  let received = ''
+  const stdout = new Writable({
+    write(chunk, _encoding, done) {
+      received += chunk
+      setImmediate(done)
+    },
+  })
+  const argv = [
+    'node',
+    'metastore',
+    'topic',
+    'read',
+    'orders',
+    '--endpoints',
+    server.endpoints.join(),
+  ]
+  expect(await runCommand({ argv, env: {}, stdout, stderr: stdout } as never)).toBe(0)
+  expect(received).toBe(records)
 })
