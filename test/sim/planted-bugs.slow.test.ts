@@ -5,6 +5,7 @@ import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 const soonFound = [
   'acknowledged before the sync',
   'applied twice',
+  'canceled at shutdown',
   'snapshot without its last entry',
   'no sync of directories',
   'cached row of another change',

@@ -19,7 +19,7 @@ export function goClientRetries({ code, message }: CallStatus): boolean {
   return code === Unavailable && /^there is no (address|connection) available$/.test(message)
 }
 
-/** Whether jetcd resends a put, delete or txn without `withAutoRetry`. From `support/Errors.java` after 0.8.6. */
+/** Whether jetcd resends a put, delete or txn without `withAutoRetry`. From `support/Errors.java` in 0.8.6. */
 export function jetcdRetries({ code, message }: CallStatus): boolean {
   if (message === invalidToken) return code === Unauthenticated || code === Unknown
   return message === oldAuthRevision && (code === Unauthenticated || code === InvalidArgument)

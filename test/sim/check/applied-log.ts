@@ -111,8 +111,9 @@ export class AppliedLog {
     const applied = { index, atMs: this.nowMs(), command, answer, revision, wrote }
     this.commands.push(applied)
     const tag = tagOf(command)
-    // A command is proposed again when users or roles have changed on its way.
-    if (tag !== undefined && answer !== 'auth-revision-old') {
+    // These rejections have no effect, and the write is sent again: by the member if users or roles changed on its way,
+    // by the client if authentication was enabled meanwhile.
+    if (tag !== undefined && answer !== 'auth-revision-old' && answer !== 'user-name-empty') {
       const earlier = this.byTag.get(tag)
       const once = earlier === undefined
       assert(once, `operation ${tag} takes place twice, at ${earlier?.index} and ${index}`)

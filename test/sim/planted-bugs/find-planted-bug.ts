@@ -4,6 +4,7 @@ import { memberBugs } from './member-bugs.js'
 import { nodeBugs } from './node-bugs.js'
 import type { PlantedBug } from './planted-bug.js'
 import { raftBugs } from './raft-bugs.js'
+import { shutdownBugs } from './shutdown-bugs.js'
 import { storeBugs } from './store-bugs.js'
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -12,6 +13,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...storeBugs,
   ...authBugs,
   ...memberBugs,
+  ...shutdownBugs,
 ]
 
 /** Unless a bug asks for more: calls that are denied or refused show nothing of it. */
@@ -21,6 +23,7 @@ const plainScenario = {
   mixedVersions: false,
   checksCorruption: false,
   losesDisk: false,
+  shutdownGraceMs: undefined,
 }
 
 interface Found {

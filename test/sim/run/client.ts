@@ -1,4 +1,4 @@
-import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors.js'
 import type { CallOptions, Store } from '../../../src/store/index.js'
 import {
@@ -16,9 +16,10 @@ import type { Operation } from '../check/history.js'
 import { taggedEnd, taggedValue } from '../check/tags.js'
 import { assert } from '../check/violation.js'
 import { drawUser } from './administrator.js'
-import { type ClientWorld, callerOf } from './client-world.js'
+import { type CallResult, type ClientWorld, callerOf } from './client-world.js'
 import { LeaseHolder } from './lease-holder.js'
 import type { Serving, SimulatedMember } from './member.js'
+import { retryingWrite } from './retrying-write.js'
 import { type ClientAction, clientActions } from './scenario.js'
 
 type Answered = { readonly header: ResponseHeader | undefined }
@@ -219,14 +220,12 @@ export class Client {
     ask: (store: Store, options: CallOptions) => Promise<Response>,
     describe: (response: Response) => string,
   ): Promise<ResponseHeader | undefined> {
-    const signal = new CancelSource()
-    const timeout = serving.process.schedule(this.world.scenario.clientTimeoutMs, () => {
-      signal.abort(new MetastoreError('deadline-exceeded'))
-    })
-    const { outcome, error } = await this.world.call(this.member, serving, (store) => {
-      return ask(store, { signal, caller: callerOf(store, this.user) })
-    })
-    timeout.cancel()
+    const send = (store: Store, signal: CancelSignal) =>
+      ask(store, { signal, caller: callerOf(store, this.user) })
+    const retries = operation.kind === 'write' && this.world.scenario.shutdownGraceMs !== undefined
+    const { outcome, error } = await (retries
+      ? retryingWrite(this.world, { member: this.member, serving }, send)
+      : this.sendOnce(serving, send))
     this.world.note(`${operation.what}: ${outcome === undefined ? error : describe(outcome)}`)
     if (outcome !== undefined) {
       this.world.history.answered(operation, describe(outcome), outcome.header?.revision ?? 0)
@@ -234,6 +233,19 @@ export class Client {
     }
     if (error !== undefined) this.world.history.failed(operation, error)
     return undefined
+  }
+
+  private async sendOnce<Response>(
+    serving: Serving,
+    send: (store: Store, signal: CancelSignal) => Promise<Response>,
+  ): Promise<CallResult<Response>> {
+    const signal = new CancelSource()
+    const timeout = serving.process.schedule(this.world.scenario.clientTimeoutMs, () => {
+      signal.abort(new MetastoreError('deadline-exceeded'))
+    })
+    const result = await this.world.call(this.member, serving, (store) => send(store, signal))
+    timeout.cancel()
+    return result
   }
 
   private drawKey(): string {

@@ -11,6 +11,7 @@ import { SimulatedDisk } from '../simulated-disk.js'
 import { EngineDisk, SimulatedEngine } from '../world/engine.js'
 import { BrokenConnection, type SimulatedNetwork } from '../world/network.js'
 import { SimulatedProcess } from '../world/process.js'
+import { ClientPort } from './client-port.js'
 import { electionTimeoutMs, type Scenario, tickMs } from './scenario.js'
 
 /** Little, so that many rows have to be read from the engine. */
@@ -37,6 +38,7 @@ export interface Serving {
   readonly store: ReplicatedStore
   readonly node: RaftNode
   readonly process: SimulatedProcess
+  readonly port: ClientPort
   /** Revisions this life has shown to reads that take what is there. */
   shownRevision: number
 }
@@ -139,6 +141,9 @@ export class SimulatedMember {
     if (serving === undefined) return
     this.serving = undefined
     this.world.note(`${this.id} closes`)
+    const { shutdownGraceMs } = this.world.scenario
+    if (shutdownGraceMs !== undefined) await serving.port.close(shutdownGraceMs)
+    if (!serving.process.alive) return
     try {
       await serving.store.close()
     } catch (error) {
@@ -166,7 +171,7 @@ export class SimulatedMember {
     this.world.note(`${this.id} serves`)
     this.disk.acceptBitFlips()
     if (!this.isFounder || this.release !== undefined) this.publish(store)
-    this.serving = { store, node, process, shownRevision: 0 }
+    this.serving = { store, node, process, port: new ClientPort(process), shownRevision: 0 }
     this.world.serves(this.id, this.serving)
   }
 

@@ -79,6 +79,11 @@ export interface Scenario {
   readonly losesDisk: boolean
   /** Whether requests pause after each key, as large ones do after a thousand. Anything may happen in such a pause. */
   readonly pausesAmidRequests: boolean
+  /**
+   * If set, writes go through the client port and are retried by the Go client's rules, and a member that shuts down
+   * gives them this long to finish.
+   */
+  readonly shutdownGraceMs: number | undefined
 }
 
 export const electionTimeoutMs = 1000
@@ -128,7 +133,14 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     checksCorruption: random.below(2) === 0,
     losesDisk: count >= 3 && random.below(4) === 0,
     pausesAmidRequests: random.below(3) === 0,
+    shutdownGraceMs: drawShutdownGraceMs(seed),
   }
+}
+
+/** Has its own random stream, so that it does not change the rest of a seed's scenario. */
+function drawShutdownGraceMs(seed: number): number | undefined {
+  const random = seededRandom(seed ^ 0x6ace)
+  return either(random, undefined, random.below(either(random, 20, 700)))
 }
 
 function drawConditions(random: Random): NetworkConditions {

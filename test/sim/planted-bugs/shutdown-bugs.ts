@@ -1,0 +1,22 @@
+import { MetastoreError } from '../../../src/base/errors.js'
+import { ServerCall } from '../../../src/rpc/server-call.js'
+import { patch } from '../check/patch.js'
+import type { PlantedBug } from './planted-bug.js'
+
+type Abort = (this: ServerCall, reason: MetastoreError) => void
+
+export const shutdownBugs: readonly PlantedBug[] = [
+  {
+    name: 'canceled at shutdown',
+    effect: 'an open write gets CANCELED at shutdown, and its client sends it again',
+    members: 3,
+    scenario: { faults: ['close', 'pause'], faultIntervalMs: 500, shutdownGraceMs: 10 },
+    inject: () =>
+      patch<Abort>(ServerCall.prototype, 'abort', (abort) => {
+        return function (reason) {
+          const isShutdown = reason.code === 'server-stopped'
+          abort.call(this, isShutdown ? new MetastoreError('context-canceled') : reason)
+        }
+      }),
+  },
+]

@@ -1,0 +1,84 @@
+import { KvService } from '../../../src/api/generated/services.js'
+import { errorMapping } from '../../../src/api/index.js'
+import { emptyBuffer } from '../../../src/base/bytes.js'
+import type { CancelSignal } from '../../../src/base/cancel-signal.js'
+import type { Clock } from '../../../src/base/clock.js'
+import { silentLogger } from '../../../src/base/logger.js'
+import type { CallStatus } from '../../../src/rpc/call-context.js'
+import { CallCounts } from '../../../src/rpc/call-counts.js'
+import { RunningCalls } from '../../../src/rpc/host.js'
+import { type UnaryRoute, unary } from '../../../src/rpc/method.js'
+import type { CallTransport } from '../../../src/rpc/server-call.js'
+import { PutResponse } from '../../../src/wire/index.js'
+
+/** The response of a write, or the status that its client sees and the error behind it. */
+export type WriteResult<T> =
+  | { readonly response: T }
+  | { readonly status: CallStatus; readonly error: unknown }
+
+/**
+ * The client port of one process. Writes pass through the server's own request handling and error mapping, so they get
+ * the statuses that a gRPC client would see. Only the sockets are missing.
+ */
+export class ClientPort {
+  private readonly calls = new RunningCalls(errorMapping(silentLogger), () => this.checkIdle())
+  private readonly counts = new CallCounts(false)
+  private onIdle: (() => void) | undefined
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Runs `handler` as a write request. `deadline` aborts when the request's deadline passes. */
+  write<T>(
+    deadline: CancelSignal,
+    handler: (signal: CancelSignal) => Promise<T>,
+  ): Promise<WriteResult<T>> {
+    return new Promise((resolve) => {
+      let error: unknown
+      // The handler has the real request and response, so the messages are placeholders.
+      const route = unary(KvService.put, async (_request, { signal }) => {
+        try {
+          resolve({ response: await handler(signal) })
+          return PutResponse.create()
+        } catch (thrown) {
+          error = thrown
+          throw thrown
+        }
+      }) as UnaryRoute
+      const transport = transportTo((status) => resolve({ status, error }))
+      const call = this.calls.add({ ...route, interceptors: [], counts: this.counts }, transport)
+      deadline.addEventListener('abort', () => call.onDeadline())
+      call.onMessage(emptyBuffer)
+    })
+  }
+
+  /** As the host does at shutdown: open writes get `graceMs` to finish, and are then aborted. */
+  close(graceMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.clock.schedule(graceMs, () => {
+        this.calls.abortAll()
+        resolve()
+      })
+      this.onIdle = () => {
+        timer.cancel()
+        resolve()
+      }
+      this.checkIdle()
+    })
+  }
+
+  private checkIdle(): void {
+    if (this.calls.size === 0) this.onIdle?.()
+  }
+}
+
+function transportTo(sendStatus: (status: CallStatus) => void): CallTransport {
+  return {
+    timeoutMs: undefined,
+    peer: { address: 'simulated', certificate: undefined },
+    metadata: () => undefined,
+    startRead: () => {},
+    sendMessage: () => 0,
+    sendMessageParts: () => 0,
+    sendStatus,
+  }
+}
