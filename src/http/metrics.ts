@@ -63,6 +63,7 @@ export class MetricsPage {
     this.#addTopics()
     this.#addHistograms()
     this.#addCalls()
+    this.#addConnections()
   }
 
   async serve(exchange: Exchange): Promise<void> {
@@ -118,6 +119,21 @@ export class MetricsPage {
     )
     counter('etcd_server_health_success', 'Times that /health said yes.', () => work.healthy)
     counter('etcd_server_health_failures', 'Times that /health said no.', () => work.unhealthy)
+  }
+
+  #addConnections(): void {
+    const { connections } = this.#sources.work
+    const samples = (field: 'open' | 'max' | 'rejected') => () =>
+      [...connections].map(([listener, limit]) => ({ labels: { listener }, value: limit[field] }))
+    const gauge = this.#adder('gauge')
+    const counter = this.#adder('counter')
+    gauge('metastore_connections', 'Open incoming connections.', samples('open'))
+    gauge('metastore_connections_limit', 'Maximum number of incoming connections.', samples('max'))
+    counter(
+      'metastore_connections_rejected_total',
+      'Connections closed because of the limit.',
+      samples('rejected'),
+    )
   }
 
   #addStorage(): void {

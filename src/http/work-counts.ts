@@ -1,6 +1,7 @@
 import { doubled, Histogram } from '../base/histogram.js'
 import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import type { CallContext } from '../rpc/call-context.js'
+import type { ConnectionLimit } from '../rpc/connection-limit.js'
 import type { Interceptor } from '../rpc/interceptor.js'
 import { TopicCounts } from '../topics/index.js'
 
@@ -28,6 +29,8 @@ export class WorkCounts {
   readonly engineCommits = new Histogram(diskSeconds)
   readonly topics = new TopicCounts()
   readonly clientRequests = new ClientRequests()
+  /** By kind of listener: `client`, `peer` or `metrics`. */
+  readonly connections = new Map<string, ConnectionLimit>()
   readonly #peers = new Map<bigint, PeerCounts>()
 
   peer(id: bigint): PeerCounts {

@@ -18,6 +18,7 @@ import type { TlsServerOptions } from '../tls/index.js'
 import type { Topics } from '../topics/index.js'
 import { addressOf, reachableUrl } from './addresses.js'
 import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
+import { limitConnections } from './connection-limits.js'
 
 /** What a message may take when the request in it is of the largest size. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
@@ -94,7 +95,8 @@ export class ClientHost {
         calls ??= own
         return new WebServer({ ...site, pages }, calls)
       }
-      const host = await makeHost(configuration, logger, { ...served, web })
+      const { admit } = limitConnections(pages === 'all' ? 'client' : 'metrics', options)
+      const host = await makeHost(configuration, logger, { ...served, web, admit })
       hosts.push(host)
       const bound: string[] = []
       for (const url of urls) bound.push(await bind(host, url, tls))
@@ -166,7 +168,7 @@ async function bind(
 async function makeHost(
   configuration: MemberConfiguration,
   logger: Logger,
-  served: Pick<HostOptions, 'routes' | 'interceptors' | 'web'>,
+  served: Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>,
 ): Promise<Host> {
   const { grpcServer, maxConcurrentStreams, timesCalls } = configuration
   const options = {

@@ -89,6 +89,11 @@ export interface MetastoreOptions {
   /** Memory for the keys and values that were written or read last; 0: none. Default: 64 MiB. */
   readonly rowCacheBytes?: number
   /**
+   * Further client connections are closed. Set it if the program needs many file descriptors itself. Default: 0, as many
+   * as the descriptor limit allows after a reserve for storage and peers.
+   */
+  readonly maxClientConnections?: number
+  /**
    * Keys and values that a new server contains, also after each {@link Metastore.reset}. Text and bytes are stored as
    * they are, anything else as JSON. They are written at one revision if they fit into one transaction. Ignored when
    * there is data.
@@ -122,6 +127,7 @@ const schema = v.strictObject({
   quotaBytes: v.optional(v.pipe(v.number(), v.minValue(0))),
   quotaAlarmClears: v.optional(v.boolean()),
   rowCacheBytes: v.optional(v.number()),
+  maxClientConnections: v.optional(v.number()),
   tls: v.optional(
     v.strictObject({
       certFile: v.pipe(v.string(), v.nonEmpty()),
@@ -181,6 +187,7 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
     ['quota-backend-bytes', 'quotaBytes', options.quotaBytes?.toString()],
     ['quota-alarm-clears', 'quotaAlarmClears', options.quotaAlarmClears?.toString()],
     ['row-cache-bytes', 'rowCacheBytes', options.rowCacheBytes?.toString()],
+    ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
     ['grpc-server', 'grpcServer', options.grpcServer],
     ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
     ['cert-file', 'tls.certFile', tls?.certFile],

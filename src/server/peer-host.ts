@@ -15,6 +15,7 @@ import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire
 import { addressOf } from './addresses.js'
 import { BootstrapCheck } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
+import { limitConnections } from './connection-limits.js'
 import type { ClusterMember, MemberIdentity } from './data-directory.js'
 
 /** Where etcd's members listen for each other. */
@@ -95,8 +96,12 @@ export class PeerHost {
         ),
       },
     })
+    const connections = limitConnections('peer', options)
     const host = new Http2Host({
       routes: network.routes(),
+      admit: connections.admit,
+      // Only a caller that has identified itself as a member can keep a stream open.
+      interceptors: [connections.protectStreams],
       errorToStatus: errorMapping(logger),
       maxReceiveBytes: network.maxReceiveBytes,
       maxConcurrentStreams,

@@ -35,6 +35,8 @@ export interface MemberOptions {
   readonly identity?: CertificateFiles
   /** Further flags for Node itself. */
   readonly nodeFlags?: readonly string[]
+  /** The file descriptor limit of the process. Default: inherited. */
+  readonly descriptorLimit?: number
   readonly environment?: Readonly<Record<string, string>>
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
@@ -44,9 +46,12 @@ export interface MemberOptions {
 export async function startMember(options: MemberOptions): Promise<ServerProcess> {
   const endpoint = `127.0.0.1:${options.port ?? (await freePort())}`
   const url = clientUrl(endpoint, options)
+  const { descriptorLimit } = options
+  const limited = ['-c', `ulimit -n ${descriptorLimit} && exec "$@"`, 'sh', process.execPath]
   const started = await StartedProcess.start({
-    command: process.execPath,
+    command: descriptorLimit === undefined ? process.execPath : 'sh',
     args: [
+      ...(descriptorLimit === undefined ? [] : limited),
       ...(options.nodeFlags ?? []),
       entryPoint,
       ...['--name', options.name ?? 'default', '--engine', options.engine],

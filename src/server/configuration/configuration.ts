@@ -84,6 +84,8 @@ export interface Configuration {
   /** Memory for the keys and values that were written or read last; 0: none. */
   readonly rowCacheBytes: number
   readonly maxConcurrentStreams: number
+  /** 0: as many as the file descriptor limit allows. */
+  readonly maxClientConnections: number
   /** Where metrics and health are served too, and nothing else. */
   readonly listenMetricsUrls: readonly HostUrl[]
   /** Whether to count how long calls take. */
@@ -183,6 +185,7 @@ export function resolveConfiguration(
     quotaAlarmClears: values['quota-alarm-clears'],
     rowCacheBytes: values['row-cache-bytes'],
     maxConcurrentStreams: values['max-concurrent-streams'],
+    maxClientConnections: values['max-client-connections'],
     ...webSettings,
     slowCallMs: values['warning-unary-request-duration'],
     slowApplyMs: values['warning-apply-duration'],

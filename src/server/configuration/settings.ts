@@ -326,6 +326,14 @@ export const settings = {
     defaultText: '4294967295',
     schema: wholeNumber(1, 4_294_967_295),
   }),
+  'max-client-connections': setting<number>({
+    group: limits,
+    placeholder: '<count>',
+    description:
+      'maximum number of client connections; 0: as many as the file descriptor limit allows',
+    defaultText: '0',
+    schema: wholeNumber(0, 4_294_967_295),
+  }),
   ...securitySettings,
   'listen-metrics-urls': setting<readonly HostUrl[] | undefined>({
     group: serving,
