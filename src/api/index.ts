@@ -12,6 +12,7 @@ import { leaseRoutes } from './lease.js'
 import { lockRoutes } from './lock.js'
 import { maintenanceRoutes, type Versions } from './maintenance.js'
 import { reflectionRoutes } from './reflection.js'
+import { type RequestLimitOptions, withRequestLimits } from './request-limits.js'
 import { topicsRoutes } from './topics.js'
 import { watchRoutes } from './watch.js'
 
@@ -23,7 +24,7 @@ export { lacksLeader } from './interceptors.js'
 export { alarmNames, alarmText, statusOf, type Versions } from './maintenance.js'
 export { loadTracing } from './tracing.js'
 
-export interface MemberServicesOptions extends MemberInterceptorsOptions {
+export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {
   readonly versions: Versions
   /** Default: only this member answers how it is. */
   readonly statuses?: MemberStatuses | undefined
@@ -35,7 +36,8 @@ export interface MemberServicesOptions extends MemberInterceptorsOptions {
 export function memberServices(
   options: MemberServicesOptions,
 ): Pick<HostOptions, 'routes' | 'interceptors'> {
-  return { routes: memberRoutes(options), interceptors: memberInterceptors(options) }
+  const routes = withRequestLimits(memberRoutes(options), options)
+  return { routes, interceptors: memberInterceptors(options) }
 }
 
 function memberRoutes(options: MemberServicesOptions): Route[] {

@@ -1,5 +1,6 @@
 import type { CallContext } from '../rpc/call-context.js'
 import type { Interceptor } from '../rpc/interceptor.js'
+import type { Sender } from '../rpc/request-limits.js'
 import type { Credentials, Store } from '../store/index.js'
 
 /**
@@ -61,11 +62,11 @@ export function methodRights({ auth }: Store): Interceptor {
   }
 }
 
-function tokenOf(context: CallContext): string | undefined {
+function tokenOf(context: Sender): string | undefined {
   return context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /, '')
 }
 
-function credentialsOf(context: CallContext): Credentials {
+export function credentialsOf(context: Sender): Credentials {
   const token = tokenOf(context)
   if (token !== undefined) return { token }
   const name = context.peer.certificate?.subject?.CN

@@ -3,6 +3,7 @@ import { statusNumbers } from '../api/index.js'
 import { messageOf } from '../base/errors.js'
 import type { CallStatus } from '../rpc/call-context.js'
 import type { CallStarter } from '../rpc/host.js'
+import type { RequestLimits } from '../rpc/request-limits.js'
 import type { CallTransport, ServerCall } from '../rpc/server-call.js'
 import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
@@ -117,26 +118,34 @@ const httpStatuses: readonly number[] = [
 /** How long the body of a request that is no stream may take. */
 const bodyTimeoutMs = 30_000
 
+interface GatewayMethod {
+  readonly method: DescMethod
+  readonly limits: RequestLimits
+}
+
 /** Answers calls in JSON: it hands them to the handlers of gRPC, and knows nothing of what they do. */
 export class Gateway {
   readonly #options: GatewayOptions
   readonly #messages = new JsonMessages()
-  readonly #methods = new Map<string, DescMethod>()
+  readonly #methods = new Map<string, GatewayMethod>()
 
   constructor(options: GatewayOptions) {
     this.#options = options
+    const served = new Map([...options.calls.methods()].map(({ method }) => [method.path, method]))
     for (const [service, paths] of Object.entries(methodPaths)) {
       for (const [path, name] of Object.entries(paths)) {
         const method = this.#messages.method(`/${service}/${name}`)
-        if (method !== undefined) this.#methods.set(path, method)
+        const limits = served.get(`/${service}/${name}`)?.limits
+        if (method !== undefined && limits !== undefined)
+          this.#methods.set(path, { method, limits })
       }
     }
   }
 
   /** `path`: what follows `/v3/`. */
   async serve(exchange: Exchange, path: string, query: URLSearchParams): Promise<void> {
-    const method = this.#methods.get(path)
-    if (method === undefined) {
+    const found = this.#methods.get(path)
+    if (found === undefined) {
       exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
       return
     }
@@ -148,8 +157,9 @@ export class Gateway {
       return
     }
     const { calls, maxReceiveBytes } = this.#options
+    const { method } = found
     const form = query.get('utf8') === '1' ? 'text' : 'base64'
-    const requests = new Requests(exchange, method, this.#messages, form, maxReceiveBytes)
+    const requests = new Requests(exchange, found, this.#messages, form, maxReceiveBytes)
     const problem = await requests.prepare()
     if (problem !== undefined) {
       respondStatus(exchange, problem)
@@ -168,6 +178,7 @@ export class Gateway {
 /** The messages of one call, made of the JSON in the body of its request. */
 class Requests {
   readonly #method: DescMethod
+  readonly #limits: RequestLimits
   readonly #messages: JsonMessages
   readonly #form: BytesForm
   readonly #maxReceiveBytes: number
@@ -175,21 +186,24 @@ class Requests {
   #only: Buffer | undefined
 
   constructor(
-    { body }: Exchange,
-    method: DescMethod,
+    exchange: Exchange,
+    { method, limits }: GatewayMethod,
     messages: JsonMessages,
     form: BytesForm,
     maxReceiveBytes: number,
   ) {
     this.#method = method
+    this.#limits = limits
     this.#messages = messages
     this.#form = form
     this.#maxReceiveBytes = maxReceiveBytes
     // Bytes take a third more in base64, and other fields take more than their encoding.
     const maxBytes = 2 * maxReceiveBytes
+    const sender = { peer: exchange.peer, metadata: (key: string) => metadataOf(exchange, key) }
+    const options = { maxBytes, limits, sender }
     this.#body = new JsonBody(
-      body,
-      this.#isStream ? { maxBytes } : { maxBytes, timeoutMs: bodyTimeoutMs },
+      exchange.body,
+      this.#isStream ? options : { ...options, timeoutMs: bodyTimeoutMs },
     )
   }
 
@@ -197,7 +211,8 @@ class Requests {
   async prepare(): Promise<CallStatus | undefined> {
     if (this.#isStream) return undefined
     try {
-      this.#only = this.#encode((await this.#body.next()) ?? {})
+      this.#only = this.#encode((await this.#body.next()) ?? '{}')
+      this.#body.discardRest()
       return undefined
     } catch (error) {
       return statusOf(error)
@@ -219,8 +234,8 @@ class Requests {
     return this.#method.methodKind === 'bidi_streaming'
   }
 
-  #encode(json: unknown): Buffer {
-    const encoded = this.#messages.encode(this.#method.input, json as JsonValue, this.#form)
+  #encode(json: string): Buffer {
+    const encoded = this.#messages.encode(this.#method.input, json, this.#form, this.#limits)
     if (encoded.length > this.#maxReceiveBytes) {
       // The words of Go's gRPC server, to which etcd's gateway sends its requests.
       const sizes = `${encoded.length} vs. ${this.#maxReceiveBytes}`
@@ -233,6 +248,11 @@ class Requests {
 
 /** Metadata that clients of HTTP send under its own name. */
 const plainHeaders = new Set(['authorization', 'traceparent', 'tracestate'])
+
+function metadataOf(exchange: Exchange, key: string): string | undefined {
+  const value = exchange.header(`grpc-metadata-${key}`)
+  return value ?? (plainHeaders.has(key) ? exchange.header(key) : undefined)
+}
 
 /** Carries one call as JSON. Responses of a stream are lines. */
 class GatewayCall implements CallTransport {
@@ -272,8 +292,7 @@ class GatewayCall implements CallTransport {
   }
 
   metadata(key: string): string | undefined {
-    const value = this.#exchange.header(`grpc-metadata-${key}`)
-    return value ?? (plainHeaders.has(key) ? this.#exchange.header(key) : undefined)
+    return metadataOf(this.#exchange, key)
   }
 
   startRead(): void {

@@ -3,6 +3,8 @@ import { statusNumbers } from '../api/index.js'
 import { emptyBuffer } from '../base/bytes.js'
 import type { StatusName } from '../base/error-catalogue.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
+import { type BodyHolder, evictedStatus } from '../rpc/body-budget.js'
+import { type RequestLimits, type Sender, smallRequestBytes } from '../rpc/request-limits.js'
 
 /** A request that is refused because of its body. */
 export class BodyError extends Error {
@@ -20,6 +22,8 @@ export interface JsonBodyOptions {
   readonly maxBytes: number
   /** A value that is not complete so long after it was asked for is not waited for any more. Default: for ever. */
   readonly timeoutMs?: number
+  readonly limits: RequestLimits
+  readonly sender: Sender
 }
 
 /** Reads the JSON objects in the body of a request, one after the other. */
@@ -34,30 +38,107 @@ export class JsonBody {
     this.#options = options
   }
 
-  /** The next object; undefined: there is none. @throws BodyError; or what the body fails with */
-  async next(): Promise<unknown> {
+  /**
+   * The text of the next object, whose syntax is not checked yet; undefined: there is none.
+   * @throws BodyError; or what the body fails with
+   */
+  async next(): Promise<string | undefined> {
     const { maxBytes, timeoutMs } = this.#options
     const deadlineMs = monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
-    const parts: Buffer[] = []
-    let length = 0
-    for (;;) {
-      const end = this.#object.find(this.#bytes)
-      const part = this.#bytes.subarray(0, end)
-      length += part.length
-      if (length > maxBytes) {
-        throw new BodyError('ResourceExhausted', `the body has more than ${maxBytes} bytes`)
+    const text = new ObjectText(this.#options)
+    try {
+      for (;;) {
+        // The rest of a rejected body is discarded unparsed. Closing the connection while the client
+        // still sends would hide the status from it, and it needs a 401 to know that it must log in.
+        const end = text.failure === undefined ? this.#object.find(this.#bytes) : undefined
+        const part = this.#bytes.subarray(0, end)
+        this.#bytes = part.length === this.#bytes.length ? emptyBuffer : this.#bytes.subarray(end)
+        text.add(part)
+        if (text.length > maxBytes) {
+          throw new BodyError('ResourceExhausted', `the body has more than ${maxBytes} bytes`)
+        }
+        // A stream has no end to wait for.
+        if (text.failure !== undefined && timeoutMs === undefined) throw text.failure
+        if (end !== undefined && text.failure === undefined) return await text.finish()
+        const piece: Buffer | null = this.#body.read()
+        if (piece !== null) this.#bytes = piece
+        else if (this.#body.readableEnded) break
+        else if (this.#body.destroyed) throw new BodyError('Canceled', 'the client is gone')
+        else await arrival(this.#body, deadlineMs)
       }
-      parts.push(part)
-      this.#bytes = this.#bytes.subarray(part.length)
-      if (end !== undefined) return parsed(Buffer.concat(parts).toString())
-      const piece: Buffer | null = this.#body.read()
-      if (piece !== null) this.#bytes = piece
-      else if (this.#body.readableEnded) break
-      else if (this.#body.destroyed) throw new BodyError('Canceled', 'the client is gone')
-      else await arrival(this.#body, deadlineMs)
+    } finally {
+      text.release()
     }
+    if (text.failure !== undefined) throw text.failure
     if (this.#object.hasBegun) throw new BodyError('InvalidArgument', 'unexpected EOF')
     return undefined
+  }
+
+  /** Drops whatever follows, which would otherwise stay buffered for as long as the call runs. */
+  discardRest(): void {
+    this.#bytes = emptyBuffer
+    this.#body.resume()
+  }
+}
+
+/** The memory of a Buffer object, which dominates when a body arrives in tiny chunks. */
+const partOverheadBytes = 128
+
+/** The bytes of one object, kept only while the sender's limits and the shared budget allow it. */
+class ObjectText {
+  /** Includes discarded bytes. */
+  length = 0
+  /** Once set, all bytes are discarded. */
+  failure: BodyError | undefined
+  readonly #options: JsonBodyOptions
+  #parts: Buffer[] = []
+  #holder: BodyHolder | undefined
+
+  constructor(options: JsonBodyOptions) {
+    this.#options = options
+  }
+
+  add(part: Buffer): void {
+    const lengthBefore = this.length
+    this.length += part.length
+    if (this.failure !== undefined || part.length === 0) return
+    const { limits, sender } = this.#options
+    if (lengthBefore <= limits.anonymousBytes && this.length > limits.anonymousBytes) {
+      const rejection = limits.rejection(sender)
+      if (rejection !== undefined) {
+        this.#fail(new BodyError(rejection.status, rejection.message))
+        return
+      }
+    }
+    this.#parts.push(part)
+    const heldBytes = this.length + this.#parts.length * partOverheadBytes
+    if (heldBytes <= smallRequestBytes) return
+    this.#holder ??= {
+      isAuthenticated: limits.isAuthenticated(sender),
+      evict: () => this.#fail(new BodyError('ResourceExhausted', evictedStatus.message)),
+    }
+    limits.budget.hold(this.#holder, heldBytes)
+  }
+
+  /** @throws BodyError if the sender turns out not to be authenticated */
+  async finish(): Promise<string> {
+    const { limits, sender } = this.#options
+    if (this.length > limits.anonymousBytes && this.#holder?.isAuthenticated === false) {
+      const rejection = await limits.finalRejection(sender)
+      if (rejection !== undefined) throw new BodyError(rejection.status, rejection.message)
+      if (this.failure !== undefined) throw this.failure
+    }
+    return Buffer.concat(this.#parts).toString()
+  }
+
+  release(): void {
+    this.#parts = []
+    if (this.#holder !== undefined) this.#options.limits.budget.release(this.#holder)
+  }
+
+  #fail(failure: BodyError): void {
+    this.failure = failure
+    this.release()
   }
 }
 
@@ -76,14 +157,6 @@ function arrival(body: Readable, deadlineMs: number): Promise<void> {
     const timer = Number.isFinite(restMs) ? setTimeout(fail, restMs).unref() : undefined
     for (const event of events) body.on(event, settle)
   })
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch (error) {
-    throw new BodyError('InvalidArgument', `malformed JSON: ${(error as Error).message}`)
-  }
 }
 
 const quote = 0x22

@@ -14,6 +14,7 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { descriptors } from './generated/descriptors.js'
+import { type ElementLimit, fieldsByName, parseMessage } from './json-parser.js'
 
 /** `base64`: as protobuf writes bytes in JSON. `text`: as they are, which keys and values mostly are. */
 export type BytesForm = 'base64' | 'text'
@@ -31,7 +32,8 @@ export class JsonMessages {
   }
 
   /** @throws Error that says what of the JSON is no such message */
-  encode(type: DescMessage, json: JsonValue, form: BytesForm): Uint8Array {
+  encode(type: DescMessage, text: string, form: BytesForm, limit: ElementLimit): Uint8Array {
+    const json = parseMessage(type, text, limit)
     const value = form === 'text' ? mapBytes(type, json, toBase64) : json
     return toBinary(type, fromJson(type, value, { ignoreUnknownFields: true }))
   }
@@ -66,12 +68,7 @@ function mapBytes(
   change: (value: JsonValue) => JsonValue,
 ): JsonValue {
   if (typeof json !== 'object' || json === null || Array.isArray(json)) return json
-  const fields = new Map(
-    type.fields.flatMap((field) => [
-      [field.name, field],
-      [field.jsonName, field],
-    ]),
-  )
+  const fields = fieldsByName(type)
   const changed = Object.entries(json).map(([name, value]) => {
     const changeOne = changeOf(fields.get(name), change)
     return [name, Array.isArray(value) ? value.map(changeOne) : changeOne(value)]

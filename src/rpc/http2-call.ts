@@ -10,9 +10,11 @@ import {
   type RequestHeaders,
   type StreamListener,
 } from '../http2/index.js'
+import { type BodyHolder, evictedStatus } from './body-budget.js'
 import { type CallStatus, type Peer, statusCodes } from './call-context.js'
 import type { RouteTable } from './host.js'
 import type { InterceptedRoute } from './interceptor.js'
+import { smallRequestBytes } from './request-limits.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 
 /** What the calls of a host share. */
@@ -34,6 +36,8 @@ export class Http2Call implements CallTransport, StreamListener {
   readonly #settings: Http2CallSettings
   /** Made when a message does not come as one DATA frame, or before the call asks for it. */
   #reader: MessageReader | undefined
+  /** Made when the reader first keeps more than a small request. */
+  #holder: BodyHolder | undefined
   #call: ServerCall | undefined
   /** How many messages the call has asked for and not got. */
   #pendingReads = 0
@@ -102,7 +106,7 @@ export class Http2Call implements CallTransport, StreamListener {
 
   sendStatus(status: CallStatus): void {
     this.#deadlineTimer?.cancel()
-    this.#ended = true
+    this.#endReading()
     if (this.#headersSent) {
       const isSuccess = status.code === statusCodes.ok
       this.#stream.end(isSuccess ? successTrailers : failureTrailers(status))
@@ -137,7 +141,7 @@ export class Http2Call implements CallTransport, StreamListener {
 
   onReset(): void {
     this.#deadlineTimer?.cancel()
-    this.#ended = true
+    this.#endReading()
     this.#call?.onCancel()
   }
 
@@ -150,7 +154,14 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   #openReader(): MessageReader {
-    this.#reader ??= new MessageReader(this.#settings.maxReceiveBytes, this.#headers.encoding)
+    if (this.#reader !== undefined) return this.#reader
+    const { route, encoding } = this.#headers
+    const { limits } = route.method
+    const gate = limits && {
+      freeBytes: limits.anonymousBytes,
+      rejection: () => this.#call?.senderRejection(limits),
+    }
+    this.#reader = new MessageReader(this.#settings.maxReceiveBytes, encoding, gate)
     return this.#reader
   }
 
@@ -170,6 +181,7 @@ export class Http2Call implements CallTransport, StreamListener {
     }
     reader.releaseChunk()
     this.#reportConsumed()
+    this.#chargeBudget()
   }
 
   #nextMessage(reader: MessageReader): Buffer | undefined {
@@ -192,9 +204,34 @@ export class Http2Call implements CallTransport, StreamListener {
     }
   }
 
-  #refuse(error: MessageError): void {
+  #refuse({ status }: { readonly status: CallStatus }): void {
+    this.#endReading()
+    this.#call?.onRefused(status)
+  }
+
+  #endReading(): void {
     this.#ended = true
-    this.#call?.onRefused(error.status)
+    this.#reader = undefined
+    if (this.#holder !== undefined) this.#headers.route.method.limits?.budget.release(this.#holder)
+  }
+
+  #evict(): void {
+    // Bytes after the only request of a unary call: its write may be under way, and keeps its own status.
+    if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
+    else this.#refuse({ status: evictedStatus })
+  }
+
+  /** Charges the shared budget for the bytes that wait in the reader. */
+  #chargeBudget(): void {
+    const { limits } = this.#headers.route.method
+    if (limits === undefined) return
+    if (this.#bufferedBytes > smallRequestBytes) {
+      this.#holder ??= {
+        isAuthenticated: limits.isAuthenticated(this),
+        evict: () => this.#evict(),
+      }
+      limits.budget.hold(this.#holder, this.#bufferedBytes)
+    } else if (this.#holder !== undefined) limits.budget.release(this.#holder)
   }
 
   /**
@@ -339,10 +376,18 @@ export class MessageError extends Error {
   override readonly name = 'MessageError'
   readonly status: CallStatus
 
-  constructor(code: keyof typeof statusCodes, message: string) {
+  constructor(code: keyof typeof statusCodes | number, message: string) {
     super(message)
-    this.status = { code: statusCodes[code], message }
+    this.status = { code: typeof code === 'number' ? code : statusCodes[code], message }
   }
+}
+
+/** Limits the size of messages, compressed or not, by who sends them. */
+interface SenderGate {
+  /** Anyone may send a message of this size. */
+  readonly freeBytes: number
+  /** Why the sender may not exceed it; undefined if it may. */
+  rejection(): CallStatus | undefined
 }
 
 const minBufferBytes = 64
@@ -354,6 +399,8 @@ const minBufferBytes = 64
 export class MessageReader {
   readonly #maxBytes: number
   readonly #encoding: string | undefined
+  /** Undefined once the sender has passed it. */
+  #gate: SenderGate | undefined
   #buffer: Buffer = emptyBuffer
   #start = 0
   #end = 0
@@ -361,7 +408,8 @@ export class MessageReader {
   #ownsBuffer = false
 
   /** `maxBytes`: of one message. `encoding`: the call's `grpc-encoding`. */
-  constructor(maxBytes: number, encoding: string | undefined) {
+  constructor(maxBytes: number, encoding: string | undefined, gate?: SenderGate) {
+    this.#gate = gate
     this.#maxBytes = maxBytes
     this.#encoding = encoding
   }
@@ -403,6 +451,7 @@ export class MessageReader {
       const text = `grpc: received message larger than max (${length} vs. ${this.#maxBytes})`
       throw new MessageError('resourceExhausted', text)
     }
+    if (this.#gate !== undefined && length > this.#gate.freeBytes) this.#passGate()
     const start = this.#start + messagePrefixBytes
     const end = start + length
     if (end > this.#end) return undefined
@@ -410,7 +459,7 @@ export class MessageReader {
     this.#start = end
     const message = this.#buffer.subarray(start, end)
     if (compressed === 0) return message
-    if (compressed === 1) return decompress(message, this.#encoding, this.#maxBytes)
+    if (compressed === 1) return this.#decompress(message)
     throw new MessageError('internal', `grpc: received unexpected payload format ${compressed}`)
   }
 
@@ -423,6 +472,29 @@ export class MessageReader {
     this.#buffer = emptyBuffer
     this.#start = 0
     this.#end = 0
+  }
+
+  /** @throws MessageError if the sender is rejected */
+  #passGate(): void {
+    const rejection = this.#gate?.rejection()
+    if (rejection !== undefined) throw new MessageError(rejection.code, rejection.message)
+    this.#gate = undefined
+  }
+
+  /** Inflates no more than the sender could have sent uncompressed. */
+  #decompress(message: Buffer): Buffer {
+    const gate = this.#gate
+    const rejection = gate?.rejection()
+    if (gate === undefined || rejection === undefined) {
+      return decompress(message, this.#encoding, this.#maxBytes)
+    }
+    try {
+      return decompress(message, this.#encoding, Math.min(gate.freeBytes, this.#maxBytes))
+    } catch (thrown) {
+      const isTooLarge =
+        thrown instanceof MessageError && thrown.status.code === statusCodes.resourceExhausted
+      throw isTooLarge ? new MessageError(rejection.code, rejection.message) : thrown
+    }
   }
 
   #messageLength(): number {

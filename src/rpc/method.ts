@@ -1,5 +1,6 @@
 import type { Codec } from '../base/bytes.js'
 import type { CallContext } from './call-context.js'
+import type { RequestLimits } from './request-limits.js'
 
 /** Which sides of a call send a stream of messages instead of one. */
 export type CallKind = 'unary' | 'server-stream' | 'client-stream' | 'bidi-stream'
@@ -11,6 +12,8 @@ export interface MethodDescriptor<Request, Response> {
   readonly kind: CallKind
   readonly request: Codec<Request>
   readonly response: Codec<Response>
+  /** Default: only the host's limit on the message size applies. */
+  readonly limits?: RequestLimits
 }
 
 /** Answers one request with one response. What it throws becomes the call's status. */

@@ -1,7 +1,7 @@
 import type { Caller } from '../base/caller.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import type { Linked } from '../base/collections.js'
-import { invariant, MetastoreError, messageOf } from '../base/errors.js'
+import { hasCode, invariant, MetastoreError, messageOf } from '../base/errors.js'
 import { abridge } from '../base/quoting.js'
 import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/request-timing.js'
@@ -17,6 +17,7 @@ import {
 import type { CallCounts } from './call-counts.js'
 import type { Intercepted, MethodInterceptor } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
+import type { RequestLimits } from './request-limits.js'
 
 /** What a host does for one call: it reads and writes the call's messages. */
 export interface CallTransport {
@@ -134,6 +135,20 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
 
   onSent(_bytes: number): void {}
 
+  /** Why this call's client may not send a large message; undefined if it may. */
+  senderRejection(limits: RequestLimits): CallStatus | undefined {
+    const error = limits.rejection(this)
+    return error && this.registry.errorToStatus(error)
+  }
+
+  /** Ends the call if its client may not send a message of this size. */
+  protected rejectsSender(limits: RequestLimits | undefined, bytes: number): boolean {
+    if (limits === undefined || bytes <= limits.anonymousBytes) return false
+    const status = this.senderRejection(limits)
+    if (status !== undefined) this.onRefused(status)
+    return status !== undefined
+  }
+
   /** Begins to read requests and to run the handler. Called once, when the transport is ready. */
   abstract start(): void
   abstract onMessage(bytes: Buffer): void
@@ -170,6 +185,11 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   }
 }
 
+/** Whether decoding stopped at a limit, as opposed to malformed input. */
+function exceedsLimit(thrown: unknown): boolean {
+  return hasCode(thrown, 'too-many-operations', 'request-too-large')
+}
+
 const success: CallStatus = { code: statusCodes.ok, message: '' }
 
 /** A call of one request and one response. */
@@ -190,12 +210,14 @@ export class UnaryCall extends ServerCall {
   override onMessage(bytes: Buffer): void {
     if (this.#handlerStarted || this.statusSent) return
     this.received(bytes.length)
+    if (this.rejectsSender(this.#route.method.limits, bytes.length)) return
     let request: unknown
     try {
       request = this.#route.method.request.decode(bytes)
     } catch (thrown) {
       const message = `grpc: error unmarshalling request: ${messageOf(thrown)}`
-      this.#end({ code: statusCodes.internal, message })
+      if (exceedsLimit(thrown)) this.#fail(thrown)
+      else this.#end({ code: statusCodes.internal, message })
       return
     }
     this.#runHandler(request)
@@ -308,10 +330,15 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
 
   override onMessage(bytes: Buffer): void {
     this.received(bytes.length)
+    if (this.rejectsSender(this.#route.method.limits, bytes.length)) return
     let request: unknown
     try {
       request = this.#route.method.request.decode(bytes)
     } catch (thrown) {
+      if (exceedsLimit(thrown)) {
+        this.#fail(thrown)
+        return
+      }
       const message = `grpc: failed to unmarshal the received message: ${messageOf(thrown)}`
       this.sendStatus({ code: statusCodes.internal, message })
       this.abort(new MetastoreError('malformed-message', message))

@@ -72,6 +72,8 @@ export class ClientHost {
     const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
     const { routes, interceptors = [] } = memberServices({
       ...{ store, topics, statuses, versions, clock: systemClock, electionTimeoutMs },
+      maxTxnOps: configuration.maxTxnOps,
+      maxReceiveBytes: maxMessageBytes(configuration),
     })
     const tracing = await loadTracing(systemClock)
     const services = {

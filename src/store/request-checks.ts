@@ -54,12 +54,17 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
   const total = checkOperations(request, maxOperations)
-  // Deep nesting could hold up every member for many seconds. One or two levels never reach this limit.
-  if (total > 2 * Math.max(maxOperations, defaultMaxOperations) ** 2) {
-    throw new MetastoreError('too-many-operations')
-  }
+  if (total > maxTxnElements(maxOperations)) throw new MetastoreError('too-many-operations')
   checkDuplicateKeys(request.success)
   checkDuplicateKeys(request.failure)
+}
+
+/**
+ * The limit for compares and operations on all levels together. Deep nesting could otherwise block every
+ * member for many seconds. One or two levels never reach it.
+ */
+export function maxTxnElements(maxOperations: number): number {
+  return 2 * Math.max(maxOperations, defaultMaxOperations) ** 2
 }
 
 /** Answers the number of compares and operations on all levels. */

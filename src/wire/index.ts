@@ -1,3 +1,4 @@
+export { BoundedReader, type ReadBounds } from './bounded-reader.js'
 export {
   EncodedKeyValues,
   EncodedRangeResponse,
