@@ -1,23 +1,27 @@
 import { execFileSync } from 'node:child_process'
 
-const packages = 'etcd-server etcd-client nghttp2-client curl'
+const packages = 'etcd-server etcd-client nghttp2-client curl python3-etcd3gw'
+
+/** Debian's packages are installed for this interpreter, which may not be the first on the PATH. */
+export const systemPython = '/usr/bin/python3'
 
 /** Runs before all suites: they compare with a real etcd and use other programs, all of which must be there. */
 export function setup(): void {
-  for (const [program, flag] of [
+  for (const [program, ...args] of [
     ['etcd', '--version'],
     ['etcdctl', 'version'],
     ['nghttp', '--version'],
     ['h2load', '--version'],
     ['curl', '--version'],
+    [systemPython, '-c', 'import etcd3gw'],
   ] as const) {
     try {
-      execFileSync(program, [flag], {
+      execFileSync(program, args, {
         stdio: 'ignore',
         env: { ...process.env, ETCDCTL_API: '3' },
       })
     } catch (error) {
-      const message = `${program} cannot be run; on Debian: apt-get install ${packages}`
+      const message = `${program} ${args.join(' ')} cannot be run; on Debian: apt-get install ${packages}`
       throw new Error(message, { cause: error })
     }
   }
