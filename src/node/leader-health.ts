@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../base/clock.js'
+import { MetastoreError } from '../base/errors.js'
 import { type MemberId, type Raft, reachedByQuorum } from '../raft/index.js'
 
 /** The most that an isolated stall counts for, unless two heartbeat intervals are longer. */
@@ -67,6 +68,7 @@ interface LeaderHealthOptions {
   readonly electionTicks: number
   /** Called once per election timeout while the leader's disk is stalled and a quorum's is not. */
   readonly onDiskStalled: () => void
+  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /**
@@ -114,13 +116,15 @@ export class LeaderHealth {
    * them would be a better leader. If all disks are slow, nothing commits and the leader stays.
    */
   #checkDisk(leads: boolean, commit: number): void {
-    const { raft, electionTicks, onDiskStalled } = this.#options
+    const { raft, electionTicks, onDiskStalled, onBackgroundError } = this.#options
     const { stable } = raft.logStatus
     const isStalled = leads && commit > stable && stable === this.#stableIndex
     this.#stableIndex = stable
     this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0
     if (this.#stalledTicks < electionTicks) return
     this.#stalledTicks = 0
+    const message = 'the disk has stalled for an election timeout; transferring leadership'
+    onBackgroundError('writing the WAL', new MetastoreError('request-timed-out', message))
     onDiskStalled()
   }
 }

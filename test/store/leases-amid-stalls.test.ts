@@ -55,6 +55,7 @@ describe('a stalled disk', () => {
       await pass(cluster, 700)
     }
     expect(await cluster.leader(members)).not.toBe(leader)
+    expect(cluster.troubles.map(({ what }) => what)).toEqual(['writing the WAL'])
     release()
   })
 
