@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
 import { toHexId } from '../base/ids.js'
-import { isError } from '../base/realm.js'
+import { systemCodeOf } from '../base/io-errors.js'
 import type { IndexFolder } from '../mvcc/index.js'
 import type { NodeStorage } from '../node/index.js'
 import { DirectoryLock, lockFolderName } from './directory-lock.js'
@@ -308,7 +308,7 @@ async function entriesOf(path: string): Promise<string[] | undefined> {
   try {
     return await files.list(path)
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined
+    if (systemCodeOf(error) === 'ENOENT') return undefined
     throw error
   }
 }
@@ -324,7 +324,7 @@ async function withReason<T>(spec: DirectorySpec, work: () => Promise<T>): Promi
 }
 
 function reasonOf(error: unknown): string {
-  switch (codeOf(error)) {
+  switch (systemCodeOf(error)) {
     case 'ENOTDIR':
     case 'EEXIST':
       return 'a file is in the way'
@@ -334,14 +334,11 @@ function reasonOf(error: unknown): string {
     case 'EROFS':
       return 'it is on a read-only file system'
     case 'ENOSPC':
+    case 'EDQUOT':
       return 'no space is left on the disk'
     default:
       return `cannot be used: ${messageOf(error).split('\n')[0]}`
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return isError(error) && 'code' in error ? error.code : undefined
 }
 
 function unusable(spec: DirectorySpec, problem: string, cause?: unknown): MetastoreError {

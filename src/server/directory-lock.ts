@@ -3,23 +3,13 @@ import { chmod, lstat, mkdir, readdir, realpath, rm, rmdir, stat, unlink } from 
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { messageOf } from '../base/errors.js'
+import { systemCodeOf } from '../base/io-errors.js'
 import { isError } from '../base/realm.js'
 import { type FileLocker, type HeldLock, lockFile } from './file-lock.js'
 
 export const lockFolderName = 'lock'
 /** Earlier releases lock this file too, by opening the lock folder as a LevelDB database. */
 const lockFileName = 'LOCK'
-
-/** LevelDB reports errors of the operating system by their text, without their code. */
-const codesByText = [
-  ['Permission denied', 'EACCES'],
-  ['Read-only file system', 'EROFS'],
-  ['No space left on device', 'ENOSPC'],
-  ['Not a directory', 'ENOTDIR'],
-  ['Access is denied', 'EACCES'],
-  ['The media is write protected', 'EROFS'],
-  ['not enough space on the disk', 'ENOSPC'],
-] as const
 
 /** Lock folders that are open in LevelDB. A second attempt to open one would release its lock. */
 const levelFolders = new Set<string>()
@@ -130,8 +120,8 @@ async function openLevel(folder: string): Promise<ClassicLevel | undefined> {
     const cause = isError(error) ? error.cause : undefined
     if (isError(cause) && 'code' in cause && cause.code === 'LEVEL_LOCKED') return undefined
     const failure = new Error(messageOf(cause ?? error), { cause: error })
-    const known = codesByText.find(([text]) => failure.message.includes(text))
-    throw known === undefined ? failure : Object.assign(failure, { code: known[1] })
+    const code = systemCodeOf(error)
+    throw code === undefined ? failure : Object.assign(failure, { code })
   }
 }
 
