@@ -4,6 +4,8 @@ import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
 import { encodeLease, type Lease } from './lease-table.js'
+import { ChangeCensus, emptyTally } from './reads/change-census.js'
+import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
 import { readRows } from './rows/row-reader.js'
 import {
@@ -20,6 +22,7 @@ import {
   subOf,
   tombstoneOf,
 } from './rows/rows.js'
+import { TableCensus } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
 import { indexChange, leaseOf } from './stored-state.js'
@@ -63,20 +66,21 @@ export interface CapturedContents extends StateContents {
 const changesPerCommit = 1024
 
 interface Tables {
-  readonly index: KeyIndex
   readonly leaseCount: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
 }
 
-/** To be called in the turn in which `meta` was read. `pause` lets other work go on. */
+/** To be called in the turn in which `meta` was read. The contents own `reader`. `pause` lets other work go on. */
 export function captureContents(
-  engine: Engine,
+  reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { index, leaseCount, alarms, auth }: Tables,
+  { leaseCount, alarms, auth }: Tables,
   pause: Pause,
 ): CapturedContents {
-  const view = engine.view()
+  const { index } = reader
+  const view = reader.hold()
+  const allChanges = new ChangeCensus(reader, revision, compactedRevision)
   // A compacted deletion may be left out only when the put before it is gone too. Otherwise the key would come back.
   const deletionsFrom = index.past.canSweep(compactedRevision) ? 0 : compactedRevision
   return {
@@ -85,13 +89,25 @@ export function captureContents(
     leaseCount,
     alarms,
     auth: auth.contents,
-    leases: () => read(view, rowsWithPrefix(leasePrefix), pause, leaseOf),
-    async *changes() {
-      for await (const changes of read(view, changeRows(0, revision + 1), pause, changeOf)) {
-        yield changes.filter(({ isDeletion, main }) => !isDeletion || main >= deletionsFrom)
+    async *leases() {
+      const census = new TableCensus({ [leasePrefix]: leaseCount })
+      for await (const rows of read(view, rowsWithPrefix(leasePrefix), pause)) {
+        for (const { key } of rows) census.add(key)
+        yield rows.map(leaseOf)
       }
+      census.verify()
     },
-    close: () => view.close(),
+    async *changes() {
+      const tally = emptyTally()
+      for await (const rows of read(view, changeRows(0, revision + 1), pause)) {
+        for (const row of rows) allChanges.add(tally, row)
+        yield rows
+          .map(changeOf)
+          .filter(({ isDeletion, main }) => !isDeletion || main >= deletionsFrom)
+      }
+      await allChanges.verify(tally, pause)
+    },
+    close: () => reader.close(),
   }
 }
 
@@ -100,14 +116,13 @@ function changeOf({ key, value }: Row): Change {
   return { main: mainOf(key), sub: subOf(key), isDeletion: isTombstone(keyValue), keyValue }
 }
 
-async function* read<T>(
+async function* read(
   view: EngineView,
   range: RowRange,
   pause: Pause,
-  decode: (row: Row) => T,
-): AsyncGenerator<T[], void> {
+): AsyncGenerator<readonly Row[], void> {
   for await (const rows of readRows(view, { ...range, priority: 'background' })) {
-    yield rows.map(decode)
+    yield rows
     await pause()
   }
 }

@@ -2,6 +2,7 @@ import { crc32c } from '../base/crc32c.js'
 import { MetastoreError } from '../base/errors.js'
 import type { EngineView, Row, RowRange } from '../engine/engine.js'
 import { KeyValue } from '../wire/index.js'
+import { ChangeCensus, emptyTally } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import type { Readable } from './reads/range.js'
 import { readRows } from './rows/row-reader.js'
@@ -17,6 +18,7 @@ import {
   subOf,
   userPrefix,
 } from './rows/rows.js'
+import { TableCensus, type TableSizes } from './rows/table-census.js'
 import type { Pause } from './steps.js'
 
 export interface StateHash {
@@ -81,6 +83,7 @@ export async function hashOfCompaction(
 export async function hashOfAll(
   reader: CommittedReader,
   readable: Readable,
+  tableSizes: TableSizes,
   pause: Pause,
 ): Promise<StateHash> {
   const view = reader.hold()
@@ -88,11 +91,14 @@ export async function hashOfAll(
   const { revision, compactedRevision } = readable
   const revisions = Buffer.from(`meta ${revision} ${compactedRevision} lease`, 'latin1')
   let hash = crc32c(revisions, pairs.hash)
+  const census = new TableCensus({ ...tableSizes, [authRow]: view.get(authRow) ? 1 : 0 })
   for (const prefix of [leasePrefix, alarmPrefix, authRow, rolePrefix, userPrefix]) {
     await eachRow(view, rowsWithPrefix(prefix), pause, ({ key, value }) => {
+      census.add(key)
       hash = crc32c(value, crc32c(Buffer.from(key, 'latin1'), hash))
     })
   }
+  census.verify()
   return { ...pairs, hash }
 }
 
@@ -103,6 +109,7 @@ class ChangeHash {
   readonly #revision: number
   readonly #compactedRevision: number
   readonly #pause: Pause
+  readonly #census: ChangeCensus
   readonly #name = Buffer.from('........_........t', 'latin1')
 
   constructor(reader: CommittedReader, revision: number, compactedRevision: number, pause: Pause) {
@@ -111,19 +118,23 @@ class ChangeHash {
     this.#revision = revision
     this.#compactedRevision = compactedRevision
     this.#pause = pause
+    this.#census = new ChangeCensus(reader, revision, compactedRevision)
   }
 
   /** Of the changes that are compacted, those count that live at `livingAt`. */
   async run(livingAt: number): Promise<{ hash: number; isAnyLive: boolean }> {
     let hash = startOfHash
     let isAnyLive = false
+    const tally = emptyTally()
     await eachRow(this.#view, changeRows(0, this.#revision + 1), this.#pause, (row) => {
+      this.#census.add(tally, row)
       const change = KeyValue.fromEncoded(row.value)
       const isCompacted = mainOf(row.key) <= this.#compactedRevision
       const isLive = (isCompacted || !isAnyLive) && this.#isLive(row, change.key, livingAt)
       isAnyLive ||= isLive
       if (isLive || !isCompacted) hash = this.#add(hash, row, isTombstone(change))
     })
+    await this.#census.verify(tally, this.#pause)
     return { hash, isAnyLive }
   }
 

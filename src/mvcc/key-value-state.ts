@@ -38,9 +38,26 @@ import {
 import { Refusal } from './refusal.js'
 import { type Release, requireVersion, thisRelease } from './release.js'
 import { RowCache } from './rows/row-cache.js'
-import { changeRow, encodeMeta, metaRow, quotaRow, requiredVersionRow } from './rows/rows.js'
+import {
+  alarmPrefix,
+  changeRow,
+  encodeMeta,
+  leasePrefix,
+  metaRow,
+  quotaRow,
+  requiredVersionRow,
+  rolePrefix,
+  userPrefix,
+} from './rows/rows.js'
+import type { TableSizes } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
-import { type ReceivedRows, type ReceivedState, receiveState } from './snapshot.js'
+import {
+  type CapturedRows,
+  captureRows,
+  type ReceivedRows,
+  type ReceivedState,
+  receiveState,
+} from './snapshot.js'
 import { storedBytes } from './space.js'
 import { type Pause, runSteps, type Steps } from './steps.js'
 import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
@@ -328,14 +345,19 @@ export class KeyValueState implements History, SweepTarget {
   hashAll(pause: Pause): Promise<StateHash> {
     const readable = this.#committed
     return this.#withReader(readable.compactedRevision, (reader) =>
-      hashOfAll(reader, readable, pause),
+      hashOfAll(reader, readable, this.#tableSizes, pause),
     )
   }
 
   /** All of the state as it is at the call, for backups. Close it. */
   capture(pause: Pause): CapturedContents {
-    const tables = { ...this.#committedTables, index: this.#index, auth: this.auth }
-    return captureContents(this.#engine, this.#committed, tables, pause)
+    const tables = { ...this.#committedTables, auth: this.auth }
+    return captureContents(this.#reader(), this.#committed, tables, pause)
+  }
+
+  /** All rows as they are at the call, for snapshots. Close it. */
+  captureRows(): CapturedRows {
+    return captureRows(this.#reader(), this.#committed, this.#tableSizes)
   }
 
   /** See {@link SweepTarget.canSweep}. */
@@ -388,6 +410,17 @@ export class KeyValueState implements History, SweepTarget {
   /** Reads that are under way have views of their own of the rows, but not of the index. */
   get #forgettable(): number {
     return Math.min(this.#committed.compactedRevision, this.#reads.oldestRevision)
+  }
+
+  get #tableSizes(): TableSizes {
+    const { leaseCount, alarms } = this.#committedTables
+    const { users, roles } = this.auth.contents
+    return {
+      [leasePrefix]: leaseCount,
+      [alarmPrefix]: alarms.length,
+      [userPrefix]: users.length,
+      [rolePrefix]: roles.length,
+    }
   }
 
   #reader(share?: ByteShare): CommittedReader {

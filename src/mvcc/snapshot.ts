@@ -2,38 +2,83 @@ import { emptyBuffer } from '../base/bytes.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { EngineReplacement, EngineView, Row } from '../engine/engine.js'
 import { KeyIndex } from './key-index/key-index.js'
+import { ChangeCensus, emptyTally } from './reads/change-census.js'
+import type { CommittedReader } from './reads/committed-reader.js'
 import type { Release } from './release.js'
 import { readRows } from './rows/row-reader.js'
 import {
   changeRow,
   decodeMeta,
   isChangeRow,
+  type Meta,
   metaRow,
   savedIndexRow,
   snapshotMetadataRow,
 } from './rows/rows.js'
+import { requireSingleRows, TableCensus, type TableSizes } from './rows/table-census.js'
 import { indexChange, readStoredState, type StoredState } from './stored-state.js'
 
 const chunkBytes = 1024 * 1024
 /** Room for the last row of a piece, which may make it longer than planned. */
 const spareBytes = 16 * 1024
 
+/** The rows of a state at one moment, for a snapshot. */
+export interface CapturedRows {
+  /** See {@link encodeRows}. Throws instead of ending if a row is missing. */
+  readonly chunks: AsyncGenerator<Buffer>
+  /** Idempotent. */
+  close(): void
+}
+
+interface RowCheck {
+  add(row: Row): void
+  verify(): Promise<void>
+}
+
+/** Call in the turn in which `meta` and `tableSizes` were read. The result owns `reader`. */
+export function captureRows(
+  reader: CommittedReader,
+  meta: Meta,
+  tableSizes: TableSizes,
+): CapturedRows {
+  const view = reader.hold()
+  const changes = new ChangeCensus(reader, meta.revision, meta.compactedRevision)
+  const tally = emptyTally()
+  const tables = new TableCensus(tableSizes)
+  const singleRows: string[] = []
+  const chunks = encodeRows(view, {
+    add(row) {
+      if (isChangeRow(row.key)) changes.add(tally, row)
+      else if (row.key.length === 1) singleRows.push(row.key)
+      else tables.add(row.key)
+    },
+    async verify() {
+      tables.verify()
+      requireSingleRows(view, singleRows)
+      await changes.verify(tally, async () => reader.pause?.())
+    },
+  })
+  return { chunks, close: () => reader.close() }
+}
+
 /**
  * All rows of a view, in pieces of about 1 MiB: key length (4), key, value length (4), value. Without what is true of
  * this member alone: its saved index, the metadata of the snapshot that it was restored from, and changes of an entry that
  * has not ended.
  */
-export async function* encodeRows(view: EngineView): AsyncGenerator<Buffer> {
+export async function* encodeRows(view: EngineView, check?: RowCheck): AsyncGenerator<Buffer> {
   const piece = new Piece()
   const unfinished = changeRow(decodeMeta(view.get(metaRow)).revision + 1, 0)
   for await (const rows of readRows(view, { gte: '', lt: undefined, priority: 'background' })) {
     for (const row of rows) {
       if (row.key === snapshotMetadataRow || row.key === savedIndexRow) continue
       if (row.key >= unfinished && isChangeRow(row.key)) continue
+      check?.add(row)
       piece.add(row)
       if (piece.length >= chunkBytes) yield piece.take()
     }
   }
+  await check?.verify()
   if (piece.length > 0) yield piece.take()
 }
 

@@ -4,6 +4,7 @@ import { type AuthContents, readAuth } from './auth/auth-table.js'
 import type { KeyIndex } from './key-index/key-index.js'
 import { decodeLease, type Lease } from './lease-table.js'
 import { firstVersion, type Release, requireVersion } from './release.js'
+import { readChanges } from './rows/change-sequence.js'
 import { readRows, readTable } from './rows/row-reader.js'
 import {
   alarmPrefix,
@@ -70,13 +71,20 @@ export async function recoverChanges(
   meta: Meta,
 ): Promise<void> {
   const view = engine.view()
-  const read = (from: number, end: number) =>
-    readRows(view, { ...changeRows(from, end), priority: 'start' })
+  const unsaved = readChanges(view, {
+    fromRevision: savedRevision + 1,
+    toRevision: meta.revision,
+    compactedRevision: meta.compactedRevision,
+    priority: 'start',
+    // A store that was restored from an incomplete backup must still open.
+    allowsLostRows: true,
+  })
+  const unfinished = changeRows(meta.revision + 1, Number.MAX_SAFE_INTEGER)
   try {
-    for await (const rows of read(savedRevision + 1, meta.revision + 1)) {
+    for await (const rows of unsaved) {
       for (const row of rows) indexChange(index, row)
     }
-    for await (const rows of read(meta.revision + 1, Number.MAX_SAFE_INTEGER)) {
+    for await (const rows of readRows(view, { ...unfinished, priority: 'start' })) {
       engine.commit(new Map(rows.map(({ key }) => [key, undefined])), meta.appliedIndex)
       if (engine.congested) await engine.flush()
     }

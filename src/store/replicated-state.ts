@@ -10,7 +10,6 @@ import {
   AuthorizedReads,
   type CommandResponse,
   type Compaction,
-  encodeRows,
   KeyValueState,
   type KeyValueStateOptions,
   kindOf,
@@ -325,12 +324,7 @@ export class ReplicatedState implements StateMachine {
   }
 
   capture(): SnapshotCapture {
-    const view = this.#engine.view()
-    return {
-      index: this.#state.appliedIndex,
-      chunks: encodeRows(view),
-      close: () => view.close(),
-    }
+    return { index: this.#state.appliedIndex, ...this.#state.captureRows() }
   }
 
   async restore(source: SnapshotSource): Promise<RestoredState> {

@@ -3,13 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Engine, LevelEngine, MemoryEngine } from '../../src/engine/index.js'
-import {
-  type ApplyOutcome,
-  encodeRows,
-  KeySet,
-  KeyValueState,
-  Sweeper,
-} from '../../src/mvcc/index.js'
+import { type ApplyOutcome, KeySet, KeyValueState, Sweeper } from '../../src/mvcc/index.js'
 import {
   Command,
   CompactionRequest,
@@ -254,11 +248,11 @@ export class StateHarness {
       this.#engine = await LevelEngine.open({ folder: this.#folder })
     } else {
       const next = new MemoryEngine()
-      const view = this.#engine.view()
+      const rows = this.#state.captureRows()
       const replacement = await next.replacement()
-      await this.#state.receive(replacement, { index: this.#index, chunks: encodeRows(view) })
+      await this.#state.receive(replacement, { index: this.#index, chunks: rows.chunks })
       await next.replaceBy(replacement)
-      view.close()
+      rows.close()
       await this.#engine.close()
       this.#engine = next
     }

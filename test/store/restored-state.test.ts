@@ -193,8 +193,10 @@ test('who removes compacted rows hears of every compaction, and of a state that 
   const state = await ReplicatedState.open(new MemoryEngine())
   state.onCompacted(() => heard++)
   const chunks = streamOf(await piecesOf(source))
-  await (await state.restore({ index: 5, term: 1, chunks })).install()
+  // Taking the snapshot was a read that the sweep of the source had to wait for.
   expect(heard).toBe(4)
+  await (await state.restore({ index: 5, term: 1, chunks })).install()
+  expect(heard).toBe(5)
 })
 
 test('pieces stay small, however large the values are', async () => {

@@ -63,7 +63,7 @@ export class PastVersions {
 
   /** All versions that were replaced at `revision` or before. What happens later does not change the answer. */
   savedAt(revision: number): SavedVersions {
-    const end = this.#endAt(revision)
+    const end = this.endAt(revision)
     const memory = this.#queue.memoryUntil(end)
     return { first: this.#queue.first, end, forgottenBytes: this.#forgottenBytes, memory }
   }
@@ -119,7 +119,7 @@ export class PastVersions {
 
   /** What those versions cost, of all that were ever added, that were replaced at `revision` or before. */
   replacedBytesAt(revision: number): number {
-    const end = this.#endAt(revision)
+    const end = this.endAt(revision)
     return end === this.#queue.first ? this.#forgottenBytes : this.#queue.number(end - 1, bytesUnit)
   }
 
@@ -172,7 +172,7 @@ export class PastVersions {
   }
 
   /** The first version that was replaced after `revision`. */
-  #endAt(revision: number): number {
+  endAt(revision: number): number {
     let low = this.#queue.first
     let high = this.#queue.end
     while (low < high) {

@@ -49,6 +49,18 @@ export class Tombstones {
     return undefined
   }
 
+  /** The number of the first deletion after `revision`. */
+  endAt(revision: number): number {
+    let low = this.#queue.first
+    let high = this.#queue.end
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2)
+      if (this.#main(middle) <= revision) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
   /** Whether revision `main` has deleted the key of `record`. */
   has(record: number, main: number): boolean {
     const { first, end } = this.#queue

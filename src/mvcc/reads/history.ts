@@ -3,8 +3,8 @@ import { MetastoreError } from '../../base/errors.js'
 import type { Row } from '../../engine/engine.js'
 import { Event, EventType, KeyValue } from '../../wire/index.js'
 import type { KeySet } from '../key-set.js'
-import { readRows } from '../rows/row-reader.js'
-import { changeRows, isTombstone, mainOf } from '../rows/rows.js'
+import { readChanges } from '../rows/change-sequence.js'
+import { isTombstone, mainOf } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
 import { readKey } from './key-reader.js'
 
@@ -44,7 +44,8 @@ export interface History {
    * current revision), whole revisions only, as many as `maxRows` and `maxBytes` allow and at least one.
    * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. No event is missing from the
    * result, even if its revision is compacted during the read.
-   * @throws MetastoreError `compacted` when `fromRevision` is below the compacted revision
+   * @throws MetastoreError `compacted` when `fromRevision` is below the compacted revision; `disk-failed` or
+   *   `data-corrupt` when an event cannot be read
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
 }
@@ -60,7 +61,7 @@ export async function readHistory(
   if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
   const view = reader.hold()
   const collector = new Collector(options)
-  for await (const rows of readRows(view, changeRows(fromRevision, toRevision + 1))) {
+  for await (const rows of readChanges(view, { fromRevision, toRevision, compactedRevision })) {
     if (!rows.every((row) => collector.add(row))) break
   }
   const batches: RevisionEvents[] = []
@@ -96,7 +97,8 @@ export async function scanHistory(
 ): Promise<void> {
   if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
   let count = 0
-  for await (const rows of readRows(reader.hold(), changeRows(fromRevision, toRevision + 1))) {
+  const range = { fromRevision, toRevision, compactedRevision }
+  for await (const rows of readChanges(reader.hold(), range)) {
     for (const { key, value } of rows) {
       if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined))) return
       if (++count % eventsPerTurn === 0) await reader.pause?.()
