@@ -12,6 +12,8 @@ const soonFound = [
   'keys outlive their lease',
   'watch progress ahead of events',
   'watch event lost',
+  'gap in watch history',
+  'gap in a full scan',
   'vote without a sync',
   'two votes in a term',
   'commit without a quorum',

@@ -24,6 +24,8 @@ export class SimulatedDisk implements FileSystem {
   capacityBytes = Number.POSITIVE_INFINITY
   /** Asked before every operation; what it returns is what the operation fails with. */
   failure: (operation: DiskOperation, path: string) => Error | undefined = () => undefined
+  /** Like {@link failure}, for opens and reads only. */
+  readFailure: (path: string) => Error | undefined = () => undefined
   /** Set to let syncs stand still until it resolves. */
   hung: Promise<void> | undefined
   /** Whether a sector of a write that was not synced may come back with a bit turned over. */
@@ -70,6 +72,7 @@ export class SimulatedDisk implements FileSystem {
 
   async open(path: string, mode: 'read' | 'read-write' | 'create'): Promise<FileHandle> {
     await this.wait()
+    this.checkRead(path)
     this.check('open', path)
     const found = this.seen.get(path)
     if (mode === 'create') {
@@ -189,6 +192,7 @@ export class SimulatedDisk implements FileSystem {
       },
       read: async (length, position) => {
         await this.wait()
+        this.checkRead(path)
         return file.read(length, position)
       },
       size: async () => file.size,
@@ -206,6 +210,11 @@ export class SimulatedDisk implements FileSystem {
     const changes = this.unsynced.get(directory) ?? []
     changes.push(change)
     this.unsynced.set(directory, changes)
+  }
+
+  private checkRead(path: string): void {
+    const error = this.readFailure(path)
+    if (error !== undefined) throw error
   }
 
   private check(operation: DiskOperation, path: string): void {

@@ -4,6 +4,7 @@ import { memberBugs } from './member-bugs.js'
 import { nodeBugs } from './node-bugs.js'
 import type { PlantedBug } from './planted-bug.js'
 import { raftBugs } from './raft-bugs.js'
+import { scanBugs } from './scan-bugs.js'
 import { shutdownBugs } from './shutdown-bugs.js'
 import { storeBugs } from './store-bugs.js'
 
@@ -14,6 +15,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...authBugs,
   ...memberBugs,
   ...shutdownBugs,
+  ...scanBugs,
 ]
 
 /** Unless a bug asks for more: calls that are denied or refused show nothing of it. */
@@ -23,6 +25,7 @@ const plainScenario = {
   mixedVersions: false,
   checksCorruption: false,
   losesDisk: false,
+  failsReads: false,
   shutdownGraceMs: undefined,
 }
 

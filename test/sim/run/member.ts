@@ -8,7 +8,8 @@ import { newRelease, oldRelease } from '../../support/releases.js'
 import { Violation } from '../check/violation.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedDisk } from '../simulated-disk.js'
-import { EngineDisk, SimulatedEngine } from '../world/engine.js'
+import { EngineDisk } from '../world/engine.js'
+import { FaultyReadEngine, isReadFault, type ReadFault } from '../world/faulty-reads.js'
 import { BrokenConnection, type SimulatedNetwork } from '../world/network.js'
 import { SimulatedProcess } from '../world/process.js'
 import { ClientPort } from './client-port.js'
@@ -16,6 +17,8 @@ import { electionTimeoutMs, type Scenario, tickMs } from './scenario.js'
 
 /** Little, so that many rows have to be read from the engine. */
 const rowCacheBytes = 16 * 1024
+
+const restartDelayMs = 300
 
 export const progressIntervalMs = 2000
 
@@ -50,6 +53,8 @@ export class SimulatedMember {
   serving: Serving | undefined
   /** Set by whoever makes the disk fail: what the process then does is no fault of its own. */
   diskFaulty = false
+  /** Set while the reads of its engine fail. */
+  readFault: ReadFault | undefined
   /** Set when the node opens, before the store is made. */
   node: RaftNode | undefined
   lives = 0
@@ -100,14 +105,25 @@ export class SimulatedMember {
   private refused(error: unknown): void {
     const named = error instanceof MetastoreError && error.message.includes('/data/member')
     this.end('process')
-    if (named && this.disk.undoBitFlips()) this.start()
+    if (this.hasReadFault(error)) this.restartLater()
+    else if (named && this.disk.undoBitFlips()) this.start()
     else if (!this.mayFailWith(error)) {
       this.world.broken(new Violation(`${this.id} does not start: ${describe(error)}`))
     }
   }
 
   private mayFailWith(error: unknown): boolean {
-    return this.diskFaulty || (this.isRolledBack && hasCode(error, 'program-too-old'))
+    if (this.diskFaulty || this.hasReadFault(error)) return true
+    return this.isRolledBack && hasCode(error, 'program-too-old')
+  }
+
+  private hasReadFault(error: unknown): boolean {
+    return this.world.scenario.failsReads && isReadFault(error)
+  }
+
+  /** As a supervisor does. */
+  private restartLater(): void {
+    this.world.clock.schedule(restartDelayMs, () => this.start())
   }
 
   /** It never starts again. */
@@ -202,7 +218,8 @@ export class SimulatedMember {
     const engine =
       this.engineKind === 'memory'
         ? new MemoryEngine(process.nextTurn)
-        : new SimulatedEngine(this.engineDisk, process, random, process.nextTurn)
+        : new FaultyReadEngine(this.engineDisk, process, random, process.nextTurn)
+    if (engine instanceof FaultyReadEngine) engine.fault = () => this.readFault
     return openStore({
       engine,
       clusterId: 1n,
@@ -249,7 +266,7 @@ export class SimulatedMember {
           : { fileSystem: this.disk, directory: '/data/member', intervalMs: 500, leastChanges: 10 },
       nextTurn: scenario.pausesAmidRequests ? () => this.slowTurn(process) : process.nextTurn,
       onBackgroundError: (what, error) => {
-        if (isExpected(error) || this.diskFaulty) return
+        if (isExpected(error) || this.diskFaulty || this.hasReadFault(error)) return
         // A snapshot fails here when the disk of the one who takes it does.
         if (isOfDisk(error) && this.world.anyDiskFaulty()) return
         // Or when that one was rolled back.
@@ -281,6 +298,7 @@ export class SimulatedMember {
     if (!this.mayFailWith(error)) {
       this.world.broken(new Violation(`${this.id} gives up: ${describe(error)}`))
     }
+    if (this.hasReadFault(error)) this.restartLater()
     this.world.clock.schedule(0, () => {
       if (this.process === process) this.end('process')
     })

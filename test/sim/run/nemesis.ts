@@ -4,6 +4,7 @@ import type { SimulatedClock } from '../simulated-clock.js'
 import { failed } from '../simulated-disk.js'
 import { reliableNetwork, type SimulatedNetwork } from '../world/network.js'
 import type { SimulatedMember } from './member.js'
+import { endReadFault, injectReadFaults } from './read-faults.js'
 import type { Fault, Scenario } from './scenario.js'
 
 const maxFaultMs = 4000
@@ -30,6 +31,7 @@ export class Nemesis {
   begin(): void {
     this.hasBegun = true
     this.world.network.conditions = this.world.scenario.conditions
+    if (this.world.scenario.failsReads) injectReadFaults(this.world, this.later.bind(this))
     this.next()
   }
 
@@ -44,6 +46,7 @@ export class Nemesis {
     for (const member of members) {
       member.disk.failure = () => undefined
       member.disk.capacityBytes = Number.POSITIVE_INFINITY
+      endReadFault(member)
       member.resume()
       if (member.diskFaulty || member.isRolledBack) member.end('process')
       member.isRolledBack = false
