@@ -1,6 +1,7 @@
 import type { DescMethod, JsonValue } from '@bufbuild/protobuf'
 import { statusNumbers } from '../api/index.js'
 import { messageOf } from '../base/errors.js'
+import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import type { CallStatus } from '../rpc/call-context.js'
 import type { CallStarter } from '../rpc/host.js'
 import type { RequestLimits } from '../rpc/request-limits.js'
@@ -357,6 +358,7 @@ function respondStatus(exchange: Exchange, { code, message }: CallStatus): void 
 function statusOf(error: unknown): CallStatus {
   return {
     code: error instanceof BodyError ? error.code : statusNumbers.InvalidArgument,
-    message: messageOf(error),
+    // The JSON and protobuf libraries repeat names and values whole.
+    message: abridge(messageOf(error), maxQuotedBytes),
   }
 }

@@ -12,6 +12,7 @@ import {
   status,
 } from '@grpc/grpc-js'
 import { containErrors } from '../base/contain-errors.js'
+import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import { setImmediate } from '../base/timers.js'
 import type { CallStatus, Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
@@ -238,7 +239,7 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
 /** Gives a message that is too large the text of Go's gRPC server, because clients compare it. */
 function statusOfRefusal(code: number, details: string): CallStatus {
   const sizes = /^Received message larger than max \((\d+) vs\.? (\d+)\)$/.exec(details)
-  if (sizes === null) return { code, message: details }
+  if (sizes === null) return { code, message: abridge(details, maxQuotedBytes) }
   return {
     code: status.RESOURCE_EXHAUSTED,
     message: `grpc: received message larger than max (${sizes[1]} vs. ${sizes[2]})`,

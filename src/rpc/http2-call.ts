@@ -2,6 +2,7 @@ import { gunzipSync, inflateSync } from 'node:zlib'
 import { emptyBuffer } from '../base/bytes.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { messageOf } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
 import { isError } from '../base/realm.js'
 import {
   type Http2Stream,
@@ -278,7 +279,7 @@ export function readCallHeaders(
   const timeout = request.get('grpc-timeout')
   const timeoutMs = timeout === undefined ? undefined : parseTimeoutMs(timeout)
   if (Number.isNaN(timeoutMs)) {
-    const message = `malformed grpc-timeout: ${JSON.stringify(timeout)}`
+    const message = `malformed grpc-timeout: ${quote(timeout ?? '')}`
     return refused(trailersOnly({ code: statusCodes.internal, message }))
   }
   const route = routes.get(request.path)
@@ -338,7 +339,7 @@ function trailersOnly(status: CallStatus): OutgoingField[] {
 }
 
 function unsupportedEncoding(encoding: string): OutgoingField[] {
-  const message = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`
+  const message = `grpc: Decompressor is not installed for grpc-encoding ${quote(encoding)}`
   return [
     ...trailersOnly({ code: statusCodes.unimplemented, message }),
     { name: 'grpc-accept-encoding', value: supportedEncodings.join(',') },

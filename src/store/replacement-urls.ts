@@ -1,5 +1,6 @@
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import { quote } from '../base/quoting.js'
 import type { MemberInfo } from './members.js'
 
 /**
@@ -22,5 +23,5 @@ export function requireRecordedUrls(
 }
 
 function noSuchMember(name: string): string {
-  return `no member is called ${JSON.stringify(name.slice(0, 200))}`
+  return `no member is called ${quote(name)}`
 }
