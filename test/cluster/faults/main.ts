@@ -4,7 +4,8 @@ import { runFaults } from './run.js'
 const usage = `Usage: npm run test:cluster -- [options]
 
 Kills, stops, cuts off, restarts, upgrades, adds, removes and replaces the members of a real cluster under load, fills
-their disks, and judges what clients and watchers saw. Three members and five take turns.
+their disks, floods them with idle connections under a low file descriptor limit, and judges what clients and watchers
+saw. Three members and five take turns.
 
   --minutes N   how long (default 5)
   --members N   so many members each time

@@ -1,9 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { AdminService } from '../../../src/api/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
+import { idleConnections } from '../../support/idle-connections.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { Histories } from './histories.js'
-import type { Member, Roster } from './roster.js'
+import { descriptorLimit, type Member, type Roster } from './roster.js'
 
 const mostFaultMs = 3000
 const failoverTimeoutMs = 60_000
@@ -90,6 +91,19 @@ export class Nemesis {
         await this.roster.stop(member)
         await this.roster.start(member)
       }
+    },
+    'gracefully restart the leader': async () => this.roster.restart(await this.leader()),
+    'gracefully restart a member': () => this.roster.restart(this.any()),
+    'flood a member with idle connections': async () => {
+      const member = this.any()
+      const clientPort = Number(member.endpoint.split(':')[1])
+      using _clients = await idleConnections(clientPort, descriptorLimit)
+      using _peers = await idleConnections(member.listenPort, descriptorLimit)
+      // Its peer port must still accept a member that reconnects.
+      const other = this.any()
+      if (other !== member) await this.roster.restart(other)
+      await this.wait()
+      this.roster.requireDescriptorsLeft(member)
     },
     'rolling upgrade': async () => {
       for (const member of [...this.roster.members]) await this.roster.upgrade(member)

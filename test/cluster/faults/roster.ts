@@ -16,6 +16,9 @@ const preloads = ['own-address', 'version'].flatMap((name) => [
 /** Much more than the members write in a run. */
 const diskMebibytes = 192
 
+/** The file descriptor limit of each member: low enough for idle connections to reach it. */
+export const descriptorLimit = 256
+
 /** How long a member may take to start while the machine is busy. */
 const readyTimeoutMs = 60_000
 
@@ -67,7 +70,7 @@ export class Roster implements AsyncDisposable {
   async start(member: Member, ...flags: readonly string[]): Promise<void> {
     const { name, dataDirectory, number, peerUrl, listenPort } = member
     const started = await startMember({
-      ...{ engine: 'level', name, dataDirectory, readyTimeoutMs },
+      ...{ engine: 'level', name, dataDirectory, readyTimeoutMs, descriptorLimit },
       port: Number(member.endpoint.split(':')[1]),
       nodeFlags: preloads,
       environment: {
@@ -103,6 +106,25 @@ export class Roster implements AsyncDisposable {
   async stop(member: Member): Promise<void> {
     await this.#running.get(member)?.process.stop()
     await this.#mustHaveEndedItself(member)
+  }
+
+  /** Sends SIGTERM to a healthy member, which must exit with code 0, and starts it again. */
+  async restart(member: Member): Promise<void> {
+    await this.stop(member)
+    const process = this.#running.get(member)?.process
+    const code = (await process?.ended)?.code
+    if (code !== 0) {
+      const lastLines = process?.output.slice(-keptCharacters)
+      throw new Error(`${member.name} exited with code ${code}:\n${lastLines}`)
+    }
+    await this.start(member)
+  }
+
+  /** @throws if the member has exited, or has logged that it ran out of file descriptors */
+  requireDescriptorsLeft(member: Member): void {
+    const output = this.#running.get(member)?.process.output ?? ''
+    if (this.isRunning(member) && !/EMFILE|too many open files/i.test(output)) return
+    throw new Error(`${member.name} ran out of file descriptors:\n${output.slice(-keptCharacters)}`)
   }
 
   /** Starts it again as the next version. */
