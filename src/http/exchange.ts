@@ -25,6 +25,8 @@ const noListener: ExchangeListener = { onSent() {}, onLost() {} }
 /** One request and its response, whatever version of HTTP carries them. */
 export abstract class Exchange {
   listener: ExchangeListener = noListener
+  /** Receives the errors passed to {@link fail}. */
+  onInternalError: (error: unknown) => void = () => {}
   /** Sent with the response, whoever makes it. */
   readonly extraFields: Record<string, string> = {}
   abstract readonly method: string
@@ -43,6 +45,12 @@ export abstract class Exchange {
   abstract end(): void
   /** Ends the exchange without the rest of its response. */
   abstract abort(): void
+
+  /** For unexpected exceptions in callbacks: reports the error and aborts this exchange only. */
+  fail(thrown: unknown): void {
+    this.onInternalError(thrown)
+    this.abort()
+  }
 
   /** Sends a whole response. */
   respond(status: number, fields: Fields, text: string): void {
@@ -83,15 +91,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
     this.peer = peer
     stream.listener = this
     // Who reads the body hears of its end in the middle by `onLost`.
-    this.body.on('error', () => {})
-  }
-
-  /** Makes an exception in a listener of the body reset this stream only. */
-  containErrors(onInternalError: (error: unknown) => void): void {
-    containErrors(this.body, (thrown) => {
-      onInternalError(thrown)
-      this.abort()
-    })
+    containErrors(this.body, (thrown) => this.fail(thrown))
   }
 
   get method(): string {

@@ -297,13 +297,16 @@ class GatewayCall implements CallTransport {
   }
 
   startRead(): void {
-    this.#requests.next().then(
-      (message) => {
-        if (message === undefined) this.#call?.onHalfClose()
-        else this.#call?.onMessage(message)
-      },
-      (error) => this.#call?.onRefused(statusOf(error)),
-    )
+    this.#requests
+      .next()
+      .then(
+        (message) => {
+          if (message === undefined) this.#call?.onHalfClose()
+          else this.#call?.onMessage(message)
+        },
+        (error) => this.#call?.onRefused(statusOf(error)),
+      )
+      .catch((thrown: unknown) => this.#exchange.fail(thrown))
   }
 
   sendMessageParts(parts: readonly Buffer[]): number {

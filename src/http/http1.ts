@@ -41,8 +41,11 @@ export class Http1Server {
         }
         containErrors(request, onThrown)
         containErrors(response, onThrown)
-        const serve = async () =>
-          onExchange(new Http1Exchange(request, response, this.#peerOf(socket)))
+        const serve = async () => {
+          const exchange = new Http1Exchange(request, response, this.#peerOf(socket))
+          exchange.onInternalError = onInternalError
+          await onExchange(exchange)
+        }
         serve().catch(onThrown)
       },
     )

@@ -35,7 +35,7 @@ export class WebServer implements WebHandler {
 
   serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void {
     const exchange = new Http2Exchange(stream, headers, peer)
-    exchange.containErrors(this.#onInternalError)
+    exchange.onInternalError = this.#onInternalError
     this.#use(
       ({ site }) => site.serve(exchange),
       () => exchange.abort(),
