@@ -19,6 +19,8 @@ const soonFound = [
   'commit without a quorum',
   'forwarded proposal proposed twice',
   'lease extension lost',
+  'lease charged for a stalled disk',
+  'lease charged for a pause',
   'rights not checked in the log',
   'rights of the proposal',
   'rights forgotten',

@@ -1,4 +1,6 @@
+import type { RaftNode } from '../../../src/node/index.js'
 import type { AppliedCommand, AppliedLog } from './applied-log.js'
+import { PendingRenewals } from './pending-renewals.js'
 import { assert } from './violation.js'
 
 interface Granted {
@@ -15,6 +17,7 @@ interface Granted {
  */
 export class LeaseChecker {
   private readonly granted = new Map<bigint, Granted>()
+  private readonly renewals = new PendingRenewals()
 
   /** `driftPerThousand`: how much too fast the clock of the leader may go. */
   constructor(
@@ -34,6 +37,11 @@ export class LeaseChecker {
     } else lease.aliveUntilMs = Math.max(lease.aliveUntilMs, untilMs)
   }
 
+  /** A renewal is sent to a member. Returns what to call when the request ends. */
+  renewalSent(id: bigint, node: RaftNode): () => void {
+    return this.renewals.sent(id, node, (this.granted.get(id)?.aliveUntilMs ?? 0) - this.nowMs())
+  }
+
   revokeAsked(id: bigint): void {
     const lease = this.granted.get(id)
     if (lease !== undefined) lease.givenUp = true
@@ -46,6 +54,7 @@ export class LeaseChecker {
     const lease = this.granted.get(leaseRevoke.id)
     if (lease === undefined || lease.givenUp) return
     this.expired++
+    this.renewals.expired(lease.id, index)
     const early = lease.aliveUntilMs - this.nowMs()
     assert(early <= 0, `lease ${lease.id} dies at ${index}, ${early.toFixed(0)} ms before its time`)
   }

@@ -1,5 +1,6 @@
 import { runSeed } from '../run/run-seed.js'
 import { authBugs } from './auth-bugs.js'
+import { leaseBugs } from './lease-bugs.js'
 import { memberBugs } from './member-bugs.js'
 import { nodeBugs } from './node-bugs.js'
 import type { PlantedBug } from './planted-bug.js'
@@ -14,6 +15,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...storeBugs,
   ...authBugs,
   ...memberBugs,
+  ...leaseBugs,
   ...shutdownBugs,
   ...scanBugs,
 ]
@@ -25,6 +27,7 @@ const plainScenario = {
   mixedVersions: false,
   checksCorruption: false,
   losesDisk: false,
+  stallsDisks: false,
   failsReads: false,
   shutdownGraceMs: undefined,
 }

@@ -13,6 +13,7 @@ import { Client } from './client.js'
 import { ClientWorld } from './client-world.js'
 import { CorruptionChecks } from './corruption-checks.js'
 import { DiskLoss } from './disk-loss.js'
+import { DiskStalls } from './disk-stalls.js'
 import { type Serving, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
@@ -167,6 +168,7 @@ export class ClusterRun {
       this.watchers.push(watcher)
       this.begin(watcher.live())
     }
+    if (scenario.stallsDisks) this.beginAsking(new DiskStalls(world))
     nemesis.begin()
     await this.pass(scenario.faultPhaseMs)
   }
@@ -185,7 +187,7 @@ export class ClusterRun {
     await healing.check()
   }
 
-  private beginAsking(client: Client | Administrator | Operator | DiskLoss): void {
+  private beginAsking(client: { live(): Promise<void> }): void {
     this.clients++
     const live = async () => {
       await client.live()

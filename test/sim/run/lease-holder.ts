@@ -90,9 +90,11 @@ export class LeaseHolder {
     const timeout = serving.process.schedule(scenario.requestTimeoutMs, () => {
       signal.abort(new MetastoreError('deadline-exceeded'))
     })
+    const ended = leases.renewalSent(lease.id, serving.node)
     const { outcome } = await this.world.call(member, serving, (store) => {
       return store.leaseKeepAlive({ id: lease.id }, { signal, caller: callerOf(store, this.user) })
     })
+    ended()
     timeout.cancel()
     this.world.note(`renewal of ${lease.id} at member ${member.id}: ${outcome?.ttl}`)
     if (outcome === undefined) return

@@ -79,6 +79,8 @@ export interface Scenario {
   readonly losesDisk: boolean
   /** Whether requests pause after each key, as large ones do after a thousand. Anything may happen in such a pause. */
   readonly pausesAmidRequests: boolean
+  /** Whether disks hold their syncs for seconds at a time. */
+  readonly stallsDisks: boolean
   /** Whether opens and reads fail at times, and scans skip rows. */
   readonly failsReads: boolean
   /**
@@ -135,6 +137,7 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     checksCorruption: random.below(2) === 0,
     losesDisk: count >= 3 && random.below(4) === 0,
     pausesAmidRequests: random.below(3) === 0,
+    stallsDisks: seededRandom(seed ^ 0x57a11).below(3) === 0,
     failsReads: seededRandom(seed ^ 0x10fa).below(4) === 0,
     shutdownGraceMs: drawShutdownGraceMs(seed),
   }

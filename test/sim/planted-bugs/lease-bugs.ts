@@ -1,0 +1,41 @@
+import { RaftNode, type RaftNodeOptions } from '../../../src/node/index.js'
+import { LeaderHealth } from '../../../src/node/leader-health.js'
+import { patch } from '../check/patch.js'
+import { reliableNetwork } from '../world/network.js'
+import type { PlantedBug } from './planted-bug.js'
+
+const weights = {
+  ...{ put: 5, delete: 0, txn: 0, read: 1, 'read-all': 0, serializable: 0, 'read-past': 0 },
+  ...{ compact: 0, lease: 10 },
+}
+const manyLeases = { weights, conditions: reliableNetwork, requestTimeoutMs: 6500 }
+
+export const leaseBugs: readonly PlantedBug[] = [
+  {
+    name: 'lease charged for a stalled disk',
+    effect: 'a leader whose disk stalls keeps leading, and expires leases that it cannot renew',
+    members: 3,
+    scenario: { ...manyLeases, faults: [], stallsDisks: true },
+    inject: () =>
+      patch<(this: LeaderHealth) => void>(LeaderHealth.prototype, 'tick', () => {
+        return function () {
+          this.clock.served()
+        }
+      }),
+  },
+  {
+    name: 'lease charged for a pause',
+    effect: 'after a pause of the process, expiry overtakes the renewals that were queued',
+    members: 1,
+    scenario: { ...manyLeases, faults: ['pause'] },
+    inject: () => {
+      const original = Object.getOwnPropertyDescriptor(RaftNode.prototype, 'servingClock') ?? {}
+      Object.defineProperty(RaftNode.prototype, 'servingClock', {
+        get(this: { readonly options: RaftNodeOptions }) {
+          return this.options.clock
+        },
+      })
+      return () => void Object.defineProperty(RaftNode.prototype, 'servingClock', original)
+    },
+  },
+]
