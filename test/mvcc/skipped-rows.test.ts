@@ -109,6 +109,15 @@ test.each([
   await expect(wholeScans[scan](state)).rejects.toMatchObject(skipped)
 })
 
+test('history needs no lookups for recent revisions with a single change', async () => {
+  const { engine, state } = await openState()
+  await applyAll(state, put('f'), put('g'))
+  const view = engine.view()
+  engine.view = () => ({ ...view, getMany: () => expect.unreachable() })
+  const { batches } = await state.read(10, 11, { maxRows: 10, maxBytes: 1000 })
+  expect(batches.map(({ revision }) => revision)).toEqual([10, 11])
+})
+
 test('a hash of an earlier revision is checked too', async () => {
   const { engine, state } = await openState()
   await state.hashKeyValues(7, noPause)

@@ -2,6 +2,7 @@ import { keyAfter } from '../../base/bytes.js'
 import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
 import { PastVersions } from './past-versions.js'
+import { RecentRevisions } from './recent-revisions.js'
 import { Separators } from './separators.js'
 import { Tombstones } from './tombstones.js'
 
@@ -68,6 +69,7 @@ export class KeyIndex {
   readonly records = new KeyRecords()
   readonly past = new PastVersions()
   readonly tombstones = new Tombstones()
+  readonly recent = new RecentRevisions()
   readonly attached = new AttachedKeys(this.records)
   /** In order. There is always one, and no other one is empty. */
   readonly #leaves: Leaf[] = [new Leaf()]
@@ -335,6 +337,7 @@ export class KeyIndex {
     this.attached.add(record)
     this.#liveBytes += this.#cost(record)
     this.#newestRevision = change.main
+    this.recent.add(change.main, change.sub)
   }
 
   /** The record was the last one that was sought or visited. */
@@ -347,6 +350,7 @@ export class KeyIndex {
     this.#addTombstone(record, main, sub)
     this.records.change(record, deletionAt(main, sub))
     this.#newestRevision = main
+    this.recent.add(main, sub)
   }
 
   #addTombstone(record: number, main: number, sub: number): void {

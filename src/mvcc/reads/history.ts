@@ -61,7 +61,8 @@ export async function readHistory(
   if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
   const view = reader.hold()
   const collector = new Collector(options)
-  for await (const rows of readChanges(view, { fromRevision, toRevision, compactedRevision })) {
+  const range = { fromRevision, toRevision, compactedRevision, recent: reader.index.recent }
+  for await (const rows of readChanges(view, range)) {
     if (!rows.every((row) => collector.add(row))) break
   }
   const batches: RevisionEvents[] = []
@@ -97,7 +98,7 @@ export async function scanHistory(
 ): Promise<void> {
   if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
   let count = 0
-  const range = { fromRevision, toRevision, compactedRevision }
+  const range = { fromRevision, toRevision, compactedRevision, recent: reader.index.recent }
   for await (const rows of readChanges(reader.hold(), range)) {
     for (const { key, value } of rows) {
       if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined))) return

@@ -1,5 +1,6 @@
 import type { ByteString } from '../../base/bytes.js'
 import type { EngineView, Row, ScanPriority } from '../../engine/engine.js'
+import type { RecentRevisions } from '../key-index/recent-revisions.js'
 import { readRows } from './row-reader.js'
 import { changeRow, changeRows, mainOf, subOf } from './rows.js'
 import { lostRowsError, skippedRowsError } from './scan-errors.js'
@@ -13,6 +14,8 @@ export interface ChangeRange {
   readonly toRevision: number
   readonly compactedRevision: number
   readonly priority?: ScanPriority
+  /** Saves the lookup at the end of revisions that are known to have a single change. */
+  readonly recent?: RecentRevisions
   /** Accept gaps that are in the stored rows themselves. Rows that only the scan lacks are still an error. */
   readonly allowsLostRows?: boolean
 }
@@ -79,8 +82,10 @@ export class ChangeSequence {
 
   #passTo(main: number, sub: number): void {
     const current = this.#main
-    this.#passed.push(changeRow(current, this.#sub))
     const isIncomplete = main === current || this.#sub === 0
+    if (isIncomplete || !this.#range.recent?.hasSingleChange(current)) {
+      this.#passed.push(changeRow(current, this.#sub))
+    }
     // Compaction may have removed changes of the compacted revision itself.
     if (isIncomplete && current > this.#range.compactedRevision) {
       this.#incompleteRevision ??= current
