@@ -76,7 +76,7 @@ export class Roster implements AsyncDisposable {
       environment: {
         ...member.disk.environment,
         METASTORE_TEST_ADDRESS: addressOf(number),
-        METASTORE_TEST_VERSION: `0.${1 + (this.#upgrades.get(member) ?? 0)}.0`,
+        METASTORE_TEST_VERSION: `0.${1 + (this.#upgrades.get(member) ?? 0)}.1`,
       },
       flags: [
         ...['--listen-peer-urls', `http://127.0.0.1:${listenPort}`],
