@@ -6,6 +6,7 @@ import {
   ServerReflectionV1alphaService,
   ServerReflectionV1Service,
 } from '../../../src/api/generated/services.js'
+import { smallRequestBytes } from '../../../src/rpc/request-limits.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
 import { nameOf, services } from '../../support/reflection.js'
@@ -100,7 +101,12 @@ async function check(call: Call, member: FuzzedMember, twin: FuzzedMember): Prom
   const before = member.lastHash
   const answer = await member.call(path, message)
   const what = `${path} of ${message.toString('hex')}`
-  expect({ what, ...answer }).toEqual({ what, ...(await twin.call(path, plain ?? message)) })
+  // Without valid credentials, a large request is rejected before it is decoded, while its plain form may be small.
+  const isUndecoded =
+    message.length > smallRequestBytes &&
+    /user name is empty|invalid auth token/.test(answer.status.message)
+  const equivalent = isUndecoded ? message : (plain ?? message)
+  expect({ what, ...answer }).toEqual({ what, ...(await twin.call(path, equivalent)) })
   const { code } = answer.status
   if (plain === undefined) expect(code > 0, what).toBe(true)
   const after = await member.hash()
