@@ -13,6 +13,7 @@ beforeAll(async () => {
   const others = ['@types/node@20', 'jest@30', 'jest-environment-jsdom@30', 'vitest@4', 'pino@10']
   await project.run('npm', 'install', '--prefer-offline', inject('tarball'), ...others)
   project.add('programs')
+  project.add('runners')
 })
 
 afterAll(() => project.remove())
@@ -65,13 +66,11 @@ test.each([
 })
 
 test('works in Jest, with the node and jsdom environments and fake timers', async () => {
-  project.add('runners/jest', 'jest')
   const output = await project.run('npx', 'jest', '--config', 'jest/jest.config.cjs', '--runInBand')
   expect(output).toMatch(/Test Suites: +4 passed, 4 total/)
 })
 
 test('works in Vitest, with fake timers', async () => {
-  project.add('runners/vitest', 'vitest')
   expect(await project.run('npx', 'vitest', 'run', '--root', 'vitest')).toMatch(/Tests +\d+ passed/)
 })
 

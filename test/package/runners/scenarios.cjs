@@ -1,0 +1,129 @@
+const { mkdtemp, rm } = require('node:fs/promises')
+const { tmpdir } = require('node:os')
+const { join } = require('node:path')
+
+/** Declares the tests that run under each runner. `library` is the package as that runner loaded it. */
+module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mocks) => {
+  const { connect, Metastore, MetastoreCluster, MetastoreError, TestClock } = library
+
+  const cleanups = []
+
+  /** Closes `resource` after the test. */
+  function closing(resource) {
+    cleanups.push(() => resource.close())
+    return resource
+  }
+
+  async function newDataDirectory() {
+    const parent = await mkdtemp(join(tmpdir(), 'metastore-runner-'))
+    cleanups.push(() => rm(parent, { recursive: true }))
+    return join(parent, 'data')
+  }
+
+  async function exercise(client, clock) {
+    const changes = client.watch('key', { from: await client.put('key', 'one') })
+    await client.put('key', 'two')
+    expect((await changes.next()).value).toMatchObject({ value: 'one' })
+    expect((await changes.next()).value).toMatchObject({ value: 'two' })
+    await changes.return()
+
+    const held = await client.lock('lock')
+    const waiting = client.lock('lock', { signal: new AbortController().signal })
+    await held.release()
+    await (await waiting).release()
+
+    await client.bytes().put('bytes', Buffer.of(1, 2))
+    expect([...(await client.bytes().get('bytes'))]).toEqual([1, 2])
+
+    await client.put('expiring', 'value', { ttlSeconds: 60 })
+    await clock.advance('61s')
+    expect(await client.get('expiring')).toBeUndefined()
+  }
+
+  afterEach(async () => {
+    for (const cleanup of cleanups.splice(0).reverse()) await cleanup()
+    mocks.useRealTimers()
+  })
+
+  describe.each(['fake', 'real'])('with %s timers', (timers) => {
+    beforeEach(() => {
+      if (timers === 'fake') mocks.useFakeTimers()
+      else mocks.useRealTimers()
+    })
+
+    test.each([
+      ['memory', 'in-process'],
+      ['memory', 'network'],
+      ['level', 'in-process'],
+      ['level', 'network'],
+    ])('a %s server serves the %s client', async (engine, way) => {
+      const clock = new TestClock()
+      const storage = engine === 'level' ? { dataDirectory: await newDataDirectory() } : {}
+      const seed = { seeded: Buffer.from('bytes') }
+      const server = closing(await Metastore.create({ ...storage, clock, seed }))
+      const client = way === 'network' ? closing(connect(server.endpoints)) : server.client
+      await exercise(client, clock)
+      await server.reset()
+      expect(await client.get('key')).toBeUndefined()
+      expect(await client.get('seeded')).toBe('bytes')
+    })
+
+    test('a data directory is locked while in use and survives a restart', async () => {
+      const dataDirectory = await newDataDirectory()
+      const first = closing(await Metastore.create({ dataDirectory }))
+      await Promise.all(
+        Array.from({ length: 2000 }, (_, n) => first.client.put(`key/${n}`, 'value')),
+      )
+      await expect(Metastore.create({ dataDirectory })).rejects.toMatchObject({
+        code: 'data-directory-unusable',
+        message: expect.stringContaining('in use'),
+      })
+      await first.close()
+      const second = closing(await Metastore.create({ dataDirectory, rowCacheBytes: 0 }))
+      expect(await second.client.list('key/')).toHaveLength(2000)
+    })
+
+    test('a cluster elects a new leader and resets', async () => {
+      const clock = new TestClock()
+      const cluster = closing(await MetastoreCluster.create(3, { clock }))
+      await exercise(closing(connect(cluster.endpoints.join(','))), clock)
+      await cluster.kill((await cluster.leader()).name)
+      expect(await (await cluster.leader()).client.get('key')).toBe('two')
+      await cluster.reset()
+      expect(await (await cluster.leader()).client.get('key')).toBeUndefined()
+    })
+
+    test('a user authenticates with a password', async () => {
+      const auth = { users: { root: { password: 'secret' } }, bcryptCost: 4 }
+      const { endpoints } = closing(await Metastore.create({ auth }))
+      const root = closing(connect(endpoints, { user: 'root', password: 'secret' }))
+      await root.put('key', 'value')
+      expect(await root.get('key')).toBe('value')
+      const stranger = closing(connect(endpoints, { user: 'root', password: 'wrong' }))
+      await expect(stranger.get('key')).rejects.toThrow('authentication failed')
+    })
+
+    test('a request to a stopped server times out in real time', async () => {
+      const server = await Metastore.create()
+      const client = closing(connect(server.endpoints, { timeoutMs: 200 }))
+      await server.close()
+      await expect(client.get('key')).rejects.toBeInstanceOf(MetastoreError)
+    })
+
+    test('the server of the global setup is reachable', async () => {
+      const client = closing(connect(process.env.METASTORE_ENDPOINTS))
+      await client.put('shared', 'value')
+      expect(await client.get('shared')).toBe('value')
+    })
+  })
+
+  test('no fake timer is ever scheduled', async () => {
+    mocks.useFakeTimers()
+    const server = await Metastore.create()
+    const client = connect(server.endpoints)
+    await client.put('key', 'value')
+    await client.close()
+    await server.close()
+    expect(mocks.getTimerCount()).toBe(0)
+  })
+}
