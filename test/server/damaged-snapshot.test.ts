@@ -52,6 +52,14 @@ function copyPage([from, to]: [number, number]): Damage {
   }
 }
 
+/** Leaves a put whose `mod_revision` says that it is a deletion, while its `create_revision` says that it is not. */
+const zeroModRevision: Damage = (file) => {
+  const untilModRevision = Buffer.from('0a036b3332102218', 'hex')
+  const at = file.indexOf(Buffer.concat([untilModRevision, Uint8Array.of(94)]))
+  expect(at).toBeGreaterThan(0)
+  return replaced(file, at + untilModRevision.length, Uint8Array.of(0))
+}
+
 test('a damaged file is refused with one line and leaves nothing, or can be restored', async () => {
   await using folder = await temporaryFolder('damaged')
   const whole = await database()
@@ -76,7 +84,7 @@ test('a damaged file is refused with one line and leaves nothing, or can be rest
       }
       await rm(dataDirectory, { recursive: true, force: true })
     }),
-    { numRuns: cases(100) },
+    { numRuns: cases(100), examples: [[[zeroModRevision]]] },
   )
 })
 

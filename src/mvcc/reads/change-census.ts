@@ -2,7 +2,7 @@ import { type ByteString, emptyBuffer } from '../../base/bytes.js'
 import type { EngineView, Row } from '../../engine/engine.js'
 import { KeyValue } from '../../wire/index.js'
 import type { KeyIndex } from '../key-index/key-index.js'
-import { changeRow, isTombstone, mainOf, subOf } from '../rows/rows.js'
+import { changeRow, mainOf, subOf } from '../rows/rows.js'
 import { lostRowsError, skippedRowsError } from '../rows/scan-errors.js'
 import type { Pause } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'
@@ -73,7 +73,8 @@ export class ChangeCensus {
 
   #isReadable(tally: Tally, row: Row, main: number): boolean {
     const change = KeyValue.fromEncoded(row.value)
-    if (isTombstone(change)) {
+    // The key index's test for a deletion, so that both count a malformed row from a backup alike.
+    if (change.createRevision <= 0) {
       if (this.#hasUnsweptPuts) tally.awaitingDeletion.delete(change.byteKey)
       return main === this.#compactedRevision
     }
