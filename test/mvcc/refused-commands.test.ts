@@ -9,7 +9,7 @@ import { bytes, operation } from './state-harness.js'
 
 const put = operation.put('a', 'b', 0n)
 const laterPut = Command.create({
-  header: CommandHeader.create({ requiredVersion: '0.2.0' }),
+  header: CommandHeader.create({ requiredVersion: '0.9.0' }),
   put: PutRequest.create({ key: bytes('a'), value: bytes('c') }),
 })
 /** Field 2,000 of a command, which nobody has given a meaning yet. */
@@ -63,7 +63,7 @@ describe('applying stops', () => {
     const engine = new MemoryEngine()
     const state = await KeyValueState.open(engine, { release: oldRelease })
     expect(() => state.apply(1, 1, laterPut)).toThrow(
-      'entry 1 needs metastore 0.2.0 or later, and this is 0.1.3',
+      'entry 1 needs metastore 0.9.0 or later, and this is 0.8.3',
     )
     state.commit()
     expect(state).toMatchObject({ revision: 1, appliedIndex: 0 })
@@ -80,7 +80,7 @@ test('a state in which a later version has had its part is not opened by an olde
   state.commit()
   await expect(KeyValueState.open(engine, { release: oldRelease })).rejects.toMatchObject({
     code: 'program-too-old',
-    message: 'the stored state needs metastore 0.2.0 or later, and this is 0.1.3',
+    message: 'the stored state needs metastore 0.9.0 or later, and this is 0.8.3',
   })
   expect((await KeyValueState.open(engine, { release: newRelease })).revision).toBe(3)
 })

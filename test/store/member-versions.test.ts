@@ -32,12 +32,12 @@ describe('a kind of command that came later', () => {
     await expect(cluster.wait(store.txn(txn))).rejects.toMatchObject({
       code: 'not-capable',
       message:
-        'etcdserver: not capable: this takes metastore 0.2.0 on every member, ' +
+        'etcdserver: not capable: this takes metastore 0.9.0 on every member, ' +
         'and member 0000000000000002 has not said yet which one it runs',
     })
     await publish(cluster, cluster.store(2n))
     await expect(cluster.wait(store.txn(txn))).rejects.toThrow(
-      'and member m3 (0000000000000003) runs 0.1.3',
+      'and member m3 (0000000000000003) runs 0.8.3',
     )
     expect(await cluster.wait(store.range({ key }))).toMatchObject({ count: 0 })
     await cluster.wait(store.put({ key }))
@@ -107,7 +107,7 @@ describe('a member that is started again', () => {
     store = await open(oldRelease)
     await store.publish(self)
     expect(store.clusterVersion()).toBe('3.8.0')
-    await expect(store.txn(txn)).rejects.toThrow('member one (0000000000000007) runs 0.1.3')
+    await expect(store.txn(txn)).rejects.toThrow('member one (0000000000000007) runs 0.8.3')
     await store.close()
     expect(fatal).toEqual([])
   })
