@@ -127,7 +127,7 @@ describe('a member that is started again', () => {
     expect(await stopped).toMatchObject({
       code: 'program-too-old',
       message: expect.stringMatching(
-        /^applying entries 1 to \d+ failed: entry 5 needs metastore 0\.2\.0 or later, and this is 0\.1\.3$/,
+        /^applying entries 1 to \d+ failed: entry 5 needs metastore 0\.9\.0 or later, and this is 0\.8\.3$/,
       ),
     })
     await store.close()
