@@ -31,6 +31,7 @@ export interface CommandHeader {
   allRights: boolean
   keepsTopics: boolean
   expiredGrant: ExpiredGrant | undefined
+  mayUseReservedPrefix: boolean
 }
 
 export const CommandHeader: MessageCodec<CommandHeader> = {
@@ -42,6 +43,7 @@ export const CommandHeader: MessageCodec<CommandHeader> = {
     allRights: init.allRights ?? false,
     keepsTopics: init.keepsTopics ?? false,
     expiredGrant: init.expiredGrant,
+    mayUseReservedPrefix: init.mayUseReservedPrefix ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -60,6 +62,7 @@ function readCommandHeader(reader: Reader): CommandHeader {
   let allRights = false
   let keepsTopics = false
   let expiredGrant: ExpiredGrant | undefined
+  let mayUseReservedPrefix = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -85,6 +88,9 @@ function readCommandHeader(reader: Reader): CommandHeader {
         reader.leave(outer)
         break
       }
+      case 56:
+        mayUseReservedPrefix = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -96,10 +102,12 @@ function readCommandHeader(reader: Reader): CommandHeader {
     allRights,
     keepsTopics,
     expiredGrant,
+    mayUseReservedPrefix,
   }
 }
 
 function writeCommandHeader(message: CommandHeader, writer: Writer): void {
+  if (message.mayUseReservedPrefix) writer.bool(56, message.mayUseReservedPrefix)
   if (message.expiredGrant !== undefined) {
     const mark = writer.mark()
     writeExpiredGrant(message.expiredGrant, writer)
