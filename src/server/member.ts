@@ -9,6 +9,7 @@ import { SystemRandom } from '../base/random.js'
 import { nextTurn, sleep } from '../base/timers.js'
 import { MemoryEngine, type ReplaceableEngine, ReplaceableLevelEngine } from '../engine/index.js'
 import { WorkCounts } from '../http/index.js'
+import { migrateData } from '../migrations/index.js'
 import { entriesLost, type NodeStorage, type Transport } from '../node/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import {
@@ -169,6 +170,10 @@ async function openData(
   // Deferred first, so that it runs last: the next member that takes the directory must find the ports free.
   cleanup.defer(() => directory?.close())
   if (!bootstrap.mustAskPeers) directory = await bootstrap.openDirectory(logger)
+  if (hasData && directory !== undefined && overrides.storage === undefined) {
+    const levelFolder = identity.engine === 'level' ? directory.levelFolder : undefined
+    await migrateData({ storage: directory.storage, levelFolder, logger, signal })
+  }
   logger.info('starting member', {
     name: configuration.name,
     memberId: toHexId(identity.memberId),

@@ -13,6 +13,7 @@ const mayImport: Record<string, readonly string[]> = {
   mvcc: ['engine', 'wire', 'base'],
   watch: ['mvcc', 'wire', 'base'],
   node: ['raft', 'base'],
+  migrations: ['node', 'raft', 'mvcc', 'engine', 'wire', 'base'],
   backup: ['mvcc', 'wire', 'base'],
   store: ['backup', 'node', 'watch', 'mvcc', 'engine', 'wire', 'base'],
   http2: ['base'],
@@ -34,6 +35,7 @@ const mayImport: Record<string, readonly string[]> = {
       'backup',
       'client',
       'embedded',
+      'migrations',
       'peers',
       'rpc',
       'tls',
@@ -90,6 +92,14 @@ describe('the house', () => {
       imports.filter(({ from }) => from !== undefined && !from.startsWith('src/')).map(() => path),
     )
     expect([strangers.map(({ path }) => path), outside]).toEqual([[], []])
+  })
+
+  test('only the startup of a member imports the readers of old formats', () => {
+    const imports = sources
+      .filter(({ path }) => roomOf(path) !== 'migrations')
+      .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
+      .filter(([, from = '']) => roomOf(from) === 'migrations')
+    expect(imports).toEqual([['src/server/member.ts', 'src/migrations/index.ts']])
   })
 
   test('no file imports itself through others', () => {

@@ -246,7 +246,7 @@ class SequentialFile {
 }
 
 /** Reads and checks a snapshot file. Its owner closes it. */
-class SnapshotReader {
+export class SnapshotReader {
   /** @throws MetastoreError `data-corrupt` with file and offset; `data-directory-unusable` */
   static async open(fileSystem: FileSystem, path: string): Promise<SnapshotReader> {
     const handle = await fileSystem.open(path, 'read')

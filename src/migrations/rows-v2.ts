@@ -1,0 +1,67 @@
+import { MetastoreError } from '../base/errors.js'
+import type { Row } from '../engine/index.js'
+
+/**
+ * Row format 2 has these rows that format 3 derives from the history: key counts (`b`), current records (`c`), the
+ * revisions of each key (`i`) and lease attachments (`l`). Leases (`g`), members (`n`) and the metadata of an installed
+ * snapshot (`o`) are the same in both.
+ */
+const derivedPrefixes = 'bcil'
+const unchangedPrefixes = 'gno'
+const historyPrefix = 'h'
+const revisionIndexPrefix = 'i'
+export const metaRow = 'm'
+
+/** Flags, previous revision and sub-revision. Format 3 stores only the KeyValue that follows them. */
+const recordHeaderBytes = 17
+/** Version, applied index, applied term, revision and compacted revision. Format 2 also has the sweep position. */
+const metaBytes = 1 + 4 * 8
+
+/** Whether the value of a meta row says format 2. A store that has applied nothing has no meta row. */
+export function isRowFormat2(meta: Buffer | undefined): meta is Buffer {
+  return meta?.[0] === 2
+}
+
+export function appliedIndexOf(meta: Buffer): number {
+  return meta.readDoubleLE(1)
+}
+
+/**
+ * Converts all rows of a state from format 2 to format 3, in order. Changes that an interrupted compaction has not
+ * removed yet are kept: the sweeper finds them again.
+ */
+export class RowConverter {
+  #changes = 0
+  #indexedChanges = 0
+
+  /** @throws MetastoreError `data-corrupt` */
+  convert(rows: readonly Row[]): Row[] {
+    const converted: Row[] = []
+    for (const { key, value } of rows) {
+      const prefix = key.charAt(0)
+      if (prefix === historyPrefix) {
+        this.#changes++
+        converted.push({ key, value: value.subarray(recordHeaderBytes) })
+      } else if (key === metaRow) {
+        converted.push({ key, value: Buffer.concat([Buffer.of(3), value.subarray(1, metaBytes)]) })
+      } else if (unchangedPrefixes.includes(prefix)) converted.push({ key, value })
+      else if (prefix === revisionIndexPrefix) this.#indexedChanges++
+      else if (!derivedPrefixes.includes(prefix)) throw damaged(`unknown row prefix "${prefix}"`)
+    }
+    return converted
+  }
+
+  /**
+   * Call after the last row. Format 2 writes and removes a change together with its index row, so different counts mean
+   * that rows were lost or skipped.
+   * @throws MetastoreError `data-corrupt`
+   */
+  verify(): void {
+    if (this.#changes === this.#indexedChanges) return
+    throw damaged(`read ${this.#changes} changes, but their index lists ${this.#indexedChanges}`)
+  }
+}
+
+function damaged(problem: string): MetastoreError {
+  return new MetastoreError('data-corrupt', `stored data is damaged: ${problem}`)
+}
