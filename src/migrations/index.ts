@@ -166,8 +166,9 @@ function migrationError(
     storage.directory,
   ])
   const failed = `cannot migrate the data in ${[...places].join(' and ')}`
-  if (neededBytes !== undefined && isNoSpace(cause)) {
-    const needed = `about ${Math.ceil(neededBytes / mebibyte)} MiB`
+  if (isNoSpace(cause)) {
+    const needed =
+      neededBytes === undefined ? 'some space' : `about ${Math.ceil(neededBytes / mebibyte)} MiB`
     const message = `${failed}: the disk is full. No data was lost; free ${needed} and start again`
     return new MetastoreError('no-space', message, { cause })
   }
