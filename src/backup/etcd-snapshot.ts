@@ -3,7 +3,14 @@ import { emptyBuffer } from '../base/bytes.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import type { FileHandle } from '../base/file-system.js'
 import { excerpt } from '../base/quoting.js'
-import type { AuthContents, CapturedContents, Change, Lease, StateContents } from '../mvcc/index.js'
+import type {
+  AuthContents,
+  CapturedContents,
+  Change,
+  Lease,
+  PrefixOwner,
+  StateContents,
+} from '../mvcc/index.js'
 import { Alarm, AlarmMember, KeyValue, Role, StoredLease, User } from '../wire/index.js'
 import { BoltReader } from './bolt-reader.js'
 import {
@@ -43,7 +50,7 @@ export interface SnapshotOrigin {
  * - `alarm`: an etcdserverpb.AlarmMember as key
  * - `auth`, `authUsers`, `authRoles`: whether users count, and authpb.User and authpb.Role by name
  * - `members`: what is known of each member, as JSON; `cluster`: the version
- * - `meta`: the log entry that all this stands for, and which revision is compacted
+ * - `meta`: the log entry that all this stands for, which revision is compacted, and whether `__metastore/` is reserved
  *
  * Numbers are big-endian here.
  */
@@ -70,7 +77,7 @@ export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigi
     { name: 'lease', rows: each(contents.leases(), rowOfLease), most: mostLeases(contents) },
     bucket('members', origin.members.map(rowOfMember)),
     bucket('members_removed', []),
-    bucket('meta', metaRows(origin, contents.compactedRevision)),
+    bucket('meta', metaRows(origin, contents)),
   ])
 }
 
@@ -161,13 +168,29 @@ function rowOfMember({ id, isLearner, name, peerUrls, clientUrls }: SnapshotMemb
   return row(id.toString(16), `{"id":${id},${rest.slice(1)}`)
 }
 
-function metaRows(origin: SnapshotOrigin, compactedRevision: number): BoltRow[] {
+/** A row of the `meta` bucket that only metastore writes and reads. */
+const prefixOwnerName = 'metastorePrefixOwner'
+/** Identifies metastore's earlier backups: etcd writes `auto_leave` too, and omits an empty list. */
+const ownConfState = /^\{"voters":\[[\d,]*\],"learners":\[[\d,]*\]\}$/
+
+/** In a snapshot that etcd wrote, all keys are user keys, whatever they look like. */
+function prefixOwnerIn(meta: readonly BoltRow[]): PrefixOwner | undefined {
+  const recorded = valueNamed(meta, prefixOwnerName)?.toString()
+  if (recorded !== undefined) return recorded === 'topics' ? 'topics' : 'users'
+  return ownConfState.test(valueNamed(meta, 'confState')?.toString() ?? '') ? undefined : 'users'
+}
+
+function metaRows(
+  origin: SnapshotOrigin,
+  { compactedRevision, prefixOwner }: CapturedContents,
+): BoltRow[] {
   const idsOf = (isLearner: boolean) =>
     origin.members.filter((member) => member.isLearner === isLearner).map(({ id }) => id)
   const compacted = encodeRevision(Math.max(compactedRevision, 0), 0)
   return [
     row('confState', `{"voters":[${idsOf(false)}],"learners":[${idsOf(true)}]}`),
     row('consistent_index', number(origin.appliedIndex)),
+    ...(prefixOwner === undefined ? [] : [row(prefixOwnerName, prefixOwner)]),
     row('storageVersion', origin.storageVersion),
     row('term', number(origin.appliedTerm)),
     ...(compactedRevision < 0
@@ -202,6 +225,7 @@ export class EtcdSnapshot implements StateContents {
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
+  readonly prefixOwner: PrefixOwner | undefined
   /** Undefined: from before etcd 3.6. */
   readonly storageVersion: string | undefined
   readonly #file: FileHandle
@@ -235,6 +259,7 @@ export class EtcdSnapshot implements StateContents {
         return compacted === undefined ? -1 : decodeRevision(compacted).main
       }),
     )
+    this.prefixOwner = prefixOwnerIn(small.meta)
     this.storageVersion = valueNamed(small.meta, 'storageVersion')?.toString()
   }
 
@@ -342,6 +367,7 @@ export function raiseRevision(contents: StateContents, revision: number): StateC
   return {
     alarms: contents.alarms,
     auth: contents.auth,
+    prefixOwner: contents.prefixOwner,
     compactedRevision: revision,
     leases: () => contents.leases(),
     async *changes() {

@@ -116,6 +116,10 @@ export const errorCatalogue = {
   'invalid-topic': row('InvalidArgument', 'there can be no such topic'),
   'topic-exists': row('AlreadyExists', 'the topic exists'),
   'topic-not-found': row('NotFound', 'the topic does not exist'),
+  'reserved-prefix-in-use': row(
+    'FailedPrecondition',
+    'topics need the prefix __metastore/, which holds other keys',
+  ),
   'too-few-brokers': row('FailedPrecondition', 'there are too few brokers'),
   'broker-in-use': row('FailedPrecondition', 'the broker hosts partitions'),
   'partition-failed': row('Unavailable', 'a partition cannot start'),

@@ -1,6 +1,9 @@
 import { type ByteString, fromByteString, prefixEnd, toByteString } from './bytes.js'
 
-/** Keys that begin so are the records of topics. Everybody may read and watch them, and only metastore.v1.Topics changes them. */
+/**
+ * The prefix of topic metadata keys. Once a cluster has had a broker or a topic, only
+ * metastore.v1.Topics changes keys there. Until then, they are ordinary keys.
+ */
 export const reservedPrefix: ByteString = '__metastore/'
 
 const start = fromByteString(reservedPrefix)

@@ -4,6 +4,7 @@ import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
 import { encodeLease, type Lease } from './lease-table.js'
+import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
@@ -43,6 +44,8 @@ export interface StateContents {
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
+  /** Who owns the keys under `__metastore/`. Undefined in backups from before version 0.2.0. */
+  readonly prefixOwner?: PrefixOwner | undefined
   /** By id, which is compared as if it had no sign. */
   leases(): AsyncIterable<readonly Lease[]>
   /** What has not been removed by compaction, in order. The last change has the current revision. */
@@ -69,13 +72,14 @@ interface Tables {
   readonly leaseCount: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
+  readonly isReserved: boolean
 }
 
 /** To be called in the turn in which `meta` was read. The contents own `reader`. `pause` lets other work go on. */
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { leaseCount, alarms, auth }: Tables,
+  { leaseCount, alarms, auth, isReserved }: Tables,
   pause: Pause,
 ): CapturedContents {
   const { index } = reader
@@ -89,6 +93,7 @@ export function captureContents(
     leaseCount,
     alarms,
     auth: auth.contents,
+    prefixOwner: isReserved ? 'topics' : 'users',
     async *leases() {
       const census = new TableCensus({ [leasePrefix]: leaseCount })
       for await (const rows of read(view, rowsWithPrefix(leasePrefix), pause)) {
@@ -144,6 +149,7 @@ export async function restoreContents(
     stage.commit(index)
     if (engine.congested) await engine.flush()
   }
+  const prefix = new RestoredPrefix()
   // An empty store is at revision 1.
   let revision = 1
   let uncommitted = 0
@@ -153,6 +159,7 @@ export async function restoreContents(
       const value = (isDeletion ? tombstoneOf(keyValue.key) : keyValue).encoded
       const key = changeRow(main, sub)
       stage.set(key, value)
+      prefix.add(keyValue.key, isDeletion)
       if (keys !== undefined) indexChange(keys, { key, value })
     }
     uncommitted += changes.length
@@ -167,6 +174,7 @@ export async function restoreContents(
   const alarms = new AlarmTable()
   for (const alarm of contents.alarms) alarms.raise(stage, alarm)
   new AuthTable().restore(stage, contents.auth)
+  prefix.finish(stage, contents.prefixOwner)
   const { compactedRevision } = contents
   // etcd may have removed the last change, if that was a deletion.
   revision = Math.max(revision, compactedRevision)

@@ -12,6 +12,7 @@ export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
 export type { Lease, LeaseListener } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'
+export type { PrefixOwner, PrefixReservation } from './prefix-reservation.js'
 export {
   deletionEvent,
   type History,
@@ -30,6 +31,7 @@ export {
   namedGrantsVersion,
   type Release,
   thisRelease,
+  userPrefixVersion,
 } from './release.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'

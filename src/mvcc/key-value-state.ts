@@ -17,6 +17,7 @@ import { type CapturedContents, captureContents } from './contents.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { LeaseTable } from './lease-table.js'
+import { PrefixReservation } from './prefix-reservation.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
   type History,
@@ -116,6 +117,7 @@ export class KeyValueState implements History, SweepTarget {
   // The constructor sets these through `install`.
   #index!: KeyIndex
   #savedIndex!: SavedIndex
+  #reservation!: PrefixReservation
   #writeParts!: WriteParts
   #requiredVersion!: string
   #staged!: Progress
@@ -143,6 +145,7 @@ export class KeyValueState implements History, SweepTarget {
     const state = new KeyValueState(engine, stored, options)
     const savedRevision = await state.#savedIndex.load()
     await recoverChanges(engine, state.#index, savedRevision, stored.progress)
+    state.#reservation.refresh()
     return state
   }
 
@@ -164,6 +167,7 @@ export class KeyValueState implements History, SweepTarget {
       ...{ engine: this.#engine, index, reads: this.#reads, folder: this.#indexFolder },
       committed: () => this.#committed,
     })
+    this.#reservation = new PrefixReservation(this.#stage, index)
     this.#writeParts = {
       index,
       cache: this.#cache,
@@ -207,6 +211,11 @@ export class KeyValueState implements History, SweepTarget {
     return this.#committed.appliedIndex
   }
 
+  /** Who may write under `__metastore/`. Do not keep it: installing a snapshot replaces it. */
+  get reservation(): PrefixReservation {
+    return this.#reservation
+  }
+
   /** The oldest version of metastore that understands all that was applied. */
   get requiredVersion(): string {
     return this.#requiredVersion
@@ -237,6 +246,7 @@ export class KeyValueState implements History, SweepTarget {
     const context = this.#newContext(index, isAwaited)
     try {
       this.auth.admit(command, (lease) => this.attachedKeys(lease))
+      this.#reservation.admit(command)
       const refusal = refusalOf(context, command)
       if (refusal !== undefined) throw refusal
       if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
@@ -257,6 +267,7 @@ export class KeyValueState implements History, SweepTarget {
     }
     this.#stage.commit(this.#staged.appliedIndex)
     this.#committed = this.#staged
+    this.#reservation.committed()
     this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
   }
 
@@ -351,7 +362,8 @@ export class KeyValueState implements History, SweepTarget {
 
   /** All of the state as it is at the call, for backups. Close it. */
   capture(pause: Pause): CapturedContents {
-    const tables = { ...this.#committedTables, auth: this.auth }
+    const { isReserved } = this.#reservation
+    const tables = { ...this.#committedTables, auth: this.auth, isReserved }
     return captureContents(this.#reader(), this.#committed, tables, pause)
   }
 

@@ -25,6 +25,9 @@ export const firstVersion = '0.1.0'
 /** Once the state requires this version, a lease records the index of its grant, and an expiry names it. */
 export const namedGrantsVersion = '0.1.1'
 
+/** The first version that lets users write under `__metastore/` in a cluster without topics. */
+export const userPrefixVersion = '0.2.0'
+
 /**
  * This program. For a new kind of command, add a line with the version in package.json that will have it first.
  * The command is proposed only when every member has that version or a later one.

@@ -128,6 +128,10 @@ class ReadContents implements StateContents {
     return this.#snapshot.auth
   }
 
+  get prefixOwner() {
+    return this.#snapshot.prefixOwner
+  }
+
   changes(): AsyncIterable<readonly Change[]> {
     return this.#read(this.#snapshot.changes(), (count) => {
       this.changeCount += count

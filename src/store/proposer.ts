@@ -3,7 +3,7 @@ import { abortable, writeCanceledError } from '../base/cancel-signal.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Engine } from '../engine/index.js'
-import type { AuthTable, CommandResponse } from '../mvcc/index.js'
+import { type AuthTable, type CommandResponse, Refusal, userPrefixVersion } from '../mvcc/index.js'
 import {
   type Envelope,
   type MemberChange,
@@ -132,11 +132,12 @@ export class Proposer {
     header: CommandHeader | undefined,
     options: WriteOptions,
   ): Promise<Response> {
-    const { engine, versions, maxRequestBytes } = this.#parts
+    const { engine, versions, state, maxRequestBytes } = this.#parts
     if (engine.failure !== undefined) return Promise.reject(engine.failure)
     // Faster than to ask `init` for each kind of command, most of which it does not have.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
+    if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
     const refusal = versions.refusalOf(command)
     if (refusal !== undefined) return Promise.reject(refusal)
     const envelope = this.#encode(command)
@@ -146,6 +147,24 @@ export class Proposer {
     return this.#throttle.isOpen
       ? this.#proposeNow(envelope, command, options)
       : this.#proposeLater(envelope, command, options)
+  }
+
+  /**
+   * The flag rules out a rollback to versions before 0.2.0, even if the command is then denied. So
+   * a command that its user has no permission for is proposed without it.
+   */
+  #allowReservedPrefix(command: Command): void {
+    try {
+      this.#parts.state.keyValues.auth.admit(command, () => [])
+    } catch (error) {
+      if (error instanceof Refusal) return
+      throw error
+    }
+    command.header = CommandHeader.create({
+      ...command.header,
+      mayUseReservedPrefix: true,
+      requiredVersion: userPrefixVersion,
+    })
   }
 
   /**

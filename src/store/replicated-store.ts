@@ -313,6 +313,16 @@ export class ReplicatedStore implements Store {
     return version !== '' || node.hasTakenPart(memberId)
   }
 
+  /** Whether the keys under `__metastore/` are topic metadata, in the state that reads see now. */
+  get isPrefixReserved(): boolean {
+    return this.#parts.state.keyValues.reservation.isReserved
+  }
+
+  /** @throws MetastoreError `reserved-prefix-in-use` if user keys are under `__metastore/` */
+  requireReservablePrefix(): void {
+    this.#parts.state.keyValues.reservation.requireReservable()
+  }
+
   /** `listener` is called when records of topics may have changed. One listener. */
   onTopics(listener: () => void): void {
     this.#parts.state.onTopics(listener)

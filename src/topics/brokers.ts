@@ -2,7 +2,7 @@ import { prefixRange } from '../base/bytes.js'
 import { topicKeeper } from '../base/caller.js'
 import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
-import type { CallOptions, MemberInfo, Store } from '../store/index.js'
+import type { CallOptions, MemberInfo, ReplicatedStore } from '../store/index.js'
 import {
   Broker,
   type KeyValue,
@@ -14,6 +14,7 @@ import {
   type UnregisterBrokerRequest,
   UnregisterBrokerResponse,
 } from '../wire/index.js'
+import { rangeMetadata, readMetadata } from './metadata-reads.js'
 import {
   allHostsOf,
   brokerKey,
@@ -28,13 +29,13 @@ import { allModifiedUpTo, createdAt, put, range, remove, txn } from './requests.
 
 /** The members that host partitions. */
 export class Brokers {
-  readonly #store: Store
+  readonly #store: ReplicatedStore
 
-  constructor(store: Store) {
+  constructor(store: ReplicatedStore) {
     this.#store = store
   }
 
-  /** @throws MetastoreError `member-not-found` */
+  /** @throws MetastoreError `member-not-found`, `reserved-prefix-in-use` */
   async register(
     request: RegisterBrokerRequest,
     options?: CallOptions,
@@ -43,6 +44,7 @@ export class Brokers {
     const members = await this.#store.members({ ...options, linearizable: true })
     const member = members.find((each) => each.id === id)
     if (member === undefined) throw new MetastoreError('member-not-found')
+    this.#store.requireReservablePrefix()
     const header = await this.#add(id, member.name, options)
     return RegisterBrokerResponse.create({ header })
   }
@@ -60,6 +62,7 @@ export class Brokers {
 
   async #voters(options?: CallOptions): Promise<MemberInfo[]> {
     const members = await this.#store.members({ ...options, linearizable: true })
+    this.#store.requireReservablePrefix()
     return members.filter(({ isLearner }) => !isLearner)
   }
 
@@ -70,7 +73,10 @@ export class Brokers {
   ): Promise<UnregisterBrokerResponse> {
     const id = this.#idIn(request)
     const asKeeper = { ...options, caller: topicKeeper }
-    const topics = await this.#store.range(prefixRange(folders.topics), asKeeper)
+    const topics = await rangeMetadata(this.#store, prefixRange(folders.topics), asKeeper)
+    if (!this.#store.isPrefixReserved) {
+      return UnregisterBrokerResponse.create({ header: topics.header })
+    }
     const used = topics.kvs.map(decodeTopic).find((topic) => allHostsOf(topic).includes(id))
     if (used !== undefined) {
       const message = `broker ${toHexId(id)} hosts partitions of topic ${used.name}`
@@ -94,7 +100,7 @@ export class Brokers {
     options?: CallOptions,
   ): Promise<ListBrokersResponse> {
     const ranges = brokerRanges(!linearizable)
-    const { header, responses } = await this.#store.txn(txn([], ranges), {
+    const { header, responses } = await readMetadata(this.#store, ranges, {
       ...options,
       caller: topicKeeper,
     })

@@ -2,7 +2,7 @@ import { prefixEnd, prefixRange, toByteString } from '../base/bytes.js'
 import { topicKeeper } from '../base/caller.js'
 import { MetastoreError } from '../base/errors.js'
 import { singleKey } from '../mvcc/index.js'
-import type { CallOptions, Store } from '../store/index.js'
+import type { CallOptions, ReplicatedStore } from '../store/index.js'
 import {
   Broker,
   type DescribeTopicRequest,
@@ -20,6 +20,7 @@ import {
   TopicConfig,
 } from '../wire/index.js'
 import { brokerRanges, readBrokers } from './brokers.js'
+import { rangeMetadata, readMetadata } from './metadata-reads.js'
 import { topicNotFound } from './partition-calls.js'
 import {
   decodeLeader,
@@ -31,7 +32,7 @@ import {
   type TopicRecord,
   topicKey,
 } from './records.js'
-import { range, txn } from './requests.js'
+import { range } from './requests.js'
 
 const defaultTopics = 100
 const maxTopics = 1000
@@ -51,9 +52,9 @@ export interface FoundTopic {
 
 /** The topics, read from the state of the member that is asked. */
 export class Catalog {
-  readonly #store: Store
+  readonly #store: ReplicatedStore
 
-  constructor(store: Store) {
+  constructor(store: ReplicatedStore) {
     this.#store = store
   }
 
@@ -97,7 +98,7 @@ export class Catalog {
   ): Promise<ListReassignmentsResponse> {
     const prefix = `${folders.topics}${name}`
     const range = name === '' ? prefixRange(prefix) : { key: Buffer.from(prefix) }
-    const { header, kvs } = await this.#store.range(range, options)
+    const { header, kvs } = await rangeMetadata(this.#store, range, options)
     const moving = kvs.map(decodeTopic).filter(({ moves }) => moves.size > 0)
     const topics = await Promise.all(
       moving.map(async (record) => {
@@ -114,7 +115,7 @@ export class Catalog {
     record: TopicRecord,
     options: CallOptions,
   ): Promise<Pick<FoundTopic, 'header' | 'topic'>> {
-    const { header, responses } = await this.#store.txn(txn([], brokerRanges(true)), {
+    const { header, responses } = await readMetadata(this.#store, brokerRanges(true), {
       ...options,
       caller: topicKeeper,
     })
@@ -126,7 +127,8 @@ export class Catalog {
     { after, limit, linearizable }: ListTopicsRequest,
     options: CallOptions,
   ): Promise<ListTopicsResponse> {
-    const { header, kvs, more } = await this.#store.range(
+    const { header, kvs, more } = await rangeMetadata(
+      this.#store,
       {
         key: Buffer.from(`${folders.topics}${after}${after === '' ? '' : '\0'}`),
         rangeEnd: Buffer.from(prefixEnd(folders.topics) ?? ''),
@@ -150,19 +152,17 @@ export class Catalog {
     if (name === '') {
       const created = { minCreateRevision: topicId, maxCreateRevision: topicId }
       const request = range(folders.topics, { ...created, serializable }).requestRange ?? {}
-      const [kv] = (await this.#store.range(request, asKeeper)).kvs
+      const [kv] = (await rangeMetadata(this.#store, request, asKeeper)).kvs
       return kv && this.find({ name: nameIn(kv.key), topicId }, linearizable, options)
     }
     const requestRange = RangeRequest.create({ key: topicKey(name), serializable })
-    const { header, responses } = await this.#store.txn(
-      txn(
-        [],
-        [
-          RequestOp.create({ requestRange }),
-          range(leadersOf(name), { serializable }),
-          ...brokerRanges(serializable),
-        ],
-      ),
+    const { header, responses } = await readMetadata(
+      this.#store,
+      [
+        RequestOp.create({ requestRange }),
+        range(leadersOf(name), { serializable }),
+        ...brokerRanges(serializable),
+      ],
       asKeeper,
     )
     const [[kv] = [], leaders = [], registered = [], online = []] = responses.map(

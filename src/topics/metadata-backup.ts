@@ -4,8 +4,9 @@ import { type CancelSignal, type CancelSource, withLinkedSource } from '../base/
 import { type Clock, pause } from '../base/clock.js'
 import { reservedSpan } from '../base/reserved-keys.js'
 import { Watch } from '../concurrency/index.js'
-import type { Store } from '../store/index.js'
+import type { ReplicatedStore } from '../store/index.js'
 import { EventType } from '../wire/index.js'
+import { rangeMetadata } from './metadata-reads.js'
 import type { TopicCounts } from './topic-counts.js'
 
 /** How often a member looks whether it leads. */
@@ -27,7 +28,7 @@ export interface BackupDatabase {
 }
 
 export interface MetadataBackupOptions {
-  readonly store: Store
+  readonly store: ReplicatedStore
   readonly clock: Clock
   readonly open: () => Promise<BackupDatabase>
   readonly counts: TopicCounts
@@ -55,7 +56,7 @@ export function startMetadataBackup(options: MetadataBackupOptions): BackgroundT
   })
 }
 
-function leads(store: Store): boolean {
+function leads(store: ReplicatedStore): boolean {
   return store.getRaftStatus().state === 'leader'
 }
 
@@ -79,14 +80,14 @@ async function copyWhileLeading(
 
 /** Answers the revision of the copy. */
 async function copyAll(
-  store: Store,
+  store: ReplicatedStore,
   database: BackupDatabase,
   signal: CancelSignal,
 ): Promise<number> {
   await database.clear()
   for (let { key } = allRecords, revision = 0; ; ) {
     const page = { ...allRecords, key, revision, limit: pageRecords, serializable: true }
-    const { header, kvs, more } = await store.range(page, { signal })
+    const { header, kvs, more } = await rangeMetadata(store, page, { signal })
     revision ||= header?.revision ?? 0
     await database.write(kvs)
     const last = kvs.at(-1)
@@ -96,7 +97,7 @@ async function copyAll(
 }
 
 async function follow(
-  store: Store,
+  store: ReplicatedStore,
   database: BackupDatabase,
   signal: CancelSignal,
   revision: number,
@@ -107,8 +108,10 @@ async function follow(
     for (;;) {
       const events = await watch.next()
       if (events === undefined) return
+      // While the prefix is not reserved, puts are user keys. Deletions may come from a reset.
+      const changes = events.filter(({ type }) => store.isPrefixReserved || type !== EventType.PUT)
       await database.write(
-        events.map(({ type, kv: { key, value } }) => {
+        changes.map(({ type, kv: { key, value } }) => {
           return { key, value: type === EventType.PUT ? value : undefined }
         }),
       )

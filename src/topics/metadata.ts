@@ -4,8 +4,9 @@ import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { reservedSpan } from '../base/reserved-keys.js'
 import { Watch } from '../concurrency/index.js'
-import type { Store } from '../store/index.js'
+import type { ReplicatedStore } from '../store/index.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
+import { rangeMetadata } from './metadata-reads.js'
 import {
   decodeLeader,
   decodeTopic,
@@ -19,7 +20,7 @@ const retryDelayMs = 100
 const allRecords = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
 export interface MetadataOptions {
-  readonly store: Store
+  readonly store: ReplicatedStore
   readonly clock: Clock
   readonly onError: (what: string, error: unknown) => void
 }
@@ -46,6 +47,8 @@ export class Metadata {
   readonly #closing = new CancelSource()
   readonly #listeners = new Set<() => void>()
   #revision = 0
+  /** Whether the prefix was reserved before the last full read. If not, events are of user keys. */
+  #isReserved = false
 
   /** Begins to read. Nothing is known before {@link until} resolves for the first time. */
   constructor(options: MetadataOptions) {
@@ -115,7 +118,9 @@ export class Metadata {
 
   /** Waits until this member has applied all that was acknowledged: it must not act on what has long changed. */
   async #read(): Promise<void> {
-    const { header, kvs } = await this.#options.store.range(allRecords, { signal: this.#closing })
+    const { store } = this.#options
+    this.#isReserved = store.isPrefixReserved
+    const { header, kvs } = await rangeMetadata(store, allRecords, { signal: this.#closing })
     this.brokers.clear()
     this.online.clear()
     this.topics.clear()
@@ -125,14 +130,16 @@ export class Metadata {
   }
 
   async #watch(): Promise<void> {
+    const { store } = this.#options
+    if (store.isPrefixReserved !== this.#isReserved) return
     const options = { signal: this.#closing, caller: topicKeeper }
     const request = { ...allRecords, startRevision: this.#revision + 1 }
-    const watch = new Watch(this.#options.store, request, options)
+    const watch = new Watch(store, request, options)
     try {
       for (;;) {
         const events = await watch.next()
-        if (events === undefined) return
-        for (const event of events) this.#apply(event)
+        if (events === undefined || store.isPrefixReserved !== this.#isReserved) return
+        if (this.#isReserved) for (const event of events) this.#apply(event)
         this.#tell(events.at(-1)?.kv.modRevision ?? 0)
       }
     } finally {

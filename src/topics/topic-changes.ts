@@ -241,7 +241,8 @@ export class TopicChanges {
     const { metadata } = broker
     await metadata.until(() => true, options.signal)
     let needed = replicationFactor
-    if (metadata.brokers.size === 0) {
+    const isFirst = metadata.brokers.size === 0
+    if (isFirst) {
       const voters = await brokers.voters(options)
       if (dryRun) return voters
       await brokers.registerAll(options)
@@ -250,7 +251,7 @@ export class TopicChanges {
     // A broker that is no member any more seems online until its lease ends.
     const members = (await store.members()).map(({ id }) => id)
     const online = () => members.filter((id) => metadata.brokers.has(id) && metadata.online.has(id))
-    if (metadata.brokers.size >= needed) {
+    if (isFirst || metadata.brokers.size >= needed) {
       const areEnough = () => online().length >= needed
       const wait = (signal: CancelSignal) => metadata.until(areEnough, signal)
       await within(clock, onlineTimeoutMs, options.signal, wait)

@@ -3,7 +3,6 @@ import { anonymous, program } from '../base/caller.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { type Logger, RateLimitedLogger } from '../base/logger.js'
-import { reservedSpan } from '../base/reserved-keys.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import type { CallOptions, ReplicatedStore } from '../store/index.js'
 import type {
@@ -72,7 +71,7 @@ export class Topics {
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.onTopics(() => this.#beginSoon())
-    void this.#beginIfUsed()
+    if (store.isPrefixReserved) this.#beginSoon()
   }
 
   /** See {@link TopicChanges.create}. */
@@ -151,13 +150,6 @@ export class Topics {
   #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
     if (caller.hasAllRights === true) return
     this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })
-  }
-
-  async #beginIfUsed(): Promise<void> {
-    const { start: key, end: rangeEnd } = reservedSpan
-    const request = { key, rangeEnd, countOnly: true, serializable: true }
-    const { count } = await this.#options.store.range(request)
-    if (count > 0) this.#beginSoon()
   }
 
   #beginSoon(): void {

@@ -23,6 +23,7 @@ import { KeyValue } from '../../wire/index.js'
  *     m                  applied index, term, revisions
  *     n<member8>         what a member told the cluster about itself
  *     o                  where a state that was received as a whole came from
+ *     p                  who owns the keys under `__metastore/`; see `prefix-reservation.ts`
  *     r                  the oldest version of metastore that understands the state; absent: all do
  *     s                  the storage quota; absent: there is none
  *     t<name>            a role
@@ -38,6 +39,7 @@ const removedMemberPrefix = 'x'
 export const savedIndexRow = 'i'
 export const metaRow = 'm'
 export const snapshotMetadataRow = 'o'
+export const prefixOwnerRow = 'p'
 export const requiredVersionRow = 'r'
 export const quotaRow = 's'
 export const clusterVersionRow = 'v'

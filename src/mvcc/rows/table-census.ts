@@ -5,6 +5,7 @@ import {
   clusterVersionRow,
   downgradeRow,
   metaRow,
+  prefixOwnerRow,
   quotaRow,
   requiredVersionRow,
 } from './rows.js'
@@ -13,7 +14,15 @@ import { skippedRowsError } from './scan-errors.js'
 /** The number of rows in each table, by the table's one-character prefix. */
 export type TableSizes = Readonly<Record<ByteString, number>>
 
-const singleRows = [downgradeRow, authRow, metaRow, requiredVersionRow, quotaRow, clusterVersionRow]
+const singleRows = [
+  downgradeRow,
+  authRow,
+  metaRow,
+  prefixOwnerRow,
+  requiredVersionRow,
+  quotaRow,
+  clusterVersionRow,
+]
 
 /** Checks that a scan of all rows has returned those with fixed names. @throws MetastoreError `disk-failed` */
 export function requireSingleRows(view: EngineView, seen: readonly ByteString[]): void {

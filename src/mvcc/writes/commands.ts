@@ -48,7 +48,6 @@ import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
 import { costOf, storedBytes } from '../space.js'
 import type { Steps } from '../steps.js'
-import { changesReservedKeys } from './reserved-keys.js'
 import type { Stage } from './stage.js'
 import { executeTxn } from './txn.js'
 import type { WriteTransaction } from './write-transaction.js'
@@ -319,12 +318,11 @@ function compact(context: CommandContext, request: CompactionRequest): CommandRe
 const mostAwaited = 0.1
 
 /**
- * Decides whether a command is refused. Records of topics have a keeper of their own. With a CORRUPT alarm, nothing may change. With a NOSPACE alarm, nothing
+ * Decides whether a command is refused. With a CORRUPT alarm, nothing may change. With a NOSPACE alarm, nothing
  * may be added. A command that would exceed the quota activates a NOSPACE alarm and is refused.
  */
 export function refusalOf(context: CommandContext, command: Command): Refusal | undefined {
   const { alarms, quota, stage } = context
-  if (changesReservedKeys(context.write.index, command)) return new Refusal('reserved-key')
   if (quota.bytes === 0 && alarms.all.length === 0) return undefined
   if (alarms.forbidChanges && changesData(command)) return new Refusal('cluster-corrupt')
   const cost = costOf(command)

@@ -4,11 +4,10 @@ import type { KeyIndex } from '../key-index/key-index.js'
 import { spanOf } from '../reads/key-reader.js'
 
 /**
- * Whether a command changes records of topics and may not. Deletions of many keys may reach over their place as long as
- * there are none. The end of a lease is no such change: it says that a broker is gone.
+ * Whether a command puts or deletes keys under `__metastore/`. A range deletion counts only if such
+ * keys exist in its range. A lease revocation never counts: that is how a broker goes offline.
  */
 export function changesReservedKeys(index: KeyIndex, command: Command): boolean {
-  if (command.header?.keepsTopics === true) return false
   const { put, deleteRange, txn } = command
   if (put !== undefined) return isReservedKey(put.key)
   if (deleteRange !== undefined) return deletesReservedKeys(index, deleteRange)
