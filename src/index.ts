@@ -6,11 +6,11 @@ export type {
   EmbeddedWatchStream as WatchStream,
   MessageInit,
 } from './embedded/embedded-store.js'
+/** Requests and responses of the store, each with `create`, `encode` and `decode`. */
+export * as messages from './messages.js'
 export type { AuthOptions, RoleOptions, UserOptions } from './server/auth-options.js'
 export { Metastore, type MetastoreOptions } from './server/metastore.js'
 export { TestClock } from './server/test-clock.js'
 export type { CallOptions, StorageStatus } from './store/store.js'
 export { MetastoreCluster, type MetastoreClusterOptions } from './testing/metastore-cluster.js'
 export type { WatchSink } from './watch/watch-stream.js'
-/** Requests and responses of the store, each with `create`, `encode` and `decode`. */
-export * as messages from './wire/index.js'

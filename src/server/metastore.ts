@@ -13,6 +13,8 @@ import { type AuthOptions, authOptionsSchema, checkRoles, turnOnAuth } from './a
 import { maxMessageBytes } from './client-host.js'
 import {
   configurationError,
+  deprecatedSettings,
+  deprecationWarning,
   type MemberConfiguration,
   type RawValue,
   resolveConfiguration,
@@ -88,6 +90,12 @@ export interface MetastoreOptions {
   readonly grpcServer?: 'own' | 'grpc-js'
   /** Memory for the keys and values that were written or read last; 0: none. Default: 64 MiB. */
   readonly rowCacheBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly rangeCacheBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly rangeCacheFileBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly keyFactsBytes?: number
   /**
    * Further client connections are closed. Set it if the program needs many file descriptors itself. Default: 0, as many
    * as the descriptor limit allows after a reserve for storage and peers.
@@ -127,6 +135,9 @@ const schema = v.strictObject({
   quotaBytes: v.optional(v.pipe(v.number(), v.minValue(0))),
   quotaAlarmClears: v.optional(v.boolean()),
   rowCacheBytes: v.optional(v.number()),
+  rangeCacheBytes: v.optional(v.number()),
+  rangeCacheFileBytes: v.optional(v.number()),
+  keyFactsBytes: v.optional(v.number()),
   maxClientConnections: v.optional(v.number()),
   tls: v.optional(
     v.strictObject({
@@ -225,6 +236,16 @@ function clusterTexts(options: MetastoreOptions): OptionText[] {
   ]
 }
 
+/** Without a logger, uses Node's deprecation warnings, which `--no-deprecation` silences. */
+function warnOfDeprecatedOptions(options: MetastoreOptions): void {
+  for (const name of Object.values(deprecatedSettings)) {
+    if (options[name] === undefined) continue
+    const warning = deprecationWarning(name, 'rowCacheBytes')
+    if (options.logger !== undefined) toLogger(options.logger).warn(warning)
+    else process.emitWarning(`metastore: ${warning}`, 'DeprecationWarning')
+  }
+}
+
 function milliseconds(value: number | undefined): string | undefined {
   return value === undefined ? undefined : `${value}ms`
 }
@@ -309,6 +330,7 @@ export class Metastore implements AsyncDisposable {
     const configuration = configurationFrom(options)
     const seedData = new SeedData(options.seed, configuration)
     const logger = toLogger(options.logger)
+    warnOfDeprecatedOptions(options)
     const onFatal = (error: Error) => {
       options.onFatal?.(error)
       starting

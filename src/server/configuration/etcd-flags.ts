@@ -1,6 +1,7 @@
+import { deprecationWarning, isDeprecatedFlag } from './deprecated.js'
 import type { RawValue } from './settings.js'
 
-/** Values of etcd's flags that are not settings here, by the name of the flag. */
+/** Values of deprecated flags and of etcd's flags that are not settings here, by the name of the flag. */
 export type OtherFlagValues = ReadonlyMap<string, RawValue>
 
 /**
@@ -105,9 +106,10 @@ export const otherFlagNames: {
   switches: [...ignoredSwitches, ...unsupportedSwitches],
 }
 
-/** Whether this is a flag of etcd, of this or an earlier version, that is not a setting here. */
-export function isOtherEtcdFlag(name: string): boolean {
+/** Whether this is a known flag that is not a setting: a deprecated one, or one of any version of etcd. */
+export function isOtherFlag(name: string): boolean {
   return (
+    isDeprecatedFlag(name) ||
     ignored.has(name) ||
     ignoredSwitches.has(name) ||
     unsupported.has(name) ||
@@ -119,7 +121,10 @@ export function isOtherEtcdFlag(name: string): boolean {
 /** The errors for flags of unsupported features. They are not ignored, because users rely on what they turn on. */
 export function unsupportedFlagProblems(values: OtherFlagValues): string[] {
   return [...values]
-    .filter(([name, { text }]) => !isIgnored(name) && !turnsFeatureOff(name, text))
+    .filter(
+      ([name, { text }]) =>
+        !isIgnored(name) && !isDeprecatedFlag(name) && !turnsFeatureOff(name, text),
+    )
     .map(([, { origin }]) => unsupportedProblem(origin))
 }
 
@@ -130,6 +135,13 @@ export function ignoredFlagsWarning(values: OtherFlagValues, file?: string): str
   const names = given.map(([name, { origin }]) => (file === undefined ? origin : name)).join(', ')
   const place = file === undefined ? '' : ` in ${file}`
   return [`settings of etcd's that have no effect in metastore: ${names}${place}`]
+}
+
+/** One warning for each deprecated flag. */
+export function deprecatedFlagWarnings(values: OtherFlagValues): string[] {
+  return [...values]
+    .filter(([name]) => isDeprecatedFlag(name))
+    .map(([, { origin }]) => deprecationWarning(origin, '--row-cache-bytes'))
 }
 
 function isIgnored(name: string): boolean {

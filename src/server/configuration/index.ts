@@ -7,6 +7,7 @@ export {
   resolveConfiguration,
   type TlsConfiguration,
 } from './configuration.js'
+export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { type Invocation, readInvocation } from './invocation.js'
 export {
   configurationError,

@@ -5,9 +5,11 @@ import { messageOf } from '../../base/errors.js'
 import { excerpt, quote } from '../../base/quoting.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import { type Configuration, resolveConfiguration } from './configuration.js'
+import { deprecatedSettings } from './deprecated.js'
 import {
+  deprecatedFlagWarnings,
   ignoredFlagsWarning,
-  isOtherEtcdFlag,
+  isOtherFlag,
   type OtherFlagValues,
   otherFlagNames,
   unsupportedFlagProblems,
@@ -69,6 +71,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
     warnings: [
       ...environment.unrecognized.map((variable) => `${variable} has no effect: not a setting`),
       ...ignoredFlagsWarning(otherFlags),
+      ...deprecatedFlagWarnings(otherFlags),
     ],
   }
 }
@@ -91,6 +94,7 @@ function serveFromFile(
         (origin) => `${origin} has no effect: ${configFile.text} replaces flags and variables`,
       ),
       ...ignoredFlagsWarning(otherFlags, configFile.text),
+      ...deprecatedFlagWarnings(otherFlags),
     ],
   }
 }
@@ -158,7 +162,7 @@ function readCommandLine({ words, environment }: InvocationSources): CommandLine
     const text = value === true ? 'true' : value
     if (typeof text !== 'string') continue
     if (isSettingName(name)) values.set(name, { text, origin: `--${name}` })
-    else if (isOtherEtcdFlag(name)) otherFlags.set(name, { text, origin: `--${name}` })
+    else if (isOtherFlag(name)) otherFlags.set(name, { text, origin: `--${name}` })
   }
   const configFile = given.configFile
   return {
@@ -189,6 +193,11 @@ function describeCommand(): Command {
     .configureOutput({ writeOut: () => {}, writeErr: () => {} })
     .configureHelp({ helpWidth: 100 })
   for (const name of settingNames) command.addOption(describeSetting(name))
+  for (const name of Object.keys(deprecatedSettings)) {
+    command.addOption(
+      new Option(`--${name} <bytes>`, 'no effect; use --row-cache-bytes').helpGroup('Deprecated:'),
+    )
+  }
   for (const name of otherFlagNames.withValue) command.addOption(hidden(`--${name} <value>`))
   for (const name of otherFlagNames.switches) command.addOption(hidden(`--${name} [boolean]`))
   return command
@@ -219,7 +228,7 @@ function describeSetting(name: SettingName): Option {
 function withTwoDashes(word: string): string {
   const name = /^-([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1]
   if (name === undefined) return word
-  const known = isSettingName(name) || isOtherEtcdFlag(name)
+  const known = isSettingName(name) || isOtherFlag(name)
   return known || ['config-file', 'version', 'help'].includes(name) ? `-${word}` : word
 }
 
@@ -231,8 +240,7 @@ function translate(error: CommanderError): Error {
   const word = /'(-[^' ]*)/.exec(named ?? '')?.[1]
   const flag = word?.replace(/=.*$/s, '')
   if (error.code === 'commander.unknownOption' && flag !== undefined) {
-    if (isOtherEtcdFlag(flag.replace(/^-+/, '')))
-      return configurationError(unsupportedProblem(flag))
+    if (isOtherFlag(flag.replace(/^-+/, ''))) return configurationError(unsupportedProblem(flag))
     const ofCommander = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
     const hint = flagsOfOthers.has(flag)
       ? ' (the address is a URL: --listen-client-urls http://localhost:2379)'
@@ -270,7 +278,7 @@ function readEnvironment(environment: Environment): EnvironmentValues {
   for (const [variable, text = ''] of Object.entries(environment).sort()) {
     if (!variable.startsWith('ETCD_') || known.has(variable) || text === '') continue
     const flagName = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-')
-    if (isOtherEtcdFlag(flagName)) otherFlags.set(flagName, { text, origin: variable })
+    if (isOtherFlag(flagName)) otherFlags.set(flagName, { text, origin: variable })
     else unrecognized.push(variable)
   }
   return {
@@ -363,7 +371,7 @@ class FileReading implements FileValues {
       else if (text !== undefined) {
         this.values.set(flag, { text: withUnit(settings[flag], text), origin })
       }
-    } else if (isOtherEtcdFlag(flag)) {
+    } else if (isOtherFlag(flag)) {
       const text = textOfNode(node, true)
       if (text !== undefined) this.otherFlags.set(flag, { text: text ?? 'a map', origin })
     } else this.problems.push(`${origin}: is not a setting`)

@@ -1,0 +1,33 @@
+import { PeerSnapshotPiece as Current } from '../generated/metastore-v1-peer.js'
+import type { MessageCodec } from '../message-codec.js'
+import type { PeerSnapshotHead } from './peer-messages.js'
+
+/** The generated message, with its first field under both of the names that it has had. */
+export interface PeerSnapshotPiece extends Omit<Current, 'header'> {
+  header?: Current['header']
+  /** @deprecated Use `header`. */
+  head?: PeerSnapshotHead | undefined
+}
+
+export const PeerSnapshotPiece: MessageCodec<PeerSnapshotPiece> = {
+  name: Current.name,
+  create: (init = {}) => withHead(toCurrent(init)),
+  encode: (message) => Current.encode(toCurrent(message)),
+  decode: (bytes) => withHead(Current.decode(bytes)),
+  read: (reader) => withHead(Current.read(reader)),
+  write: (message, writer) => Current.write(toCurrent(message), writer),
+}
+
+function toCurrent({ header, head, data, end }: Partial<PeerSnapshotPiece>): Current {
+  return { header: header ?? head, data, end }
+}
+
+/** The alias is not enumerable, so that pieces still compare equal to those without it. */
+function withHead(piece: Current): PeerSnapshotPiece {
+  return Object.defineProperty(piece, 'head', {
+    get: () => piece.header,
+    set: (head: PeerSnapshotHead | undefined) => {
+      piece.header = head
+    },
+  })
+}
