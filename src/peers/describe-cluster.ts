@@ -5,6 +5,7 @@ import { excerpt } from '../base/quoting.js'
 import { type CallStatus, statusCodes } from '../rpc/call-context.js'
 import { type ClientCallListener, ClientConnection } from '../rpc/client-connection.js'
 import { PeerCluster, PeerClusterRequest } from '../wire/index.js'
+import { incompatiblePeer, isFromFirstRelease } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { parsePeerUrl } from './peer-network.js'
 
@@ -42,9 +43,9 @@ export function describeCluster(
         answer = bytes
       },
       onDrain: () => {},
-      onEnd: ({ code, message }: CallStatus) => {
-        if (code !== statusCodes.ok || answer === undefined) {
-          fail(message)
+      onEnd: (status: CallStatus) => {
+        if (status.code !== statusCodes.ok || answer === undefined) {
+          fail(isFromFirstRelease(status) ? incompatiblePeer : status.message)
           return
         }
         try {

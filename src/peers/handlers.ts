@@ -16,6 +16,7 @@ import {
   type PeerSnapshotPiece,
   type PeerSnapshotStatus,
 } from '../wire/index.js'
+import { incompatibleCaller, incompatiblePeer, peerProtocolVersion } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { claimsOf, identifyCaller, type KnownCallers } from './handshake.js'
 import { fromWire, snapshotRequestOf } from './message-codec.js'
@@ -90,7 +91,7 @@ export class PeerHandlers {
     const from = this.#identify(context)
     this.#calls.set(context, { from, groupId: undefined })
     try {
-      sink.send({ receivedBytes: 0 })
+      sink.send({ receivedBytes: 0, protocolVersion: peerProtocolVersion })
       this.#options.onStreamOpened(from)
       await this.#receiveBatches(batches, from, sink)
     } catch (error) {
@@ -116,7 +117,7 @@ export class PeerHandlers {
       this.#options.settings.onReceived(from, bytes)
       if (receivedBytes - acknowledgedBytes < acknowledgeEveryBytes) continue
       acknowledgedBytes = receivedBytes
-      sink.send({ receivedBytes })
+      sink.send({ receivedBytes, protocolVersion: peerProtocolVersion })
     }
   }
 
@@ -190,8 +191,7 @@ export class PeerHandlers {
     try {
       return identifyCaller(context, settings, callers)
     } catch (error) {
-      const reason = hasCode(error, 'cluster-mismatch') ? 'cluster ID mismatch' : messageOf(error)
-      this.#warnings.warn(`refused a peer: ${reason}`, {
+      this.#warnings.warn(rejectionMessage(error), {
         ...claimsOf(context),
         clusterId: toHexId(settings.clusterId),
         memberId: toHexId(settings.memberId),
@@ -206,6 +206,12 @@ export class PeerHandlers {
     this.#warnings.warn('failed to handle a request of a peer', { from: toHexId(from), error })
     return { code: '', text: messageOf(error) }
   }
+}
+
+function rejectionMessage(error: unknown): string {
+  if (messageOf(error) === incompatibleCaller) return incompatiblePeer
+  const reason = hasCode(error, 'cluster-mismatch') ? 'cluster ID mismatch' : messageOf(error)
+  return `refused a peer: ${reason}`
 }
 
 interface ReceivedBatch {

@@ -2,12 +2,14 @@ import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { MemberId } from '../raft/index.js'
 import type { CallContext } from '../rpc/call-context.js'
+import { incompatibleCaller } from './compatibility.js'
 
 /** The metadata of each call between members. */
 const keys = {
   cluster: 'metastore-cluster-id',
   from: 'metastore-from-member',
   to: 'metastore-to-member',
+  /** Always sent, even if empty: its absence identifies cabc7d8. */
   fromUrls: 'metastore-from-urls',
 } as const
 
@@ -41,14 +43,16 @@ export function callMetadata(own: Identity, peer: MemberId): Readonly<Record<str
 /**
  * The member that calls.
  * @throws MetastoreError `cluster-mismatch` for a member of another cluster; `member-mismatch` when it wants to reach
- *   another member than this one, or is not a peer; `member-removed`
+ *   another member than this one, is not a peer, or runs an incompatible release; `member-removed`
  */
 export function identifyCaller(context: CallContext, own: Identity, known: KnownCallers): MemberId {
   if (idIn(context, keys.cluster) !== own.clusterId) throw new MetastoreError('cluster-mismatch')
   if (idIn(context, keys.to) !== own.memberId) throw new MetastoreError('member-mismatch')
   const from = idIn(context, keys.from)
   if (from !== undefined && known.isRemoved(from)) throw new MetastoreError('member-removed')
-  const urls = (context.metadata(keys.fromUrls) ?? '').split(',').filter((url) => url !== '')
+  const fromUrls = context.metadata(keys.fromUrls)
+  if (fromUrls === undefined) throw new MetastoreError('member-mismatch', incompatibleCaller)
+  const urls = fromUrls.split(',').filter((url) => url !== '')
   if (from === undefined || !known.admits(from, urls)) {
     throw new MetastoreError('member-mismatch', 'not a peer of this member')
   }

@@ -17,8 +17,8 @@ export interface MessageStreamOptions {
   /** Bytes that the peer may not have acknowledged yet. The batch that reaches the limit is still sent. */
   readonly windowBytes: number
   readonly defer: (callback: () => void) => void
-  /** The peer accepts messages from this member. */
-  readonly onAccepted: () => void
+  /** The peer accepts messages from this member. None is sent before {@link MessageStream.start}. */
+  readonly onAccepted: (protocolVersion: number) => void
   /** So many bytes are on their way. */
   readonly onSent: (bytes: number) => void
   readonly onEnd: (status: CallStatus) => void
@@ -43,6 +43,7 @@ export class MessageStream implements ClientCallListener {
   #flushing = false
   #call: ClientCall | undefined
   #accepted = false
+  #started = false
   #draining = false
   #sentBytes = 0
   #acknowledgedBytes = 0
@@ -69,9 +70,15 @@ export class MessageStream implements ClientCallListener {
     return true
   }
 
-  /** Sends through `call` from now on, as soon as the peer has accepted it. */
+  /** Sends through `call` from now on, after {@link start}. */
   open(call: ClientCall): void {
     this.#call = call
+  }
+
+  /** Begins to send. Called once the peer has accepted the stream and is known to be compatible. */
+  start(): void {
+    this.#started = true
+    this.#write()
   }
 
   /** Ends the call and drops the queue. */
@@ -79,6 +86,7 @@ export class MessageStream implements ClientCallListener {
     this.#call?.cancel()
     this.#call = undefined
     this.#accepted = false
+    this.#started = false
     this.#draining = false
     this.#sentBytes = 0
     this.#acknowledgedBytes = 0
@@ -96,7 +104,7 @@ export class MessageStream implements ClientCallListener {
     this.#acknowledgedBytes = acknowledgement.receivedBytes
     if (!this.#accepted) {
       this.#accepted = true
-      this.#options.onAccepted()
+      this.#options.onAccepted(acknowledgement.protocolVersion)
     }
     this.#write()
   }
@@ -112,7 +120,7 @@ export class MessageStream implements ClientCallListener {
 
   get #mayWrite(): boolean {
     return (
-      this.#accepted &&
+      this.#started &&
       !this.#draining &&
       this.#sentBytes - this.#acknowledgedBytes < this.#options.windowBytes
     )

@@ -108,6 +108,11 @@ export class PeerNetwork {
     return this.#peers.get(id)?.isLate ?? false
   }
 
+  /** Whether the last attempt to connect to the member found a release that cannot be mixed with this one. */
+  isIncompatible(id: MemberId): boolean {
+    return this.#peers.get(id)?.isIncompatible ?? false
+  }
+
   /** Closes all transports and connections. The host has to be closed by its owner. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true

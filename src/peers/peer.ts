@@ -13,6 +13,7 @@ import {
   ClientConnection,
 } from '../rpc/client-connection.js'
 import { type PeerError, PeerRequest, PeerResponse } from '../wire/index.js'
+import { incompatiblePeer, probeRelease } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { callMetadata } from './handshake.js'
 import { MessageStream, maxEncodedBytes, splitMessage } from './message-stream.js'
@@ -27,6 +28,8 @@ const unreachable = 'cannot reach peer'
 export class Peer {
   /** Whether the last attempt to connect ended without any answer. */
   isLate = false
+  /** Whether the last attempt to connect found a release that cannot be mixed with this one. */
+  isIncompatible = false
   readonly id: MemberId
   readonly #settings: PeerSettings
   readonly #logger: Logger
@@ -144,7 +147,7 @@ export class Peer {
       maxBatchBytes,
       windowBytes,
       defer,
-      onAccepted: () => this.#streamAccepted(),
+      onAccepted: (protocolVersion) => this.#streamAccepted(protocolVersion),
       onSent: (bytes) => this.#settings.onSent(this.id, bytes),
       onEnd: (status) => this.#streamEnded(status),
     })
@@ -191,12 +194,30 @@ export class Peer {
     }
   }
 
-  #streamAccepted(): void {
+  #streamAccepted(protocolVersion: number): void {
+    const connection = this.#connection
     if (!this.#controlStream.accepted || !this.#dataStream.accepted) return
+    if (protocolVersion > 0) this.#connected()
+    else if (connection !== undefined) this.#checkRelease(connection)
+  }
+
+  /** cabc7d8 accepts the streams of any release, and would store log entries that it cannot apply. */
+  #checkRelease(connection: ClientConnection): void {
+    probeRelease(connection, (problem) => {
+      if (this.#connection !== connection) return
+      if (problem === undefined) this.#connected()
+      else this.#failed(problem, problem === incompatiblePeer)
+    })
+  }
+
+  #connected(): void {
     this.#timer?.cancel()
+    this.isIncompatible = false
     this.#state = 'connected'
     this.#connectedAtMs = this.#settings.clock.nowMs()
     this.#logger.info('connected to peer', { address: this.#address })
+    this.#controlStream.start()
+    this.#dataStream.start()
     this.#attemptEnded()
     this.#onConnected(this)
   }
@@ -211,9 +232,11 @@ export class Peer {
   #failed(reason: string, waitLongest = false): void {
     if (this.#state === 'closed') return
     this.isLate = false
+    this.isIncompatible = reason === incompatiblePeer
     if (this.#state === 'connected') this.#resetDelay()
     this.#settings.onSendFailed(this.id)
-    this.#warnings.warn(unreachable, { address: this.#address, reason })
+    if (this.isIncompatible) this.#warnings.warn(incompatiblePeer, { address: this.#address })
+    else this.#warnings.warn(unreachable, { address: this.#address, reason })
     this.#disconnect()
     this.#failedAttempts++
     this.#state = 'waiting'
@@ -249,8 +272,9 @@ export class Peer {
     this.#timer?.cancel()
     this.#controlStream.close()
     this.#dataStream.close()
-    this.#connection?.destroy()
+    const connection = this.#connection
     this.#connection = undefined
+    connection?.destroy()
   }
 
   #attemptEnded(): void {

@@ -6,6 +6,7 @@ import { MetastoreError } from '../base/errors.js'
 import { clusterIdOf, foundingMemberId, toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import type { NodeStorage, PeerReceiver, Transport } from '../node/index.js'
+import { incompatiblePeer } from '../peers/index.js'
 import type { HashOptions } from '../store/index.js'
 import { HashKVResponse, MemberStatus, ProcessRequest, TakenPartResponse } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
@@ -92,6 +93,9 @@ export class Bootstrap {
     if (conflict === undefined) return
     const member = `member ${toHexId(this.identity.memberId)}`
     const peer = `member ${toHexId(conflict.peerId)}`
+    if (conflict.answer === 'incompatible') {
+      throw this.#error('data-directory-unusable', `${peer}: ${incompatiblePeer}`)
+    }
     if (conflict.answer !== 'remembers') {
       const problem = `${peer} has not said in time whether ${member} has already been bootstrapped; try again`
       throw this.#error('data-directory-unusable', problem)
@@ -170,6 +174,8 @@ export interface BootstrapCheckOptions {
   readonly isConnected: (id: bigint) => boolean
   /** Whether the last attempt to connect ended without any answer. Default: never. */
   readonly isLate?: (id: bigint) => boolean
+  /** Whether the peer runs a release that cannot be asked. Default: never. */
+  readonly isIncompatible?: (id: bigint) => boolean
   /** Whether this member starts with data. If so, it answers its peers only when its store is open. */
   readonly hasData: boolean
   readonly clock: Clock
@@ -194,7 +200,7 @@ interface AskedPeer {
  * Whether a peer remembers that this member has run before. `timed-out`: the peer is connected, and has not answered in
  * time. A peer that cannot be reached counts as one that does not remember.
  */
-type PeerAnswer = 'remembers' | 'does-not-remember' | 'timed-out'
+type PeerAnswer = 'remembers' | 'does-not-remember' | 'timed-out' | 'incompatible'
 
 /** The answer of a peer because of which a member without data must not start. */
 export interface BootstrapConflict {
@@ -315,6 +321,7 @@ export class BootstrapCheck implements PeerReceiver {
         const response = await transport.sendRequest(id, request, signal)
         return TakenPartResponse.decode(response).takenPart ? 'remembers' : 'does-not-remember'
       } catch {
+        if (this.#options.isIncompatible?.(id)) return 'incompatible'
         if (!isLate(id)) left--
         if (left > 0) await pause(clock, retryIntervalMs, signal)
       }

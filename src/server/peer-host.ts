@@ -113,6 +113,7 @@ export class PeerHost {
       transport: network.transport(processGroupId),
       isConnected: (id) => network.isConnected(id),
       isLate: (id) => network.isLate(id),
+      isIncompatible: (id) => network.isIncompatible(id),
       ...{ hasData, clock: systemClock },
     })
     const opened = new PeerHost(network, host, bootstrapCheck, members, { ...options, logger })

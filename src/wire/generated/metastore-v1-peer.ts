@@ -321,12 +321,14 @@ function writePeerGroupMessages(message: PeerGroupMessages, writer: Writer): voi
 
 export interface PeerAcknowledgement {
   receivedBytes: number
+  protocolVersion: number
 }
 
 export const PeerAcknowledgement: MessageCodec<PeerAcknowledgement> = {
   name: 'metastore.v1.PeerAcknowledgement',
   create: (init = {}) => ({
     receivedBytes: init.receivedBytes ?? 0,
+    protocolVersion: init.protocolVersion ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -340,11 +342,15 @@ export const PeerAcknowledgement: MessageCodec<PeerAcknowledgement> = {
 
 function readPeerAcknowledgement(reader: Reader): PeerAcknowledgement {
   let receivedBytes = 0
+  let protocolVersion = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 8:
         receivedBytes = reader.uint64()
+        break
+      case 16:
+        protocolVersion = reader.uint32()
         break
       default:
         reader.skip(tag)
@@ -352,10 +358,12 @@ function readPeerAcknowledgement(reader: Reader): PeerAcknowledgement {
   }
   return {
     receivedBytes,
+    protocolVersion,
   }
 }
 
 function writePeerAcknowledgement(message: PeerAcknowledgement, writer: Writer): void {
+  if (message.protocolVersion !== 0) writer.uint32(16, message.protocolVersion)
   if (message.receivedBytes !== 0) writer.uint64(8, message.receivedBytes)
 }
 

@@ -1,0 +1,47 @@
+import { errorCatalogue } from '../base/error-catalogue.js'
+import { type CallStatus, statusCodes } from '../rpc/call-context.js'
+import type { ClientConnection } from '../rpc/client-connection.js'
+import { PeerClusterRequest } from '../wire/index.js'
+import { PeerService } from './generated/services.js'
+
+/** Sent in acknowledgements since 0.2.0. Earlier releases send none, which decodes as 0. */
+export const peerProtocolVersion = 1
+
+/** Logged about a peer that runs the first release, whose log entries and snapshots differ from those of all later ones. */
+export const incompatiblePeer =
+  'peer runs metastore 0.1.0 (cabc7d8), which cannot be mixed with this release; stop all members, upgrade them, then start them again'
+
+/** What such a peer is told. It logs the text as the reason why it cannot reach this member. */
+export const incompatibleCaller =
+  'peer runs a later metastore release, which cannot be mixed with 0.1.0 (cabc7d8); stop all members, upgrade them, then start them again'
+
+/** Whether the status of a Describe request comes from cabc7d8, the only release without that method. */
+export function isFromFirstRelease({ code }: CallStatus): boolean {
+  return code === statusCodes.unimplemented
+}
+
+/**
+ * Tells cabc7d8 from da2ccf3 and 0.1.1, whose acknowledgements are identical, with an empty Describe request, which has no
+ * side effects. `onResult` gets the reason why no messages may be sent to the peer, or undefined if they may.
+ */
+export function probeRelease(
+  connection: ClientConnection,
+  onResult: (problem: string | undefined) => void,
+): void {
+  const call = connection.call(
+    PeerService.describe.path,
+    {},
+    { onMessage: () => {}, onDrain: () => {}, onEnd: (status) => onResult(problemOf(status)) },
+  )
+  if (call === undefined) onResult('the connection is closed')
+  call?.send(PeerClusterRequest.encode(PeerClusterRequest.create()))
+  call?.halfClose()
+}
+
+function problemOf(status: CallStatus): string | undefined {
+  if (isFromFirstRelease(status)) return incompatiblePeer
+  // A member whose store is not open yet returns `no-leader`. A transport error proves nothing.
+  const wasHandled =
+    status.code === statusCodes.ok || status.message === errorCatalogue['no-leader'].message
+  return wasHandled ? undefined : status.message
+}
