@@ -41,6 +41,20 @@ export interface FileHandle {
   close(): Promise<void>
 }
 
+/** Opens a file read-only for the duration of `read`. */
+export async function readingFile<T>(
+  fileSystem: FileSystem,
+  path: string,
+  read: (file: FileHandle) => Promise<T>,
+): Promise<T> {
+  const file = await fileSystem.open(path, 'read')
+  try {
+    return await read(file)
+  } finally {
+    await file.close()
+  }
+}
+
 const openFlags = { read: 'r', 'read-write': 'r+', create: 'wx+' } as const
 
 /** Builds a file system on the primitives of one platform. */

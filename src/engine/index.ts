@@ -12,5 +12,6 @@ export type {
   Values,
 } from './engine.js'
 export { LevelEngine, type LevelEngineOptions } from './level/level-engine.js'
+export { peekRows } from './level/peek-rows.js'
 export { ReplaceableLevelEngine } from './level/replaceable-level-engine.js'
 export { MemoryEngine } from './memory-engine.js'

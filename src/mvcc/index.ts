@@ -37,5 +37,11 @@ export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'
 export type { Pause } from './steps.js'
+export {
+  type StoredVersions,
+  snapshotVersions,
+  storedVersions,
+  versionRows,
+} from './stored-versions.js'
 export { Sweeper, type SweepTarget } from './sweeper.js'
 export type { ApplyOutcome, CommandResponse, Compaction } from './writes/commands.js'

@@ -79,6 +79,8 @@ import { executeTxn } from './writes/txn.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
 export interface KeyValueStateOptions {
+  /** Called with the oldest release that understands the data: at the start, and whenever that may have risen. */
+  readonly onRequiredVersion?: ((version: string) => void) | undefined
   /** Lets other work go on amid an entry that changes many keys, or a range that reads them. */
   readonly pause?: Pause | undefined
   /** So many keys are read or changed between two pauses. Default: 1,024, which take about a millisecond. */
@@ -120,6 +122,7 @@ export class KeyValueState implements History, SweepTarget {
   #reservation!: PrefixReservation
   #writeParts!: WriteParts
   #requiredVersion!: string
+  readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
   #staged!: Progress
   #committed!: Progress
   /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
@@ -131,6 +134,7 @@ export class KeyValueState implements History, SweepTarget {
     this.#stage = new Stage(engine)
     this.#pause = options.pause
     this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
+    this.#onRequiredVersion = options.onRequiredVersion
     this.#release = options.release ?? thisRelease
     this.#indexFolder = options.indexFolder
     this.install({ ...stored, index: new KeyIndex() })
@@ -178,6 +182,7 @@ export class KeyValueState implements History, SweepTarget {
       handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
     }
     this.#requiredVersion = requiredVersion
+    this.#onRequiredVersion?.(requiredVersion)
     this.#staged = progress
     this.#committed = progress
     this.#committedTables = { leaseCount: leases.length, alarms }
@@ -466,6 +471,8 @@ export class KeyValueState implements History, SweepTarget {
   /** Notes what an entry takes to be understood, so that no older program goes on from a state that holds it. */
   #require(version: string, index: number): void {
     if (!isOlder(this.#requiredVersion, version)) return
+    // Also if this release is too old: the entry is committed, so the next start could not get past it either.
+    this.#onRequiredVersion?.(version)
     requireVersion(this.#release.version, version, `entry ${index}`)
     this.#requiredVersion = version
     this.#stage.set(requiredVersionRow, Buffer.from(version))

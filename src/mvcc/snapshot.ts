@@ -177,7 +177,7 @@ class Piece {
   }
 }
 
-function decodeRows(chunk: Buffer): Map<string, Buffer> {
+export function decodeRows(chunk: Buffer): Map<string, Buffer> {
   const rows = new Map<string, Buffer>()
   let at = 0
   while (at < chunk.length) {

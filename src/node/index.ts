@@ -11,6 +11,7 @@ export type {
   ReadIndexOptions,
   WaitOptions,
 } from './options.js'
+export { peekSegmentFormat, peekSnapshotFormat, snapshotChunksFromEnd } from './peek-files.js'
 export { type Envelope, envelopeOf, proposalIdBytes } from './proposals.js'
 export { RaftNode, type RaftStatus } from './raft-node.js'
 export type {

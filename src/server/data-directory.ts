@@ -3,11 +3,14 @@ import { dirname, isAbsolute, join, relative, sep } from 'node:path'
 import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
+import { currentFormat, newerFormatProblem } from '../base/formats.js'
 import { toHexId } from '../base/ids.js'
 import { systemCodeOf } from '../base/io-errors.js'
 import type { IndexFolder } from '../mvcc/index.js'
 import type { NodeStorage } from '../node/index.js'
 import { DirectoryLock, lockFolderName } from './directory-lock.js'
+import { MinVersion } from './min-version.js'
+import { rejectNewerData } from './version-check.js'
 
 export interface DataDirectoryOptions {
   /** Absolute. */
@@ -38,7 +41,7 @@ const namesInNewDirectory: readonly string[] = [
 
 /**
  * The directory with the data of a member, locked by one process at a time. It contains `member.json` (the identity of
- * the member, and the format), `lock`, `log` and `snapshots`, and with the LevelDB engine `level` (rows) and `index-…` (the
+ * the member, and the format), `min-version`, `lock`, `log` and `snapshots`, and with the LevelDB engine `level` (rows) and `index-…` (the
  * saved index of keys). With `--wal-dir` log and snapshots are in a directory of their own, which has a record and a lock
  * too.
  */
@@ -50,6 +53,7 @@ export class DataDirectory {
   /** For the saved index of keys. Without its file, the next start takes longer. */
   readonly indexFolder: IndexFolder
   readonly identity: MemberIdentity
+  readonly minVersion: MinVersion
   readonly #locks: readonly DirectoryLock[]
 
   private constructor(
@@ -62,19 +66,36 @@ export class DataDirectory {
     this.storage = { fileSystem: files, directory }
     this.levelFolder = join(options.dataDirectory, 'level')
     this.indexFolder = { fileSystem: files, directory: options.dataDirectory }
+    this.minVersion = new MinVersion(files, [...new Set([options.dataDirectory, directory])])
     this.#locks = locks
   }
 
   /**
    * Answers which member's data is there; undefined when there is none yet. Changes nothing on the disk.
-   * @throws MetastoreError `data-directory-unusable`, whose message is one line
+   * @throws MetastoreError `data-directory-unusable` or `program-too-old`, whose message is one line
    */
-  static inspect(options: DataDirectoryOptions): Promise<MemberIdentity | undefined> {
+  static async inspect(options: DataDirectoryOptions): Promise<MemberIdentity | undefined> {
+    await DataDirectory.checkVersions(options)
     return inspectAll(directorySpecs(options))
   }
 
   /**
+   * Rejects data of a newer release. Changes nothing on the disk.
+   * @throws MetastoreError `data-directory-unusable` or `program-too-old`
+   */
+  static async checkVersions(options: DataDirectoryOptions): Promise<void> {
+    for (const spec of directorySpecs(options)) {
+      await withReason(spec, async () => {
+        const entries = await entriesOf(spec.path)
+        if (entries === undefined || entries.includes(discardedName)) return
+        await rejectNewerData(files, spec)
+      })
+    }
+  }
+
+  /**
    * Checks the directory, creates it if there is none, and locks it. A directory that is refused stays unchanged.
+   * Call {@link inspect} first: of all formats, this checks only that of the record.
    * @throws MetastoreError `data-directory-unusable`, whose message is one line
    */
   static async open(options: DataDirectoryOptions): Promise<DataDirectory> {
@@ -103,6 +124,7 @@ export class DataDirectory {
    * @throws MetastoreError `data-directory-unusable`
    */
   static async discard(options: DataDirectoryOptions): Promise<void> {
+    await DataDirectory.checkVersions(options)
     for (const spec of directorySpecs(options)) {
       await withReason(spec, async () => {
         const lock = await lockDirectory(spec)
@@ -124,7 +146,8 @@ export class DataDirectory {
   }
 
   /** Idempotent. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    await this.minVersion.settled()
     return releaseAll(this.#locks)
   }
 }
@@ -346,7 +369,7 @@ function unusable(spec: DirectorySpec, problem: string, cause?: unknown): Metast
 }
 
 /** The format of data directories that this version writes. Older formats are read, newer ones are refused. */
-const formatVersion = 1
+const formatVersion = currentFormat('memberRecord')
 
 /** One of the members that founded the cluster. */
 export interface ClusterMember {
@@ -427,10 +450,7 @@ function readRecord(
   const json = parseJson(text)
   const version = v.safeParse(v.object({ formatVersion: v.number() }), json)
   if (version.success && version.output.formatVersion > formatVersion) {
-    return (
-      `has format ${version.output.formatVersion}; ` +
-      `this version of metastore knows formats up to ${formatVersion}`
-    )
+    return newerFormatProblem(recordFileName, 'memberRecord', version.output.formatVersion)
   }
   const parsed = v.safeParse(recordSchema, json)
   if (!parsed.success) return `${recordFileName} is damaged`

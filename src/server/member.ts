@@ -211,6 +211,7 @@ async function openData(
     onFatal: fatalErrors.report,
   })
   cleanup.defer(() => store.close())
+  await directory?.minVersion.settled()
   const backups = configuration.backups && work
   const statuses = new ProcessStatuses({ store, tls, backups, peers: peers.bootstrapCheck })
   peers.answerFrom(store, statuses)
@@ -370,6 +371,10 @@ async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedS
     nextTurn,
     onCorrupt: () => options.onFatal(corruptError(identity.memberId)),
     indexSaving: identity.engine === 'level' ? options.directory?.indexFolder : undefined,
+    onRequiredVersion: (version) =>
+      options.directory?.minVersion.raise(version).catch((error: unknown) => {
+        logger.warn('cannot write the min-version file', { error })
+      }),
     ...clusterListeners(options),
     onBackgroundError: (what, error) => logger.warn('a background task failed', { what, error }),
   })

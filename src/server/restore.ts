@@ -74,6 +74,7 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   if (dataDirectory === undefined) throw directoryError('--data-dir: there is none')
   const configured = configuredIdentity(configuration)
   const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
+  await DataDirectory.checkVersions({ dataDirectory, walDirectory, configured })
   for (const folder of folders) await files.remove(join(folder, buildingFolder))
   if ((await DataDirectory.inspect({ dataDirectory, walDirectory, configured })) !== undefined) {
     throw directoryError(`data directory ${dataDirectory}: holds the data of a member already`)

@@ -100,6 +100,8 @@ export interface OpenStoreOptions {
   readonly indexSaving?: IndexSaving | undefined
   /** The version of this program. Tests set others to run members of different versions. */
   readonly release?: Release | undefined
+  /** Called with the oldest release that understands the data: at the start, and whenever that may have risen. */
+  readonly onRequiredVersion?: ((version: string) => void) | undefined
   /** Everything about the Raft node that the store does not decide itself. */
   readonly node: Omit<
     RaftNodeOptions,
@@ -134,6 +136,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       keysPerTurn: options.limits.keysPerTurn,
       release: options.release,
       indexFolder: options.indexSaving,
+      onRequiredVersion: options.onRequiredVersion,
     })
     const node = await RaftNode.open({
       ...options.node,

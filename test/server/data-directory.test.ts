@@ -2,6 +2,7 @@ import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/pr
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { metastoreVersion } from '../../src/base/version.js'
 import { DataDirectory, type MemberIdentity } from '../../src/server/data-directory.js'
 import { StartedProcess } from '../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
@@ -244,7 +245,7 @@ describe('refused with one line, and left unchanged:', () => {
     await make()
     await writeFile(join(path, 'member.json'), '{"formatVersion": 2, "shape": "new"}')
     expect(await refusal()).toBe(
-      `data directory ${path}: has format 2; this version of metastore knows formats up to 1`,
+      `data directory ${path}: needs a release of metastore newer than ${metastoreVersion}: member.json has member record format 2, and this release reads up to 1`,
     )
   })
 

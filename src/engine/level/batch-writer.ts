@@ -1,6 +1,7 @@
 import { orderedNumber, readOrderedNumber } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
+import { currentFormat } from '../../base/formats.js'
 import { classifyIoError, isNoSpace } from '../../base/io-errors.js'
 import { nextTurn, queueMicrotask } from '../../base/timers.js'
 import type { OrderedMap } from '../ordered-map.js'
@@ -238,10 +239,11 @@ export function writeFailure(thrown: unknown): MetastoreError {
 export const internalPrefix = '\u0100'
 
 const endOfInternalRows = '\u0101'
-const formatName = 'format'
+export const formatName = 'format'
 const positionName = 'position'
 const sequencePrefix = 'sequence/'
-const formatText = 'metastore level engine 1'
+export const formatPrefix = 'metastore level engine '
+const formatText = `${formatPrefix}${currentFormat('levelEngine')}`
 /** The number of sequence rows. A new database begins with all of them. */
 const sequenceRows = 64
 

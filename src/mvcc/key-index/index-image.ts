@@ -1,9 +1,10 @@
 import { emptyBuffer } from '../../base/bytes.js'
+import { currentFormat } from '../../base/formats.js'
 import { deletionAt, type KeyIndex } from './key-index.js'
 import { KeyRecords } from './key-records.js'
 
 /** To be changed with the layout of the memory. All numbers have the byte order of the processor, this one too. */
-const layout = 2
+const layout = currentFormat('savedIndex')
 
 /** Keys that are looked at in one turn, at most. */
 const keysPerTurn = 16_384

@@ -9,6 +9,7 @@ import {
   toByteString,
 } from '../../base/bytes.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
+import { currentFormat } from '../../base/formats.js'
 import { KeyValue } from '../../wire/index.js'
 
 /**
@@ -135,7 +136,7 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
 }
 
 /** The layout of rows that this code reads and writes. */
-const rowsFormatVersion = 3
+const rowsFormatVersion = currentFormat('rows')
 
 /** What the state is at: written in the same commit as the rows it speaks of. */
 export interface Meta {

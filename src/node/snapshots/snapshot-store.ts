@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { crc32c } from '../../base/crc32c.js'
 import { hasCode, invariant, MetastoreError } from '../../base/errors.js'
 import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { currentFormat } from '../../base/formats.js'
 import type { MemberId, SnapshotMetadata } from '../../raft/index.js'
 import { BufferedFileReader, creationFailed, makeDurableDirectory } from '../disk-io.js'
 import type { SnapshotCapture, SnapshotSource } from '../state-machine.js'
@@ -342,8 +343,8 @@ function corruptSnapshot(path: string, offset: number, reason: string): Metastor
  * state, and an end frame with length 0, which has the number and total size of the chunks. Each
  * checksum continues the one before, so that no frame can be lost or change its place.
  */
-const formatVersion = 2
-const metadataVersion = 1
+const formatVersion = currentFormat('snapshot')
+const metadataVersion = currentFormat('snapshotMetadata')
 const magic = Buffer.from('MSTRSNP\n', 'latin1')
 
 const frameHeaderBytes = 8

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { currentFormat } from '../../base/formats.js'
 import type { HardState, LogPosition } from '../../raft/index.js'
 import { asDiskError, creationFailed } from '../disk-io.js'
 import type { LoggedConfiguration } from '../log-storage.js'
@@ -37,7 +38,7 @@ export function segmentSequence(name: string): number | undefined {
   return namePattern.test(name) ? Number.parseInt(name, 16) : undefined
 }
 
-const formatVersion = 2
+const formatVersion = currentFormat('wal')
 const magic = Buffer.from('MSTRWAL\n', 'latin1')
 const fixedBytes = 20
 const headerUnitBytes = 4096

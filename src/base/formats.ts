@@ -1,0 +1,49 @@
+import { metastoreVersion } from './version.js'
+
+interface StoredFormat {
+  /** Its name in messages. */
+  readonly name: string
+  /** The release that introduced each version, with the commit for the two builds that were both called 0.1.0. */
+  readonly introducedIn: Readonly<Record<number, string>>
+}
+
+const first = '0.1.0 (cabc7d8)'
+const second = '0.1.0 (da2ccf3)'
+
+/**
+ * Every stored format. The highest version of each is the one that is written. A release that adds a version must raise
+ * the directory's `min-version` file before it writes the new format, so that older releases can name the one to use.
+ */
+const storedFormats = {
+  memberRecord: { name: 'member record', introducedIn: { 1: first } },
+  /** The checksums and sequence rows that the engine adds in LevelDB. */
+  levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
+  /** In LevelDB and in snapshot files. */
+  rows: { name: 'row', introducedIn: { 2: first, 3: second } },
+  /** Also the partition log. Record files have no version of their own: they are covered by that of this log. */
+  wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
+  snapshot: { name: 'snapshot', introducedIn: { 2: first } },
+  snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
+  /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
+  savedIndex: { name: 'saved index', introducedIn: { 2: second } },
+} as const satisfies Record<string, StoredFormat>
+
+export type FormatKind = keyof typeof storedFormats
+
+/** The versions that this release or an earlier one wrote. */
+export function knownFormats(kind: FormatKind): number[] {
+  return Object.keys(storedFormats[kind].introducedIn).map(Number)
+}
+
+/** The version that this release writes. */
+export function currentFormat(kind: FormatKind): number {
+  return Math.max(...knownFormats(kind))
+}
+
+/** Explains why `file` cannot be read, when only its format number is known. */
+export function newerFormatProblem(file: string, kind: FormatKind, found: number): string {
+  return (
+    `needs a release of metastore newer than ${metastoreVersion}: ${file} has ` +
+    `${storedFormats[kind].name} format ${found}, and this release reads up to ${currentFormat(kind)}`
+  )
+}
