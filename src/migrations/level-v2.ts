@@ -35,6 +35,7 @@ export async function stageRows(
       batch = new Map()
       bytes = 0
     }
+    for (const { key, value } of converter.addedRows) batch.set(key, value)
     await replacement.add(batch)
   } finally {
     view.close()

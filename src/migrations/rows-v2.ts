@@ -1,5 +1,8 @@
 import { MetastoreError } from '../base/errors.js'
 import type { Row } from '../engine/index.js'
+import { RestoredPrefix } from '../mvcc/prefix-reservation.js'
+import { isTombstone, prefixOwnerRow } from '../mvcc/rows/rows.js'
+import { KeyValue } from '../wire/index.js'
 
 /**
  * Row format 2 has these rows that format 3 derives from the history: key counts (`b`), current records (`c`), the
@@ -31,6 +34,7 @@ export function appliedIndexOf(meta: Buffer): number {
  * removed yet are kept: the sweeper finds them again.
  */
 export class RowConverter {
+  readonly #prefix = new RestoredPrefix()
   #changes = 0
   #indexedChanges = 0
 
@@ -41,7 +45,10 @@ export class RowConverter {
       const prefix = key.charAt(0)
       if (prefix === historyPrefix) {
         this.#changes++
-        converted.push({ key, value: value.subarray(recordHeaderBytes) })
+        const encoded = value.subarray(recordHeaderBytes)
+        const change = KeyValue.fromEncoded(encoded)
+        this.#prefix.add(change.key, isTombstone(change))
+        converted.push({ key, value: encoded })
       } else if (key === metaRow) {
         converted.push({ key, value: Buffer.concat([Buffer.of(3), value.subarray(1, metaBytes)]) })
       } else if (unchangedPrefixes.includes(prefix)) converted.push({ key, value })
@@ -49,6 +56,11 @@ export class RowConverter {
       else if (!derivedPrefixes.includes(prefix)) throw damaged(`unknown row prefix "${prefix}"`)
     }
     return converted
+  }
+
+  /** The rows that follow all converted ones. cabc7d8 had no topics, so its keys under `__metastore/` are user keys. */
+  get addedRows(): Row[] {
+    return this.#prefix.hasKeys ? [{ key: prefixOwnerRow, value: Buffer.from('users') }] : []
   }
 
   /**

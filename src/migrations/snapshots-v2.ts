@@ -79,6 +79,8 @@ async function* convertChunks(
     if (rows.length > 0) yield encodeRows(rows)
   }
   converter.verify()
+  const { addedRows } = converter
+  if (addedRows.length > 0) yield encodeRows(addedRows)
 }
 
 /** A chunk holds whole rows: key length (4), key, value length (4), value. */

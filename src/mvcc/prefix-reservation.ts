@@ -21,8 +21,8 @@ const metadataSpans = ['brokers/', 'topics/'].map((folder) => {
 /**
  * Decides whether the keys under `__metastore/` are user keys or topic metadata. The owner row says:
  *
- * - `users`: they are user keys, whatever they look like. Only entries that require version 0.2.0
- *   write this value, so all members agree on it.
+ * - `users`: they are user keys, whatever they look like. Only version 0.2.0 and later write this
+ *   value (flagged entries, a restore, the migration from cabc7d8), alike on all members.
  * - `topics`: the cluster has had a broker or a topic. Earlier versions do not write the row, so
  *   members may disagree on this value. It only keeps a proposer from setting
  *   `mayUseReservedPrefix`, and never decides the outcome of an entry.
@@ -146,8 +146,12 @@ export class RestoredPrefix {
     else this.#liveKeys.add(toByteString(key))
   }
 
+  get hasKeys(): boolean {
+    return this.#liveKeys.size > 0
+  }
+
   finish(stage: Stage, owner: PrefixOwner | undefined): void {
-    if (owner === undefined || (owner === 'users' && this.#liveKeys.size === 0)) return
+    if (owner === undefined || (owner === 'users' && !this.hasKeys)) return
     stage.set(prefixOwnerRow, Buffer.from(owner))
     // Earlier versions would take the user keys for topic metadata.
     if (owner === 'users') stage.set(requiredVersionRow, Buffer.from(userPrefixVersion))
