@@ -10,6 +10,8 @@ import {
   type Event,
   EventType,
   type KeyValue,
+  ListBrokersRequest,
+  ListBrokersResponse,
   PutRequest,
   type RangeRequest,
   type RangeResponse,
@@ -17,6 +19,7 @@ import {
   type ResponseHeader,
 } from '../wire/index.js'
 import { isTemporary } from './channel.js'
+import type { RemoteStore } from './remote-store.js'
 
 export interface KeyRange {
   readonly key: Buffer
@@ -24,8 +27,8 @@ export interface KeyRange {
 }
 
 export interface MirrorOptions {
-  readonly source: StoreCalls
-  readonly destination: StoreCalls
+  readonly source: RemoteStore
+  readonly destination: RemoteStore
   /** What is copied. The other keys of the destination stay as they are. */
   readonly range: KeyRange
   /** Whether there may be such keys at the destination when the copy begins. Those that the source lacks are deleted. */
@@ -47,6 +50,12 @@ export type MirrorProgress =
   /** Everything is compared and copied once more. `error` says why. */
   | { readonly kind: 'restarting'; readonly error: Error }
 
+const listBrokers = {
+  path: '/metastore.v1.Topics/ListBrokers',
+  request: ListBrokersRequest,
+  response: ListBrokersResponse,
+}
+
 const firstPageKeys = 100
 const maxPageKeys = 10_000
 const pageBytes = 4 * 1024 * 1024
@@ -63,6 +72,8 @@ const sourceCheckIntervalMs = 1000
 export class Mirror {
   readonly #options: MirrorOptions
   readonly #batch: Batch
+  /** The clusters whose keys under `__metastore/` are known to be topic metadata. */
+  readonly #withTopics = new Set<RemoteStore>()
   #sourceCluster: bigint | undefined
   /** The last revision of the source that was heard of. */
   #sourceRevision = 0
@@ -115,6 +126,7 @@ export class Mirror {
     const { source, destination, range, onProgress } = this.#options
     const { header } = await this.#read(source, { ...range, countOnly: true })
     const revision = header?.revision ?? 0
+    this.#withTopics.clear()
     this.#sourceCluster = header?.clusterId
     this.#sourceRevision = revision
     this.#copiedRevision = revision
@@ -138,7 +150,7 @@ export class Mirror {
   }
 
   /** In order. `revision` 0: as they are when each page is read. */
-  async *#keys(store: StoreCalls, revision: number): AsyncGenerator<KeyValue, void> {
+  async *#keys(store: RemoteStore, revision: number): AsyncGenerator<KeyValue, void> {
     let { key } = this.#options.range
     for (let limit = firstPageKeys; ; ) {
       const { kvs, more } = await this.#read(store, {
@@ -147,7 +159,9 @@ export class Mirror {
         revision,
         limit,
       })
-      yield* kvs.filter(({ key }) => !isReservedKey(key))
+      const hasMetadata =
+        kvs.some(({ key }) => isReservedKey(key)) && (await this.#hasTopics(store))
+      yield* hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
       const last = kvs.at(-1)
       if (!more || last === undefined) return
       key = keyAfter(last.key)
@@ -187,7 +201,7 @@ export class Mirror {
    */
   async #changing(all: readonly Event[]): Promise<RequestOp[]> {
     const { maxOperations, source } = this.#options
-    const changes = all.filter(({ kv }) => !isReservedKey(kv.key))
+    const changes = await this.#withoutMetadata(all)
     if (changes.length <= maxOperations) return changes.map(operationOf)
     const operations: RequestOp[] = []
     for (const run of runsOf(changes)) {
@@ -200,6 +214,29 @@ export class Mirror {
       else operations.push(...run.map(operationOf))
     }
     return operations
+  }
+
+  /** The source's topic metadata is not copied, and the destination's is not deleted. */
+  async #withoutMetadata(events: readonly Event[]): Promise<readonly Event[]> {
+    if (!events.some(({ kv }) => isReservedKey(kv.key))) return events
+    const skipsPuts = await this.#hasTopics(this.#options.source)
+    const skipsDeletions = await this.#hasTopics(this.#options.destination)
+    return events.filter(({ type, kv }) => {
+      return !isReservedKey(kv.key) || !(type === EventType.PUT ? skipsPuts : skipsDeletions)
+    })
+  }
+
+  /** Whether the keys under `__metastore/` are topic metadata. On etcd they never are. */
+  async #hasTopics(store: RemoteStore): Promise<boolean> {
+    if (this.#withTopics.has(store)) return true
+    const options = { signal: this.#options.signal, repeatable: true }
+    try {
+      const list = () => store.call(listBrokers, { linearizable: true }, options)
+      if ((await this.#insist(list)).brokers.length > 0) this.#withTopics.add(store)
+    } catch (error) {
+      if (!hasCode(error, 'unimplemented')) throw error
+    }
+    return this.#withTopics.has(store)
   }
 
   /**

@@ -12,6 +12,7 @@ import {
   AuthUserGrantRoleRequest,
   ChangeAuth,
   Command,
+  CommandHeader,
   LeaseCheckpoint,
   LeaseCheckpointRequest,
   Permission,
@@ -135,3 +136,32 @@ async function expectSameKeys(before: KeyValueState, after: KeyValueState): Prom
     left.keyValues.map(({ encoded }) => encoded),
   )
 }
+
+describe('keys under __metastore/ after a restore', () => {
+  async function snapshotWithBrokerKey(prefixOwner: 'users' | 'topics' | undefined) {
+    await using harness = await openHarness()
+    const header = CommandHeader.create({ keepsTopics: true })
+    await harness.state.apply(1, 1, { ...operation.put('__metastore/brokers/1', '{}', 0n), header })
+    harness.state.commit()
+    const contents = harness.state.capture(pause)
+    const pieces = await collect(encodeSnapshot({ ...contents, prefixOwner }, origin).pieces)
+    contents.close()
+    return Buffer.concat(pieces)
+  }
+
+  test.each([
+    ['topics', true],
+    ['users', false],
+    [undefined, true],
+  ] as const)('with the recorded owner %s: reserved is %s', async (owner, isReserved) => {
+    const state = await restored(await snapshotWithBrokerKey(owner))
+    expect(state.reservation.isReserved).toBe(isReserved)
+  })
+
+  test('are user keys if etcd wrote the snapshot', async () => {
+    const snapshot = await snapshotWithBrokerKey(undefined)
+    // etcd never writes an empty list of learners.
+    snapshot.write('"auto_leav":0', snapshot.indexOf('"learners":[]'))
+    expect((await restored(snapshot)).reservation.isReserved).toBe(false)
+  })
+})

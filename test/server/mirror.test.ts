@@ -7,6 +7,7 @@ import { bytes, deleteOp, putOp } from '../support/requests.js'
 import { StartedMirror } from '../support/started-mirror.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
+import { TopicsClient } from '../topics/topics-cluster.js'
 
 /** Hands connections on to a server, until they are cut. */
 class Line implements AsyncDisposable {
@@ -154,4 +155,20 @@ test.each([
 ])('%j is refused', async (words, problem) => {
   const mirror = new StartedMirror(...words)
   expect([await mirror.ended, mirror.printed]).toEqual([2, expect.stringContaining(problem)])
+})
+
+test('copies user keys under __metastore/, but not topic metadata', async () => {
+  await using source = await createMetastore({ seed: { '__metastore/topics/a': '1' } })
+  await using destination = await createMetastore()
+  const [from, to] = [source.endpoints.join(), destination.endpoints.join()]
+  await using _mirror = new StartedMirror('--from', from, '--to', to)
+  await expectEqual(source, destination)
+  await source.client.put('__metastore/b', '2')
+  await expectEqual(source, destination)
+  await source.store.txn({ success: [deleteOp('__metastore/topics/a'), deleteOp('__metastore/b')] })
+  using topics = new TopicsClient(from)
+  await topics.create('orders', 1, 1)
+  await source.client.put('last', '3')
+  await waitFor('the last key', async () => (await destination.client.get('last')) === '3')
+  expect(await contentsOf(destination)).toEqual({ last: '3' })
 })

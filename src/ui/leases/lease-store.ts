@@ -63,7 +63,7 @@ export async function readLeases(server: Server): Promise<Leases> {
     Promise.all(
       names
         .map(fromBase64)
-        .filter((name) => !isReserved(name))
+        .filter((name) => !isBrokerQueue(name))
         .map((name) => readQueue(server, name)),
     ),
   ])
@@ -78,11 +78,16 @@ export async function readLeases(server: Server): Promise<Leases> {
 
 /** With these the members say that they are there. */
 function isOfMember({ keys = [] }: LeasedKeys): boolean {
-  return keys.length > 0 && keys.map(fromBase64).every(isReserved)
+  return keys.length > 0 && keys.map(fromBase64).every(isBrokerHeartbeat)
 }
 
-function isReserved(key: Bytes): boolean {
-  return key.startsWith('__metastore/')
+/** Other keys under `__metastore/` that have a lease are user keys. */
+function isBrokerHeartbeat(key: Bytes): boolean {
+  return /^__metastore\/online\/[0-9a-f]{16}$/.test(key)
+}
+
+function isBrokerQueue(name: Bytes): boolean {
+  return /^__metastore\/online\/?$/.test(name)
 }
 
 /** Undefined: it has just ended. */
