@@ -137,7 +137,7 @@ function convertEntry(entry: Entry): Entry {
   const data = Buffer.from(entry.data.buffer, entry.data.byteOffset, entry.data.length)
   const command = Command.decode(data.subarray(proposalIdBytes))
   if ((command.put ?? command.deleteRange ?? command.txn) === undefined) return entry
-  const header = CommandHeader.create({ ...command.header, keepsTopics: true })
+  const header = CommandHeader.create({ ...command.header, mayUseReservedPrefix: true })
   const converted = Command.encode({ ...command, header })
   return { ...entry, data: Buffer.concat([data.subarray(0, proposalIdBytes), converted]) }
 }

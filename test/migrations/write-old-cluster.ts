@@ -57,7 +57,8 @@ for (const engine of ['level', 'memory']) {
   await put('large', 'x'.repeat(5000))
   await put('binary\0\xff', '', { lease: 1n })
   await put('revoked', 'gone', { lease: 2n })
-  await put('__metastore/applied', 'kept', { lease: -3n })
+  // Later releases keep topic metadata under such names.
+  await put('__metastore/topics/applied', 'kept', { lease: -3n })
   await stopped.close()
   await churn(80)
   await store.compact({ revision: store.header().revision - 20, physical: true })
@@ -72,7 +73,7 @@ for (const engine of ['level', 'memory']) {
   await installing.store.range({ key: bytes('large') })
   await unapplied.store.range({ key: bytes('large') })
   capture('unapplied')
-  await put('__metastore/unapplied', 'kept')
+  await put('__metastore/brokers/unapplied', 'kept')
   await put('__metastore/deleted', 'gone')
   await store.deleteRange({ key: bytes('__metastore/d'), rangeEnd: bytes('__metastore/e') })
   await store.txn({
