@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/file-system.js'
-import type { Release } from '../../src/mvcc/index.js'
+import { type Release, thisRelease } from '../../src/mvcc/index.js'
 import type { OpenStoreOptions, ReplicatedStore } from '../../src/store/index.js'
 import { PutRequest, RequestOp } from '../../src/wire/index.js'
 import { openMemberStore } from '../support/member-store.js'
@@ -137,5 +137,20 @@ describe('a member that is started again', () => {
     expect(kvs.map(({ value, version }) => [value.toString(), version])).toEqual([['by txn', 2]])
     await store.close()
     expect(fatal).toEqual([])
+  })
+})
+
+describe('a user key under __metastore/', () => {
+  test('is rejected while a member runs 0.1.1, and other writes still succeed', async () => {
+    await using cluster = await startMixed({ ...thisRelease, version: '0.1.1' }, thisRelease)
+    for (const store of cluster.all()) await publish(cluster, store)
+    await cluster.settled()
+    const store = cluster.store(1n)
+    await expect(cluster.wait(store.put({ key: Buffer.from('__metastore/a') }))).rejects.toThrow(
+      'takes metastore 0.2.0 on every member, and member m3 (0000000000000003) runs 0.1.1',
+    )
+    await cluster.wait(store.put({ key }))
+    const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
+    expect(await cluster.wait(store.deleteRange(everything))).toMatchObject({ deleted: 1 })
   })
 })
