@@ -1,6 +1,6 @@
 import { chmodSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { build, type InputOptions, type OutputChunk } from 'rolldown'
+import { build, type InputOptions, type OutputChunk, type Plugin } from 'rolldown'
 import { commandEntry, libraryEntries, output, root } from './entries.js'
 
 /**
@@ -8,6 +8,19 @@ import { commandEntry, libraryEntries, output, root } from './entries.js'
  * merged chunk loads all of its libraries first.
  */
 const preludes = ['base/timers', 'base/text-globals']
+
+/**
+ * Rolldown exports a namespace such as `messages` through a getter. Vitest evaluates a linked package itself, and sees only
+ * the CommonJS exports that are assigned.
+ */
+const assignNamespaceExports: Plugin = {
+  name: 'assign-namespace-exports',
+  renderChunk: (code, { isEntry }) => {
+    const getter =
+      /Object\.defineProperty\(exports, "(\w+)", \{[^}]*return (\w+_exports);\s*\}\s*\}\);/g
+    return isEntry ? code.replace(getter, 'exports.$1 = $2;') : null
+  },
+}
 
 /** Compiles `src` to `dist`. Libraries are never inlined: they load from `node_modules`. */
 export async function compile(): Promise<void> {
@@ -21,6 +34,7 @@ export async function compile(): Promise<void> {
 async function compileForNode(): Promise<void> {
   const { output: files } = await build({
     ...inputOptions([commandEntry, ...libraryEntries, ...preludes]),
+    plugins: [assignNamespaceExports],
     output: {
       dir: output,
       format: 'cjs',

@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { recordedSurfaces, surfaceOf } from './surface.js'
@@ -25,4 +26,9 @@ test.each([...recorded])('everything that release %s offered still exists', (_, 
   const promised = items.filter((item) => !retiredPeerProtocol.some((each) => each.test(item)))
   expect(promised).toContain('api Store.range')
   expect(promised.filter((item) => !current.has(item))).toEqual([])
+})
+
+test('`messages` is an assigned export, because Vitest misses getters in a linked package', () => {
+  const entry = createRequire(import.meta.url)('../../dist/index.js')
+  expect(Object.getOwnPropertyDescriptor(entry, 'messages')?.value).toHaveProperty('PutRequest')
 })

@@ -34,7 +34,10 @@ export function declaredItems(checkout: string, expected: readonly string[]): st
   return [
     ...Object.keys(manifest.bin).map((name) => `bin ${name}`),
     ...entries.map(({ subpath }) => `entry ${subpath}`),
-    ...exported.filter((name) => /json$|^\.\/proto/.test(name)).map((name) => `entry ${name}`),
+    ...(exported.includes('./*') ? ['entry ./index'] : []),
+    ...exported
+      .filter((name) => /json$|^\.\/(proto|index)/.test(name))
+      .map((name) => `entry ${name}`),
     ...walk.items(),
   ]
 }
