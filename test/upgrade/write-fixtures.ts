@@ -1,43 +1,125 @@
-// Usage: npx tsx test/upgrade/write-fixtures.ts RELEASE PATH_OF_ITS_BUILT_CHECKOUT
+import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { MaintenanceService } from '../../src/api/generated/services.js'
 import { freePort } from '../../src/testing/free-ports.js'
-import { engineNames } from '../support/member-process.js'
+import { type EngineName, engineNames } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
-import { packFixture } from './fixture.js'
+import { waitFor } from '../support/wait-for.js'
+import { fixtureFlags, packFixture, unpackFixture, writeExpected } from './fixture.js'
+import { FixtureClient } from './fixture-client.js'
+import { type Features, readContents } from './fixture-contents.js'
+import {
+  detectFeatures,
+  padWal,
+  walOnlyValue,
+  writeLoggedPart,
+  writeStoredLease,
+  writeStoredPart,
+} from './fixture-workload.js'
 
-const [release, checkout] = process.argv.slice(2)
+/** A lease gets its first checkpoint after five minutes, and no flag shortens that. */
+const checkpointWaitMs = 303_000
 
-for (const engine of engineNames) {
+/** Writes the fixture and the expected contents for each engine, using the release's own process. */
+export async function writeFixtures(release: string, checkout: string): Promise<void> {
+  const features = await featuresOf(checkout)
+  await Promise.all(engineNames.map((engine) => writeFixture(release, checkout, engine, features)))
+}
+
+async function featuresOf(checkout: string): Promise<Features> {
   await using folder = await temporaryFolder('fixture')
-  const url = `http://127.0.0.1:${await freePort()}`
-  const post = async (path: string, body: object) => {
-    const response = await fetch(`${url}/v3/${path}?utf8=1`, {
-      method: 'POST',
-      body: JSON.stringify(body),
-    })
-    if (!response.ok) throw new Error(await response.text())
-  }
-  const start = () =>
-    StartedProcess.start({
-      command: process.execPath,
-      args: [join(checkout, 'dist', 'main.js'), '--engine', engine, '--data-dir', folder.path],
-      env: { ETCD_LISTEN_CLIENT_URLS: url },
-      readyText: 'ready to serve client requests',
-    })
+  await using member = await startRelease(checkout, ['--data-dir', folder.path])
+  return await detectFeatures(member.client)
+}
 
-  // The first run's writes end up in the engine's files, the second run's in the WAL.
-  const first = await start()
-  await post('lease/grant', { ID: 1, TTL: 60 })
-  await post('kv/put', { key: 'a', value: 'compacted' })
-  await post('kv/put', { key: 'a', value: 'first' })
-  await post('kv/put', { key: 'leased/1', value: 'one', lease: 1 })
-  await post('kv/compaction', { revision: 3, physical: true })
-  await first.stop()
-  const second = await start()
-  await post('lease/grant', { ID: 2, TTL: 600 })
-  await post('kv/put', { key: 'a', value: 'second' })
-  await post('kv/put', { key: 'leased/2', value: 'two', lease: 2 })
-  await second.kill()
-  packFixture(release, engine, folder.path)
+async function writeFixture(
+  release: string,
+  checkout: string,
+  engine: EngineName,
+  features: Features,
+): Promise<void> {
+  const start = (directory: string, ...flags: string[]) => {
+    const storage = ['--engine', engine, '--data-dir', directory]
+    return startRelease(checkout, [...storage, ...fixtureFlags(features), ...flags])
+  }
+  await using folder = await temporaryFolder('fixture')
+
+  await using first = await start(folder.path, `--listen-peer-urls=${await loopbackUrl()}`)
+  await writeStoredPart(first.client, features)
+  await pause(checkpointWaitMs)
+  await first.process.stop()
+
+  await using second = await start(folder.path)
+  if (features.auth) await second.client.logIn('root')
+  // After a restart, this drops the compacted rows from LevelDB's tables, which keeps the fixture small.
+  await second.client.send(MaintenanceService.defragment)
+  await writeStoredLease(second.client)
+  if (engine === 'memory') {
+    // The memory engine writes a snapshot after 64 MiB of log.
+    await padWal(second.client, 65)
+    await waitFor('a snapshot file', () =>
+      filesIn(folder.path).some((f) => f.endsWith('.snapshot')),
+    )
+  }
+  await second.process.stop()
+
+  const crash = async (attemptsLeft: number) => {
+    await using attempt = await temporaryFolder('fixture')
+    cpSync(folder.path, attempt.path, { recursive: true })
+    await using last = await start(attempt.path)
+    const token = features.auth ? await last.client.logIn('root') : undefined
+    const term = (await last.client.send(MaintenanceService.status)).raftTerm
+    const revision = await writeLoggedPart(last.client, features)
+    await last.process.kill()
+    if (!reachedLevelDb(attempt.path)) {
+      packFixture(release, engine, attempt.path)
+      return { token, term, revision }
+    }
+    if (attemptsLeft === 0) throw new Error('the last writes always reach LevelDB before the kill')
+    return await crash(attemptsLeft - 1)
+  }
+  const { token, term, revision } = await crash(20)
+
+  await using copy = await temporaryFolder('fixture')
+  unpackFixture(release, engine, copy.path)
+  await using reader = await start(copy.path)
+  const issued = token && { value: token, accepted: await reader.client.acceptsToken(token) }
+  const contents = await readContents(reader.client, features, revision)
+  writeExpected(release, engine, { features, revision, term, token: issued, contents })
+}
+
+async function startRelease(checkout: string, flags: readonly string[]) {
+  const url = await loopbackUrl()
+  const started = await StartedProcess.start({
+    command: process.execPath,
+    args: [join(checkout, 'dist', 'main.js'), '--listen-client-urls', url, ...flags],
+    readyText: 'ready to serve client requests',
+  })
+  const client = new FixtureClient(new URL(url).host)
+  return {
+    process: started,
+    client,
+    async [Symbol.asyncDispose]() {
+      client.close()
+      await started.kill()
+    },
+  }
+}
+
+async function loopbackUrl(): Promise<string> {
+  return `http://127.0.0.1:${await freePort()}`
+}
+
+function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+}
+
+function reachedLevelDb(directory: string): boolean {
+  return filesIn(directory)
+    .filter((path) => path.startsWith(join(directory, 'level')))
+    .some((path) => readFileSync(path).includes(walOnlyValue))
 }

@@ -1,0 +1,28 @@
+// Usage: npm run record-release -- COMMIT
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { builtRelease } from './released-builds.js'
+import { appendRelease, releases } from './releases.js'
+import { recordSurface } from './surface.js'
+import { writeFixtures } from './write-fixtures.js'
+
+const [hash = '', ...rest] = process.argv.slice(2)
+if (!/^[0-9a-f]{7,40}$/.test(hash) || rest.length > 0) {
+  console.error('usage: npm run record-release -- COMMIT (a hash of 7 to 40 hex digits)')
+  process.exit(2)
+}
+const commit = hash.slice(0, 7)
+
+console.log(`Building ${commit}`)
+const checkout = await builtRelease(hash)
+console.log('Recording its exports, flags, routes and proto fields')
+await recordSurface(commit, checkout)
+console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
+await writeFixtures(commit, checkout)
+if (!releases.some((release) => release.commit === commit)) {
+  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
+  appendRelease({ commit, version, rollingUpgrade: true })
+}
+execFileSync('npx', ['biome', 'format', '--write', import.meta.dirname], { stdio: 'inherit' })
+console.log(`Recorded ${commit}. Run "npm test", then commit test/upgrade.`)

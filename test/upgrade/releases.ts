@@ -1,0 +1,19 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+export interface Release {
+  /** The first seven digits of the commit hash. It names the release's fixtures and surface. */
+  readonly commit: string
+  readonly version: string
+  /** Whether members of this release can be in one cluster with members of the current build. */
+  readonly rollingUpgrade: boolean
+}
+
+const path = join(import.meta.dirname, 'releases.json')
+
+/** The recorded releases, oldest first. */
+export const releases: readonly Release[] = JSON.parse(readFileSync(path, 'utf8'))
+
+export function appendRelease(release: Release): void {
+  writeFileSync(path, `${JSON.stringify([...releases, release], undefined, 2)}\n`)
+}
