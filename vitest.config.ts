@@ -5,7 +5,13 @@ import { effort } from './test/support/effort.js'
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
-    exclude: ['test/compat/**', 'test/browser/**', 'test/package/**', 'node_modules/**'],
+    exclude: [
+      'test/compat/**',
+      'test/browser/**',
+      'test/package/**',
+      'test/upgrade/clusters/**',
+      'node_modules/**',
+    ],
     globalSetup: ['test/runner/global-setup.ts'],
     setupFiles: ['test/runner/process-setup.ts'],
     pool: 'forks',

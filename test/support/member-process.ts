@@ -24,6 +24,8 @@ export interface CertificateFiles {
 }
 
 export interface MemberOptions {
+  /** The server program. Default: the current build. */
+  readonly entryPoint?: string
   readonly engine: EngineName
   readonly dataDirectory: string
   /** Default: a free one. */
@@ -53,7 +55,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
     args: [
       ...(descriptorLimit === undefined ? [] : limited),
       ...(options.nodeFlags ?? []),
-      entryPoint,
+      options.entryPoint ?? entryPoint,
       ...['--name', options.name ?? 'default', '--engine', options.engine],
       ...['--data-dir', options.dataDirectory, '--grpc-server', testHost],
       ...['--listen-client-urls', url, '--advertise-client-urls', url],

@@ -1,0 +1,146 @@
+import { rm } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import { AdminService, KvService, LeaseService } from '../../../src/api/generated/services.js'
+import {
+  DeleteRangeRequest,
+  LeaseTimeToLiveRequest,
+  PutRequest,
+  RangeRequest,
+} from '../../../src/wire/index.js'
+import type { Seat } from '../../support/cluster-processes.js'
+import { engineNames } from '../../support/member-process.js'
+import type { RawClient } from '../../support/raw-client.js'
+import { bytes } from '../../support/requests.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
+import releases from '../releases.json' with { type: 'json' }
+import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
+import { Writer, writtenKeys } from './workloads.js'
+
+/** A member without a quorum serves at once, so that the test can look at it. */
+const flags = ['--wait-cluster-ready-timeout', '10ms']
+/** With `--auto-replace`, a member that took an old peer for a sign of data loss would discard its data. */
+const current = currentBuild(...flags, '--auto-replace')
+const cannotBeMixed = /cannot be mixed with .*; stop all members, upgrade them/
+
+describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
+  'a cluster of $version ($commit)',
+  ({ commit }) => {
+    test.each(engineNames)('is killed under writes and upgraded (%s)', async (engine) => {
+      await using folder = await temporaryFolder('stopped')
+      await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
+      const [a, b, behind] = cluster.seats
+      await cluster.start(await releasedBuild(commit, ...flags), a, b, behind)
+      const history = await cluster.withClient(await cluster.leader(), writeHistory)
+      await using first = new Writer([a, b]).start()
+      await using second = new Writer([b, a]).start()
+      await first.advance(10)
+      await cluster.kill(behind)
+      await Promise.all([first.advance(20), second.advance(20)])
+      await cluster.kill(a, b)
+
+      await cluster.start(current, a, b, behind)
+      await Promise.all([first.advance(5), second.advance(5)])
+      await expectNothingLost(cluster, [first, second], history)
+    })
+
+    test.each(engineNames)('rejects a mix in either majority, unharmed (%s)', async (engine) => {
+      await using folder = await temporaryFolder('mixed')
+      await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
+      const [a, b, c] = cluster.seats
+      await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
+      const history = await cluster.withClient(await cluster.leader(), writeHistory)
+      const ids = await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))
+      await using writer = new Writer(cluster.seats).start()
+      await writer.advance(10)
+
+      await cluster.stop(a)
+      await cluster.start(current, a)
+      await expectIsolated(cluster, writer, { minority: a, majority: [b, c] })
+      await cluster.stop(b)
+      await cluster.start(current, b)
+      await expectIsolated(cluster, writer, { minority: c, majority: [a, b] })
+      // Fails if the last old member has crashed.
+      await cluster.stop(c)
+      await cluster.start(current, c)
+
+      await writer.advance(5)
+      await expectNothingLost(cluster, [writer], history)
+      expect(await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))).toEqual(ids)
+    })
+
+    test('keeps out an upgraded member that has lost its data', async () => {
+      await using folder = await temporaryFolder('emptied')
+      await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
+      const [a, b, c] = cluster.seats
+      await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
+      await cluster.leader()
+      await cluster.kill(a)
+      await rm(a.dataDirectory, { recursive: true })
+      await expect(cluster.start(current, a)).rejects.toThrow(cannotBeMixed)
+    })
+  },
+)
+
+/** The majority goes on, the other member gets nothing from it, and the upgraded members log why. */
+async function expectIsolated(
+  cluster: MixedCluster,
+  writer: Writer,
+  { minority, majority }: { minority: Seat; majority: readonly Seat[] },
+): Promise<void> {
+  const status = (seat: Seat) =>
+    cluster.withClient(seat, (client) => client.call(AdminService.getRaftStatus, {}))
+  const upgraded = majority.includes(cluster.seats[0]) ? majority : [minority]
+  for (const seat of upgraded) {
+    const { process } = cluster.member(seat)
+    await waitFor(`${seat.name} logs the mix`, () => cannotBeMixed.test(process.output))
+  }
+  await cluster.leader(majority)
+  await waitFor('the minority has no leader', async () => (await status(minority)).leaderId === 0n)
+  const { commit } = await status(minority)
+  await writer.advance(20)
+  expect(await status(minority)).toMatchObject({ leaderId: 0n, commit })
+}
+
+async function memberId(cluster: MixedCluster, seat: Seat): Promise<bigint> {
+  const status = (client: RawClient) => client.call(AdminService.getRaftStatus, {})
+  return (await cluster.withClient(seat, status)).nodeId
+}
+
+/** Overwrites and deletes a key, and attaches another to a lease. Returns what {@link readHistory} sees then. */
+async function writeHistory(client: RawClient): Promise<unknown> {
+  const key = bytes('history')
+  await client.call(KvService.put, PutRequest.create({ key, value: bytes('first') }))
+  await client.call(KvService.put, PutRequest.create({ key, value: bytes('second') }))
+  await client.call(KvService.deleteRange, DeleteRangeRequest.create({ key }))
+  await client.call(LeaseService.leaseGrant, { id: 1n, ttl: 3600 })
+  await client.call(KvService.put, PutRequest.create({ key: bytes('leased'), lease: 1n }))
+  return readHistory(client)
+}
+
+async function readHistory(client: RawClient): Promise<unknown> {
+  const reads = [2, 3, 4, 5].map(async (revision) => {
+    const request = RangeRequest.create({ key: bytes('history'), rangeEnd: bytes('z'), revision })
+    return (await client.call(KvService.range, request)).kvs
+  })
+  const request = LeaseTimeToLiveRequest.create({ id: 1n, keys: true })
+  const versions = await Promise.all(reads)
+  const { grantedTtl, keys } = await client.call(LeaseService.leaseTimeToLive, request)
+  expect(versions.map((kvs) => kvs.length)).toEqual([1, 1, 0, 1])
+  return { versions, grantedTtl, keys }
+}
+
+async function expectNothingLost(
+  cluster: MixedCluster,
+  writers: readonly Writer[],
+  history: unknown,
+): Promise<void> {
+  await Promise.all(writers.map((writer) => writer.stop()))
+  await cluster.leader()
+  for (const seat of cluster.seats) {
+    const stored = await cluster.withClient(seat, writtenKeys)
+    for (const writer of writers) writer.verify(stored)
+    expect(await cluster.withClient(seat, readHistory)).toEqual(history)
+  }
+  await cluster.requireEqualHashes()
+}
