@@ -10,6 +10,18 @@ import {
 } from './field-kind.js'
 import { fitted, indented } from './text.js'
 
+/**
+ * Scalar fields that were added to a released message. A literal in an older program lacks them, so they are written only
+ * if truthy. Booleans and fields with presence need no entry.
+ */
+const addedFields = new Set([
+  'CommandHeader.requiredVersion',
+  'PeerAcknowledgement.protocolVersion',
+  'PublishMember.apiVersion',
+  'PublishMember.replacedId',
+  'PublishMember.version',
+])
+
 /** The function that writes a message's fields, last one first; nothing for a message without. */
 export function writeFunction(type: protobuf.Type, locations: TypeLocations): string[] {
   const { name } = type
@@ -37,10 +49,16 @@ function fieldLines(field: protobuf.Field, locations: TypeLocations): string[] {
     ]
   }
   const lines = valueLines(field, value, locations)
-  const condition = hasPresence(field) ? `${value} !== undefined` : fieldKind(field).isSet(value)
+  const condition = writeCondition(field, value)
   const [only = ''] = lines
   if (lines.length === 1) return guarded(condition, only)
   return [`if (${condition}) {`, ...indented(lines), '}']
+}
+
+function writeCondition(field: protobuf.Field, value: string): string {
+  if (hasPresence(field)) return `${value} !== undefined`
+  if (addedFields.has(`${field.parent?.name}.${propertyName(field)}`)) return value
+  return fieldKind(field).isSet(value)
 }
 
 /** On one line where it fits, as the formatter would have it. */

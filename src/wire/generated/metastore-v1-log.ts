@@ -115,7 +115,7 @@ function writeCommandHeader(message: CommandHeader, writer: Writer): void {
   }
   if (message.keepsTopics) writer.bool(40, message.keepsTopics)
   if (message.allRights) writer.bool(32, message.allRights)
-  if (message.requiredVersion !== '') writer.string(26, message.requiredVersion)
+  if (message.requiredVersion) writer.string(26, message.requiredVersion)
   if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
   if (message.user !== '') writer.string(10, message.user)
 }
@@ -239,9 +239,9 @@ function readPublishMember(reader: Reader): PublishMember {
 }
 
 function writePublishMember(message: PublishMember, writer: Writer): void {
-  if (message.replacedId !== 0n) writer.id(56, message.replacedId)
-  if (message.apiVersion !== '') writer.string(50, message.apiVersion)
-  if (message.version !== '') writer.string(42, message.version)
+  if (message.replacedId) writer.id(56, message.replacedId)
+  if (message.apiVersion) writer.string(50, message.apiVersion)
+  if (message.version) writer.string(42, message.version)
   for (let index = message.clientUrls.length - 1; index >= 0; index--) {
     writer.string(34, message.clientUrls[index] as string)
   }

@@ -363,7 +363,7 @@ function readPeerAcknowledgement(reader: Reader): PeerAcknowledgement {
 }
 
 function writePeerAcknowledgement(message: PeerAcknowledgement, writer: Writer): void {
-  if (message.protocolVersion !== 0) writer.uint32(16, message.protocolVersion)
+  if (message.protocolVersion) writer.uint32(16, message.protocolVersion)
   if (message.receivedBytes !== 0) writer.uint64(8, message.receivedBytes)
 }
 
