@@ -119,11 +119,11 @@ describe('a member that is started again', () => {
     await store.txn(txn)
     await store.close()
 
+    let onFatal: (error: Error) => void
     const stopped = new Promise<Error>((resolve) => {
-      open(oldRelease, { onFatal: resolve }).then((opened) => {
-        store = opened
-      }, resolve)
+      onFatal = resolve
     })
+    store = await open(oldRelease, { onFatal })
     expect(await stopped).toMatchObject({
       code: 'program-too-old',
       message: expect.stringMatching(
