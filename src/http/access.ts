@@ -24,10 +24,7 @@ export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): bo
   const host = nameOf(exchange.header('host'))
   const { isSecure } = exchange.peer
   if (!isSecure && !hosts.has('*') && !hosts.has(host)) {
-    exchange.respondText(
-      421,
-      `${excerpt(host)} is not among the names that --host-whitelist allows\n`,
-    )
+    exchange.respondText(421, `host ${excerpt(host)} is not allowed by --host-whitelist\n`)
     return true
   }
   const origin = exchange.header('origin')
@@ -38,7 +35,7 @@ export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): bo
     const isOwnPage = /^https?:\/\/(.*)$/.exec(origin)?.[1] === exchange.header('host')
     if (isOwnPage && (isSecure || isOwnName(host) || hosts.has(host))) return false
     const remedy = isOwnPage ? `--host-whitelist ${excerpt(host)}` : `--cors ${excerpt(origin)}`
-    const message = `scripts of ${excerpt(origin)} may not use this server; ${remedy} lets them`
+    const message = `requests from origin ${excerpt(origin)} are not allowed; use ${remedy} to allow them`
     exchange.respondJson(403, { code: statusNumbers.PermissionDenied, message })
     return true
   }

@@ -64,7 +64,7 @@ export class WebServer implements WebHandler {
   }
 
   readonly #onInternalError = (error: unknown): void => {
-    this.#options.logger.error('cannot serve HTTP', { error })
+    this.#options.logger.error('failed to serve HTTP', { error })
   }
 
   async #load(): Promise<Loaded> {

@@ -55,7 +55,7 @@ export class JsonBody {
         this.#bytes = part.length === this.#bytes.length ? emptyBuffer : this.#bytes.subarray(end)
         text.add(part)
         if (text.length > maxBytes) {
-          throw new BodyError('ResourceExhausted', `the body has more than ${maxBytes} bytes`)
+          throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
         }
         // A stream has no end to wait for.
         if (text.failure !== undefined && timeoutMs === undefined) throw text.failure
@@ -63,7 +63,7 @@ export class JsonBody {
         const piece: Buffer | null = this.#body.read()
         if (piece !== null) this.#bytes = piece
         else if (this.#body.readableEnded) break
-        else if (this.#body.destroyed) throw new BodyError('Canceled', 'the client is gone')
+        else if (this.#body.destroyed) throw new BodyError('Canceled', 'client disconnected')
         else await arrival(this.#body, deadlineMs)
       }
     } finally {
@@ -152,7 +152,8 @@ function arrival(body: Readable, deadlineMs: number): Promise<void> {
       if (error === undefined) resolve()
       else reject(error)
     }
-    const fail = () => settle(new BodyError('DeadlineExceeded', 'the body is not complete in time'))
+    const fail = () =>
+      settle(new BodyError('DeadlineExceeded', 'timed out reading the request body'))
     const restMs = deadlineMs - monotonicMs()
     const timer = Number.isFinite(restMs) ? setTimeout(fail, restMs).unref() : undefined
     for (const event of events) body.on(event, settle)

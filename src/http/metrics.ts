@@ -76,40 +76,40 @@ export class MetricsPage {
     const raft = () => store.getRaftStatus()
     const gauge = this.#adder('gauge')
     const counter = this.#adder('counter')
-    gauge('etcd_server_has_leader', 'Whether a leader is known.', () =>
+    gauge('etcd_server_has_leader', 'Whether a leader is known (1) or not (0).', () =>
       Number(raft().leaderId !== 0n),
     )
-    gauge('etcd_server_is_leader', 'Whether this member leads.', () =>
+    gauge('etcd_server_is_leader', 'Whether this member is the leader.', () =>
       Number(raft().state === 'leader'),
     )
-    gauge('etcd_server_is_learner', 'Whether this member has no vote.', () =>
+    gauge('etcd_server_is_learner', 'Whether this member is a learner.', () =>
       Number(raft().state === 'learner'),
     )
-    gauge('etcd_server_id', 'The id of this member.', () => [
+    gauge('etcd_server_id', 'Member ID, in the server_id label.', () => [
       { labels: { server_id: toHexId(raft().nodeId) }, value: 1 },
     ])
-    gauge('etcd_server_version', "The level of etcd's API.", () => [
+    gauge('etcd_server_version', 'etcd API version of this member.', () => [
       { labels: { server_version: versions.api }, value: 1 },
     ])
-    gauge('etcd_cluster_version', 'The lowest such level among the members.', () => {
+    gauge('etcd_cluster_version', 'Lowest etcd API version in the cluster.', () => {
       const version = store.clusterVersion()?.replace(/\.\d+$/, '')
       return version === undefined ? [] : [{ labels: { cluster_version: version }, value: 1 }]
     })
-    gauge('etcd_server_proposals_committed_total', 'The last committed index.', () => raft().commit)
-    gauge('etcd_server_proposals_applied_total', 'The last applied index.', () => raft().applied)
+    gauge('etcd_server_proposals_committed_total', 'Raft commit index.', () => raft().commit)
+    gauge('etcd_server_proposals_applied_total', 'Raft applied index.', () => raft().applied)
     gauge(
       'etcd_server_proposals_pending',
-      'Writes that wait for their commit.',
+      'Proposals waiting to be committed.',
       () => store.proposals().pending,
     )
     counter(
       'etcd_server_proposals_failed_total',
-      'Writes that were not committed in time.',
+      'Proposals that were not committed in time.',
       () => store.proposals().failed,
     )
     counter(
       'etcd_server_leader_changes_seen_total',
-      'New leaders since the start.',
+      'Leader changes seen since startup.',
       () => work.leaderChanges,
     )
     counter(
@@ -117,8 +117,8 @@ export class MetricsPage {
       'Log lines dropped because an output was full or broken.',
       () => logCounts.droppedLines,
     )
-    counter('etcd_server_health_success', 'Times that /health said yes.', () => work.healthy)
-    counter('etcd_server_health_failures', 'Times that /health said no.', () => work.unhealthy)
+    counter('etcd_server_health_success', 'Successful /health checks.', () => work.healthy)
+    counter('etcd_server_health_failures', 'Failed /health checks.', () => work.unhealthy)
   }
 
   #addConnections(): void {
@@ -142,43 +142,47 @@ export class MetricsPage {
     const storage = () => store.storageStatus()
     gauge(
       'etcd_mvcc_db_total_size_in_bytes',
-      'What the data takes on the disk.',
+      'Total size of the data on disk, in bytes.',
       () => storage().totalBytes,
     )
     gauge(
       'etcd_mvcc_db_total_size_in_use_in_bytes',
-      'The part of it that is in use.',
+      'Size of the data in use, in bytes.',
       () => storage().inUseBytes,
     )
     // Rules for alerts divide by the quota: without one they find that there is room for ever.
-    gauge('etcd_server_quota_backend_bytes', 'What may be stored; +Inf: there is no quota.', () =>
+    gauge('etcd_server_quota_backend_bytes', 'Storage quota in bytes, or +Inf if unlimited.', () =>
       storage().quotaBytes > 0 ? storage().quotaBytes : Number.POSITIVE_INFINITY,
     )
-    gauge('etcd_debugging_mvcc_keys_total', 'Keys that there are.', () => store.keyCount)
+    gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', () => store.keyCount)
     gauge(
       'etcd_debugging_mvcc_compact_revision',
-      'The last compaction.',
+      'Revision of the last compaction.',
       () => store.compactedRevision,
     )
-    gauge('metastore_leases', 'Leases that have not ended.', () => storage().leases)
-    gauge('metastore_backup_age_seconds', 'How old the newest backup by schedule is.', () => {
+    gauge('metastore_leases', 'Active leases.', () => storage().leases)
+    gauge('metastore_backup_age_seconds', 'Age of the latest scheduled backup.', () => {
       const { lastBackupMs } = this.#sources.work
       return lastBackupMs === undefined ? [] : [{ value: (Date.now() - lastBackupMs) / 1000 }]
     })
     gauge(
       'etcd_debugging_mvcc_current_revision',
-      'The current revision.',
+      'Current store revision.',
       () => store.header().revision,
     )
     gauge(
       'etcd_debugging_mvcc_watch_stream_total',
-      'Open streams of watches.',
+      'Open watch streams.',
       () => store.watchStatus().streams,
     )
-    gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => store.watchStatus().watchers)
+    gauge(
+      'etcd_debugging_mvcc_watcher_total',
+      'Active watchers.',
+      () => store.watchStatus().watchers,
+    )
     gauge(
       'etcd_debugging_mvcc_slow_watcher_total',
-      'Watches that are behind.',
+      'Watchers that lag behind the current revision.',
       () => store.watchStatus().behind,
     )
   }
@@ -187,22 +191,26 @@ export class MetricsPage {
     const { operations } = this.#sources.store
     const counter = this.#adder('counter')
     counter('etcd_mvcc_put_total', 'Puts applied.', () => operations.puts)
-    counter('etcd_mvcc_delete_total', 'Deletions applied.', () => operations.deletes)
-    counter('etcd_mvcc_range_total', 'Ranges read.', () => operations.ranges)
+    counter('etcd_mvcc_delete_total', 'Deletes applied.', () => operations.deletes)
+    counter('etcd_mvcc_range_total', 'Range reads served.', () => operations.ranges)
     counter(
       'etcd_mvcc_txn_total',
-      'Transactions of several operations.',
+      'Transactions with multiple operations.',
       () => operations.transactions,
     )
     const lease = 'etcd_debugging_lease'
     counter(`${lease}_granted_total`, 'Leases granted.', () => operations.succeeded('leaseGrant'))
     counter(`${lease}_revoked_total`, 'Leases revoked.', () => operations.succeeded('leaseRevoke'))
-    counter(`${lease}_renewed_total`, 'Keepalives taken here.', () => operations.keepAlives)
-    counter('etcd_server_slow_apply_total', 'Commands that took over 0.1 s to be applied.', () =>
+    counter(
+      `${lease}_renewed_total`,
+      'Lease keepalives handled by this member.',
+      () => operations.keepAlives,
+    )
+    counter('etcd_server_slow_apply_total', 'Commands that took over 100 ms to apply.', () =>
       operations.applyDurations.reduce((sum, { seconds }) => sum + seconds.countAbove(0.1), 0),
     )
     const { unary, stream } = this.#sources.work.clientRequests
-    counter('etcd_server_client_requests_total', 'Calls by the version that clients name.', () =>
+    counter('etcd_server_client_requests_total', 'Client requests by client API version.', () =>
       Object.entries({ unary, stream }).flatMap(([type, versions]) =>
         [...versions].map(([version, value]) => ({
           labels: { type, client_api_version: version },
@@ -211,7 +219,7 @@ export class MetricsPage {
       ),
     )
     const apply = 'etcd_server_apply_duration_seconds'
-    this.#adder('histogram')(apply, 'How long commands took to be applied.', () =>
+    this.#adder('histogram')(apply, 'Apply latency in seconds.', () =>
       operations.applyDurations.flatMap(({ kind, succeeded, seconds }) => {
         const op = kind.charAt(0).toUpperCase() + kind.slice(1)
         return samplesOf(apply, seconds, { version: 'v3', op, success: String(succeeded) })
@@ -222,24 +230,36 @@ export class MetricsPage {
   #addTopics(): void {
     const { topics } = this.#sources.work
     const counter = this.#adder('counter')
-    counter('metastore_topics_created_total', 'Topics created here.', () => topics.created)
-    counter('metastore_topics_deleted_total', 'Topics deleted here.', () => topics.deleted)
+    counter(
+      'metastore_topics_created_total',
+      'Topics created through this member.',
+      () => topics.created,
+    )
+    counter(
+      'metastore_topics_deleted_total',
+      'Topics deleted through this member.',
+      () => topics.deleted,
+    )
     counter(
       'metastore_partitions_deleted_total',
-      'The partitions of these.',
+      'Partitions of the topics deleted through this member.',
       () => topics.partitionsDeleted,
     )
     const groups = 'metastore_partition_groups'
-    this.#adder('gauge')(groups, 'Partitions that run here.', () => topics.groupsRunning)
-    counter(`${groups}_started_total`, 'Partitions started here.', () => topics.groupsStarted)
-    counter(`${groups}_stopped_total`, 'Partitions removed here.', () => topics.groupsStopped)
+    this.#adder('gauge')(
+      groups,
+      'Partition replicas running on this member.',
+      () => topics.groupsRunning,
+    )
+    counter(`${groups}_started_total`, 'Partition replicas started.', () => topics.groupsStarted)
+    counter(`${groups}_stopped_total`, 'Partition replicas removed.', () => topics.groupsStopped)
     counter(
       'metastore_topics_backup_failures_total',
-      'Failures of the copy of the records of topics.',
+      'Failed backups of topic metadata.',
       () => topics.backupFailures,
     )
     const wait = 'metastore_topic_leader_wait_seconds'
-    this.#adder('histogram')(wait, 'Until all partitions of a new topic had leaders.', () =>
+    this.#adder('histogram')(wait, 'Time until every partition of a new topic has a leader.', () =>
       samplesOf(wait, topics.leaderWaits),
     )
   }
@@ -248,13 +268,13 @@ export class MetricsPage {
     const { work } = this.#sources
     const histogram = this.#adder('histogram')
     const log = 'etcd_disk_wal_fsync_duration_seconds'
-    histogram(log, 'Until a write to the log was on the disk.', () => samplesOf(log, work.logSyncs))
+    histogram(log, 'WAL fsync latency in seconds.', () => samplesOf(log, work.logSyncs))
     const engine = 'etcd_disk_backend_commit_duration_seconds'
-    histogram(engine, 'Until a batch of the engine was on the disk.', () =>
+    histogram(engine, 'Storage engine commit latency in seconds.', () =>
       samplesOf(engine, work.engineCommits),
     )
     const roundTrip = 'etcd_network_peer_round_trip_time_seconds'
-    histogram(roundTrip, 'To another member and back.', () =>
+    histogram(roundTrip, 'Peer round-trip time in seconds.', () =>
       [...work.peers].flatMap(([id, { roundTrips }]) =>
         samplesOf(roundTrip, roundTrips, { To: toHexId(id) }),
       ),
@@ -274,19 +294,19 @@ export class MetricsPage {
     const network = 'etcd_network_peer'
     countPeers(
       `${network}_sent_failures_total`,
-      'Messages that were not sent.',
+      'Peer messages that could not be sent.',
       'To',
       ({ failures }) => failures,
     )
     countPeers(
       `${network}_sent_bytes_total`,
-      'Bytes to other members.',
+      'Bytes sent to peers.',
       'To',
       ({ sentBytes }) => sentBytes,
     )
     countPeers(
       `${network}_received_bytes_total`,
-      'Bytes from other members.',
+      'Bytes received from peers.',
       'From',
       ({ receivedBytes }) => receivedBytes,
     )
@@ -306,27 +326,27 @@ export class MetricsPage {
       counter(name, help, () => methods.reduce((sum, { counts }) => sum + read(counts), 0))
     addSum(
       'etcd_network_client_grpc_received_bytes_total',
-      'Bytes of requests.',
+      'Bytes received from gRPC clients.',
       ({ receivedBytes }) => receivedBytes,
     )
     addSum(
       'etcd_network_client_grpc_sent_bytes_total',
-      'Bytes of responses.',
+      'Bytes sent to gRPC clients.',
       ({ sentBytes }) => sentBytes,
     )
-    addCounts('grpc_server_started_total', 'Calls begun.', ({ started }) => started)
+    addCounts('grpc_server_started_total', 'RPCs started.', ({ started }) => started)
     addCounts(
       'grpc_server_msg_received_total',
-      'Messages of clients.',
+      'Messages received from gRPC clients.',
       ({ receivedMessages }) => receivedMessages,
     )
     addCounts(
       'grpc_server_msg_sent_total',
-      'Messages to clients.',
+      'Messages sent to gRPC clients.',
       ({ sentMessages }) => sentMessages,
     )
     // Each method could end in 17 ways. Those that have never occurred would be most of the page.
-    counter('grpc_server_handled_total', 'Calls ended, by their status.', () =>
+    counter('grpc_server_handled_total', 'RPCs completed, by status code.', () =>
       methods.flatMap(({ counts, sharedLabels }) =>
         counts.ended.flatMap((value, code) =>
           value === 0 && code !== 0
@@ -338,7 +358,7 @@ export class MetricsPage {
     const seconds = 'grpc_server_handling_seconds'
     const timed = methods.filter(({ counts }) => counts.seconds !== undefined)
     if (timed.length === 0) return
-    this.#adder('histogram')(seconds, 'How long calls took.', () =>
+    this.#adder('histogram')(seconds, 'RPC latency in seconds.', () =>
       timed.flatMap(({ counts, sharedLabels }) =>
         counts.seconds === undefined ? [] : samplesOf(seconds, counts.seconds, sharedLabels),
       ),

@@ -46,11 +46,11 @@ export class Site {
     try {
       await this.#serve(exchange)
     } catch (error) {
-      this.#options.logger.error('failed to answer an HTTP request', { error })
+      this.#options.logger.error('failed to handle HTTP request', { error })
       try {
         exchange.respondJson(500, {
           code: statusNumbers.Internal,
-          message: 'internal error; the log has more',
+          message: 'internal error; see the server log for details',
         })
       } catch {
         // A part of another response has left already.

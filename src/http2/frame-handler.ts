@@ -50,7 +50,7 @@ export class FrameHandler implements FrameListener {
     }
     // Each block is decoded, also that of a refused request: the next ones depend on the dynamic table.
     const request = this.#headerDecoder.decodeRequest(bytes, start, end)
-    if (streamId % 2 === 0) throw protocolError(`a client's stream with the id ${streamId}`)
+    if (streamId % 2 === 0) throw protocolError(`invalid client stream ID ${streamId}`)
     if (streamId <= table.lastId) {
       if (table.wasReset(streamId)) return
       throw new ConnectionError(errorCodes.streamClosed, `HEADERS on closed stream ${streamId}`)
@@ -82,7 +82,7 @@ export class FrameHandler implements FrameListener {
       throw new StreamError(streamId, errorCodes.streamClosed, 'DATA on a closed stream')
     }
     if (stream.remoteEnded) {
-      throw new StreamError(streamId, errorCodes.streamClosed, 'DATA after the end')
+      throw new StreamError(streamId, errorCodes.streamClosed, 'DATA after END_STREAM')
     }
     if (stream.closed) {
       // The response is complete, so that nobody needs the rest of the request.
@@ -143,7 +143,7 @@ export class FrameHandler implements FrameListener {
   #trailers(stream: ServerStream, endStream: boolean, block: Buffer): void {
     const { fields, tooLarge } = this.#headerDecoder.decode(block)
     if (stream.remoteEnded) {
-      throw new StreamError(stream.id, errorCodes.streamClosed, 'HEADERS after the end')
+      throw new StreamError(stream.id, errorCodes.streamClosed, 'HEADERS after END_STREAM')
     }
     if (tooLarge || !endStream || findMistake(fields) !== undefined) {
       throw new StreamError(stream.id, errorCodes.protocolError, 'malformed trailers')

@@ -69,8 +69,8 @@ export class FrameParser {
     if (bytes.compare(clientPreface, 0, length, 0, length) !== 0) {
       const problem =
         bytes[0] === tlsHandshakeRecord
-          ? 'the client speaks TLS to a port for plain text'
-          : 'the connection preface is not HTTP/2'
+          ? 'the client sent a TLS handshake to a plaintext port'
+          : 'invalid HTTP/2 connection preface'
       throw new ConnectionError(errorCodes.protocolError, problem)
     }
     if (length < clientPreface.length) return 0
@@ -83,7 +83,7 @@ export class FrameParser {
     while (bytes.length - at >= frameHeaderBytes) {
       const length = readUInt24(bytes, at)
       if (length > maxFrameBytes) {
-        throw new ConnectionError(errorCodes.frameSizeError, `a frame of ${length} bytes`)
+        throw new ConnectionError(errorCodes.frameSizeError, `frame too large: ${length} bytes`)
       }
       const payload = at + frameHeaderBytes
       const end = payload + length
@@ -137,7 +137,7 @@ interface IncompleteBlock {
 }
 
 const priorityBytes = 5
-const dependsOnItself = 'a stream that depends on itself'
+const dependsOnItself = 'stream depends on itself'
 
 /** In how many frames a header block may come. More are an attack (CVE-2024-27316). */
 const maxBlockFrames = 32
@@ -174,7 +174,7 @@ export class FrameDecoder implements FrameSink {
       throw protocolError('the first frame is not SETTINGS')
     }
     if (this.#block !== undefined && type !== frameTypes.continuation) {
-      throw protocolError('a header block is interrupted')
+      throw protocolError('expected a CONTINUATION frame')
     }
     try {
       this.#dispatch(type, frameFlags, streamId, bytes, start, end)
@@ -254,7 +254,7 @@ export class FrameDecoder implements FrameSink {
       from++
     }
     if ((frameFlags & flags.priority) !== 0) {
-      if (from + priorityBytes > to) throw sizeError('HEADERS with a priority', end - start)
+      if (from + priorityBytes > to) throw sizeError('HEADERS with priority', end - start)
       if (dependency(bytes, from) === streamId) throw protocolError(dependsOnItself)
       from += priorityBytes
     }
@@ -280,7 +280,7 @@ export class FrameDecoder implements FrameSink {
     block.fragments.push(bytes.subarray(start, end))
     block.bytes += end - start
     if (block.bytes > this.#maxBlockBytes || block.fragments.length > maxBlockFrames) {
-      throw new ConnectionError(errorCodes.enhanceYourCalm, 'a header block that is too long')
+      throw new ConnectionError(errorCodes.enhanceYourCalm, 'header block too large')
     }
     if ((frameFlags & flags.endHeaders) === 0) return
     this.#block = undefined
@@ -292,7 +292,7 @@ export class FrameDecoder implements FrameSink {
     expectStream(streamId, 'PRIORITY')
     this.#limits.count('empty')
     if (end - start !== priorityBytes) {
-      throw new StreamError(streamId, errorCodes.frameSizeError, 'PRIORITY of a wrong length')
+      throw new StreamError(streamId, errorCodes.frameSizeError, 'invalid PRIORITY length')
     }
     if (dependency(bytes, start) === streamId) {
       throw new StreamError(streamId, errorCodes.protocolError, dependsOnItself)
@@ -302,8 +302,8 @@ export class FrameDecoder implements FrameSink {
   #settings(frameFlags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
     expectNoStream(streamId, 'SETTINGS')
     if ((frameFlags & flags.acknowledge) !== 0) {
-      if (!this.#settingsReceived) throw protocolError('the first SETTINGS is an acknowledgement')
-      expectLength(end - start, 0, 'an acknowledgement of SETTINGS')
+      if (!this.#settingsReceived) throw protocolError('the first SETTINGS frame is an ACK')
+      expectLength(end - start, 0, 'SETTINGS ACK')
       this.#limits.count('empty')
       return
     }
@@ -326,8 +326,8 @@ export class FrameDecoder implements FrameSink {
       this.#listener.windowUpdate(streamId, bytes)
       return
     }
-    if (streamId === 0) throw protocolError('WINDOW_UPDATE of 0')
-    throw new StreamError(streamId, errorCodes.protocolError, 'WINDOW_UPDATE of 0')
+    if (streamId === 0) throw protocolError('zero WINDOW_UPDATE increment')
+    throw new StreamError(streamId, errorCodes.protocolError, 'zero WINDOW_UPDATE increment')
   }
 }
 
@@ -338,9 +338,9 @@ function dependency(bytes: Buffer, at: number): number {
 
 /** The length of the padding at the end of a payload, which stands in its first byte. */
 function paddingBytes(bytes: Buffer, start: number, end: number): number {
-  if (start === end) throw sizeError('a padded frame', 0)
+  if (start === end) throw sizeError('padded frame', 0)
   const padding = bytes[start] ?? 0
-  if (start + 1 + padding > end) throw protocolError('padding longer than its frame')
+  if (start + 1 + padding > end) throw protocolError('padding exceeds the frame length')
   return padding
 }
 
@@ -357,7 +357,10 @@ function expectLength(length: number, expected: number, frame: string): void {
 }
 
 function sizeError(frame: string, length: number): ConnectionError {
-  return new ConnectionError(errorCodes.frameSizeError, `${frame} of ${length} bytes`)
+  return new ConnectionError(
+    errorCodes.frameSizeError,
+    `invalid length for ${frame}: ${length} bytes`,
+  )
 }
 
 function protocolError(message: string): ConnectionError {
@@ -397,7 +400,7 @@ class RateLimits {
       this.#buckets.set(action, bucket)
     }
     if (bucket.take()) return
-    throw new ConnectionError(errorCodes.enhanceYourCalm, `too many: ${action}`)
+    throw new ConnectionError(errorCodes.enhanceYourCalm, `too many ${action} frames`)
   }
 }
 

@@ -156,13 +156,14 @@ export class RequestHeaders {
     for (; at < list.length; at++) {
       const field = list[at]
       if (field === undefined || !field.name.startsWith(':')) break
-      if (!requestPseudoFields.has(field.name)) return `unknown pseudo field ${excerpt(field.name)}`
-      if (pseudo.has(field.name)) return `${field.name} twice`
-      if (hasForbiddenByte(field.value)) return `a forbidden byte in ${field.name}`
+      if (!requestPseudoFields.has(field.name))
+        return `unknown pseudo-header ${excerpt(field.name)}`
+      if (pseudo.has(field.name)) return `duplicate ${field.name}`
+      if (hasForbiddenByte(field.value)) return `invalid character in ${field.name}`
       pseudo.set(field.name, field.value)
     }
     for (const name of [':method', ':scheme', ':path']) {
-      if (!pseudo.get(name)) return `no ${name}`
+      if (!pseudo.get(name)) return `missing ${name}`
     }
     const fields = list.slice(at)
     const mistake = findMistake(fields)
@@ -170,7 +171,7 @@ export class RequestHeaders {
     const headers = new RequestHeaders(pseudo, fields)
     const { contentLength } = headers
     const isLength = contentLength === undefined || Number.isSafeInteger(contentLength)
-    return isLength ? headers : 'content-length is not a length'
+    return isLength ? headers : 'invalid content-length'
   }
 }
 
@@ -193,12 +194,12 @@ const connectionFields: ReadonlySet<string> = new Set([
 /** Why a list of header fields or trailers, without pseudo-header fields, is malformed; undefined: it is not. */
 export function findMistake(fields: readonly HeaderField[]): string | undefined {
   for (const { name, value } of fields) {
-    if (!isFieldName(name)) return `not a field name: ${quote(name)}`
-    if (hasForbiddenByte(value)) return `a forbidden byte in ${excerpt(name)}`
-    if (connectionFields.has(name)) return `${name} belongs to HTTP/1.1`
-    if (name === 'te' && value !== 'trailers') return `te: ${excerpt(value)}`
+    if (!isFieldName(name)) return `invalid header name ${quote(name)}`
+    if (hasForbiddenByte(value)) return `invalid character in ${excerpt(name)}`
+    if (connectionFields.has(name)) return `${name} is not allowed in HTTP/2`
+    if (name === 'te' && value !== 'trailers') return `invalid te: ${excerpt(value)}`
     if (name === 'content-length' && !/^\d+$/.test(value))
-      return `content-length: ${excerpt(value)}`
+      return `invalid content-length: ${excerpt(value)}`
   }
   return undefined
 }

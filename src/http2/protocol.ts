@@ -101,7 +101,7 @@ export class PeerSettings {
    */
   apply(bytes: Buffer, start: number, end: number): void {
     if ((end - start) % entryBytes !== 0) {
-      throw new ConnectionError(errorCodes.frameSizeError, 'SETTINGS of a wrong length')
+      throw new ConnectionError(errorCodes.frameSizeError, 'invalid SETTINGS length')
     }
     this.minHeaderTableBytes = this.headerTableBytes
     for (let at = start; at < end; at += entryBytes) {
@@ -158,5 +158,5 @@ export function encodeSettings(settings: OwnSettings): Buffer {
 }
 
 function outOfBounds(name: string, value: number, code: number = errorCodes.protocolError) {
-  return new ConnectionError(code, `SETTINGS_${name} of ${value}`)
+  return new ConnectionError(code, `invalid SETTINGS_${name}: ${value}`)
 }

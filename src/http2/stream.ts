@@ -168,7 +168,7 @@ export class ServerStream implements Http2Stream {
       ? this.#receivedBytes !== expectedBytes
       : this.#receivedBytes > expectedBytes
     if (!differs) return
-    throw new StreamError(this.id, errorCodes.protocolError, 'content-length does not agree')
+    throw new StreamError(this.id, errorCodes.protocolError, 'content-length mismatch')
   }
 
   reset(code: number): void {
@@ -200,7 +200,7 @@ export class ServerStream implements Http2Stream {
   /** @throws StreamError when the window becomes larger than the protocol allows */
   increaseSendWindow(bytes: number): void {
     if (this.sendWindowBytes + bytes > maxWindowBytes) {
-      throw new StreamError(this.id, errorCodes.flowControlError, 'the window is too large')
+      throw new StreamError(this.id, errorCodes.flowControlError, 'flow-control window overflow')
     }
     this.sendWindowBytes += bytes
   }

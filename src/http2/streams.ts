@@ -81,7 +81,7 @@ export class Streams implements StreamConnection {
   increaseSendWindow(streamId: number, bytes: number): void {
     if (streamId === 0) {
       if (this.sendWindowBytes + bytes > maxWindowBytes) {
-        throw new ConnectionError(errorCodes.flowControlError, 'the window is too large')
+        throw new ConnectionError(errorCodes.flowControlError, 'flow-control window overflow')
       }
       this.sendWindowBytes += bytes
     } else {
@@ -97,7 +97,7 @@ export class Streams implements StreamConnection {
   onPeerSettings(windowChangeBytes: number): void {
     for (const stream of this.table.all()) {
       if (stream.sendWindowBytes + windowChangeBytes > maxWindowBytes) {
-        throw new ConnectionError(errorCodes.flowControlError, 'a window grew too large')
+        throw new ConnectionError(errorCodes.flowControlError, 'flow-control window overflow')
       }
       stream.sendWindowBytes += windowChangeBytes
       this.#sendQueue.add(stream)
@@ -117,7 +117,7 @@ export class Streams implements StreamConnection {
     this.#unconsumedBytes += bytes
     const usedWindowBytes = stream.unconsumedBytes + stream.creditBytes
     if (usedWindowBytes > this.#options.settings.initialWindowBytes) {
-      throw new StreamError(stream.id, errorCodes.flowControlError, 'more than the window allows')
+      throw new StreamError(stream.id, errorCodes.flowControlError, 'flow-control window exceeded')
     }
     if (this.#unconsumedBytes > maxUnconsumedBytes) {
       throw new StreamError(stream.id, errorCodes.enhanceYourCalm, 'too many unfinished requests')
@@ -185,7 +185,7 @@ export class Streams implements StreamConnection {
     const isFirst = stream.pendingBytes === bytes
     this.#pendingBytes += isFirst ? bytes + pendingStreamBytes : bytes
     if (this.#pendingBytes > maxPendingBytes) {
-      const message = 'too many unread answers'
+      const message = 'too many unread responses'
       this.resetForError(new StreamError(stream.id, errorCodes.enhanceYourCalm, message))
       return
     }

@@ -45,7 +45,7 @@ export interface ClientConnectionOptions extends Address {
 const wasClosed = 'the connection was closed'
 /** A server that refuses the certificate of its client closes the connection without a word. */
 const wasClosedAfterHandshake =
-  'the other side closed the connection; if it refuses the certificate of this one, its log says why'
+  'the remote side closed the connection; if it rejected the local certificate, see its log for the reason'
 
 /** How many pings may be missed. One may be late because this process was busy. */
 const maxMissedPings = 2
@@ -160,7 +160,7 @@ export class ClientConnection {
   #onGoAway(code: number): void {
     const { onClosing } = this.#options
     if (onClosing === undefined || code !== constants.NGHTTP2_NO_ERROR) {
-      this.#lose('the peer closes the connection')
+      this.#lose('the peer is closing the connection')
     } else {
       onClosing()
     }
@@ -175,7 +175,7 @@ export class ClientConnection {
   #schedulePing(): Timer {
     return this.#options.clock.schedule(this.#options.pingIntervalMs, () => {
       if (this.#missedPings >= maxMissedPings) {
-        this.#lose('the peer does not answer pings')
+        this.#lose('the peer is not responding to pings')
         return
       }
       if (!this.#session.connecting && this.#openCalls > 0) this.#ping()

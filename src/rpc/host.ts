@@ -245,7 +245,7 @@ export class RouteTable {
   }: Pick<HostOptions, 'routes' | 'interceptors' | 'timesCalls'>) {
     for (const route of routes) {
       const { path } = route.method
-      invariant(!this.#routes.has(path), `two routes for ${path}`)
+      invariant(!this.#routes.has(path), `duplicate route for ${path}`)
       this.#routes.set(path, {
         ...route,
         interceptors: interceptors.flatMap((interceptor) => interceptor(route.method) ?? []),

@@ -13,7 +13,7 @@ export function socketPathProblem(path: string, platform: NodeJS.Platform): stri
   // The operating system would truncate a longer path and create the socket somewhere else.
   const maxBytes = platform === 'linux' ? 107 : 103
   if (Buffer.byteLength(path) <= maxBytes) return undefined
-  return `the path of a socket has ${maxBytes} bytes at most`
+  return `socket path exceeds ${maxBytes} bytes`
 }
 
 export interface ListenerOptions {
@@ -131,13 +131,13 @@ function reason(error: NodeJS.ErrnoException): string {
     case 'EADDRINUSE':
       return 'the address is already in use'
     case 'EADDRNOTAVAIL':
-      return 'this machine does not have that address'
+      return 'the address is not available on this machine'
     case 'EACCES':
       return 'permission denied'
     case 'ENOTFOUND':
-      return 'the host name is not known'
+      return 'unknown host name'
     case 'ENOENT':
-      return 'its folder does not exist'
+      return 'the directory does not exist'
     default:
       return messageOf(error)
   }

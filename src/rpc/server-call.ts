@@ -96,7 +96,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   }
 
   get caller(): Caller {
-    invariant(this.#caller !== undefined, 'the host has an interceptor that says who calls')
+    invariant(this.#caller !== undefined, 'an interceptor has identified the caller')
     return this.#caller
   }
 
@@ -450,7 +450,7 @@ class RequestStream<T> implements AsyncIterable<T>, AsyncIterator<T, undefined> 
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    invariant(this.#pendingRead === undefined, 'the requests of a stream are read one by one')
+    invariant(this.#pendingRead === undefined, 'stream requests are read one at a time')
     if (this.#state === 'failed') return Promise.reject(this.#failure)
     if (this.#state === 'ended') return Promise.resolve(done)
     return new Promise((resolve, reject) => {

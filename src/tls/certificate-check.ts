@@ -24,7 +24,7 @@ export function problemOf(
     }
   }
   if (allowedHosts?.some((host) => isFor(certificate, host)) === false) {
-    return 'is good for none of the allowed hosts'
+    return 'is not valid for any of the allowed hosts'
   }
   return undefined
 }

@@ -88,7 +88,7 @@ export class Credentials {
     try {
       this.#loaded = this.#load()
     } catch (error) {
-      this.#logger.warn('changed TLS files cannot be used; the earlier ones stay in use', {
+      this.#logger.warn('failed to reload TLS files; keeping the previous ones', {
         reason: messageOf(error),
       })
     }
@@ -111,7 +111,7 @@ export class Credentials {
         ? new Set<bigint>()
         : parsed(
             revocationList,
-            'is not a revocation list (CRL) as in RFC 5280',
+            'is not a valid certificate revocation list (RFC 5280)',
             this.#readRevocations,
           )
     const validUntilMs = identity && Date.parse(toCertificate(identity.cert).validTo)
@@ -120,14 +120,10 @@ export class Credentials {
 
   #readIdentity(certificate: CredentialFile, key: CredentialFile): { cert: Buffer; key: Buffer } {
     const cert = readFile(certificate)
-    const shown = parsed(certificate, 'is not a certificate in PEM form', toCertificate)
-    const privateKey = parsed(
-      key,
-      'is not a private key in PEM form without a passphrase',
-      createPrivateKey,
-    )
+    const shown = parsed(certificate, 'is not a PEM certificate', toCertificate)
+    const privateKey = parsed(key, 'is not an unencrypted PEM private key', createPrivateKey)
     if (!shown.checkPrivateKey(privateKey)) {
-      throw unusable(key, `does not fit the certificate of ${certificate.setting}`)
+      throw unusable(key, `does not match the certificate in ${certificate.setting}`)
     }
     const fields = {
       file: certificate.path,
@@ -136,7 +132,7 @@ export class Credentials {
     }
     if (new Date(shown.validTo).getTime() < Date.now()) {
       this.#logger.warn('the TLS certificate has expired', fields)
-    } else this.#logger.info('read a TLS certificate', fields)
+    } else this.#logger.info('loaded TLS certificate', fields)
     return { cert, key: readFile(key) }
   }
 
@@ -175,7 +171,7 @@ async function revocationReader({ revocationList }: CredentialFiles): Promise<Re
 }
 
 function readAuthorities(file: CredentialFile): Buffer {
-  parsed(file, 'holds no certificate in PEM form', toCertificate)
+  parsed(file, 'contains no PEM certificate', toCertificate)
   return readFile(file)
 }
 

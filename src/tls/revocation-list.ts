@@ -19,7 +19,7 @@ export function readRevocationList(file: Buffer): ReadonlySet<bigint> {
       CertificateList,
     ).tbsCertList
     // RFC 5280 requires it, and the library finds no certificates in a list without it.
-    if (nextUpdate === undefined) throw new Error('it has no time of its next update')
+    if (nextUpdate === undefined) throw new Error('missing nextUpdate field')
     for (const { userCertificate } of revokedCertificates) {
       const unsigned = BigInt(`0x${Buffer.from(userCertificate).toString('hex')}`)
       // DER integers are signed, but some tools omit the leading zero of a positive one. Revoke both readings.

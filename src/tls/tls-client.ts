@@ -34,9 +34,7 @@ export function connectionOptions(
       const error = checkServerIdentity(host, shown)
       if (error !== undefined) return error
       const problem = problemOf(new X509Certificate(shown.raw), check, revokedSerialNumbers)
-      return problem === undefined
-        ? undefined
-        : new Error(`the certificate of the other side ${problem}`)
+      return problem === undefined ? undefined : new Error(`the remote certificate ${problem}`)
     },
   }
 }

@@ -67,7 +67,10 @@ export class TlsServer {
       this.#pending.delete(client)
       // Who connects and sends nothing only looks whether somebody listens.
       if (socket.bytesRead === 0) return
-      this.#warn(client, 'the client left during the handshake; does it trust the certificate?')
+      this.#warn(
+        client,
+        'the client disconnected during the handshake; it may not trust the server certificate',
+      )
     })
     const loaded = this.#options.credentials.current
     if (loaded !== this.#loaded) {
@@ -128,7 +131,7 @@ export class TlsServer {
     if (socket.alpnProtocol !== 'h2' && !alsoHttp1) return 'the client does not offer HTTP/2 (ALPN)'
     if (!clients.isRequired) return undefined
     const certificate = socket.getPeerX509Certificate()
-    if (certificate === undefined) return 'the client shows no certificate'
+    if (certificate === undefined) return 'the client sent no certificate'
     const problem = socket.authorized
       ? problemOf(certificate, clients, this.#loaded.revokedSerialNumbers)
       : certificateProblem(String(socket.authorizationError))
@@ -137,7 +140,7 @@ export class TlsServer {
 
   #warn(client: string, reason: string, socket?: TLSSocket): void {
     const certificate = socket?.getPeerX509Certificate()
-    this.#options.warnings.warn(`refused a TLS connection: ${reason}`, {
+    this.#options.warnings.warn(`rejected TLS connection: ${reason}`, {
       client,
       ...(certificate && {
         certificate: subjectText(certificate),

@@ -31,7 +31,7 @@ export class Reader {
   /** Returns the field number times eight plus the wire type. */
   tag(): number {
     const low = this.varint()
-    if (this.high !== 0 || (low >= 0 && low < 8)) throw malformed('impossible field number')
+    if (this.high !== 0 || (low >= 0 && low < 8)) throw malformed('invalid field number')
     return low >>> 0
   }
 
@@ -54,7 +54,7 @@ export class Reader {
    * encoder writes that, so it is refused.
    */
   once(earlier: unknown): void {
-    if (earlier !== undefined) throw malformed('a message twice in a field for one')
+    if (earlier !== undefined) throw malformed('duplicate non-repeated message field')
   }
 
   /** A view, not a copy. */
@@ -87,7 +87,7 @@ export class Reader {
     if (end === start) return ''
     const text = this.buffer.toString('utf8', start, end)
     if (text.includes(replacementCharacter) && !sameBytes(text, this.buffer, start, end)) {
-      throw malformed('text is not UTF-8')
+      throw malformed('string is not valid UTF-8')
     }
     return text
   }
@@ -152,7 +152,7 @@ export class Reader {
         this.advance(4)
         return
       default:
-        throw malformed('impossible wire type')
+        throw malformed('invalid wire type')
     }
   }
 
@@ -164,19 +164,19 @@ export class Reader {
   }
 
   private advance(size: number): void {
-    if (size > this.limit - this.position) throw malformed('cut short')
+    if (size > this.limit - this.position) throw malformed('truncated')
     this.position += size
   }
 
   /** Reads a length, and returns the position at which that many bytes end. */
   private length(): number {
     const size = this.varint() >>> 0
-    if (this.high !== 0 || size > this.limit - this.position) throw malformed('cut short')
+    if (this.high !== 0 || size > this.limit - this.position) throw malformed('truncated')
     return this.position + size
   }
 
   private byte(): number {
-    if (this.position >= this.limit) throw malformed('cut short')
+    if (this.position >= this.limit) throw malformed('truncated')
     return this.buffer[this.position++] as number
   }
 
@@ -200,7 +200,7 @@ export class Reader {
     let high = (byte & 127) >>> 4
     for (let shift = 3; byte >= 128; shift += 7) {
       byte = this.byte()
-      if (shift === 31 && byte > 1) throw malformed('number of more than 64 bits')
+      if (shift === 31 && byte > 1) throw malformed('varint exceeds 64 bits')
       high |= (byte & 127) << shift
     }
     this.high = high

@@ -44,7 +44,7 @@ test('a lost connection returns its bytes to the budget', async () => {
   const { socket, text } = openBody(budget)
   await waitFor('the body is held', () => budget.usedBytes > 0)
   socket.destroy()
-  await expect(text).rejects.toThrow(/client is gone/)
+  await expect(text).rejects.toThrow(/client disconnected/)
   expect(budget.usedBytes).toBe(0)
 })
 

@@ -288,7 +288,7 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, b)
   })
 
-  test('is replaced when the peer does not answer pings', async () => {
+  test('is replaced when the peer is not responding to pings', async () => {
     await using a = await TestPeer.start({ id: 1n, limits: { pingIntervalMs: 50 } })
     await using b = await TestPeer.start({ id: 2n })
     await using proxy = await FaultyProxy.to(b.port)
@@ -297,7 +297,9 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, b)
     proxy.freeze()
     await waitFor('there is another', () => proxy.connections === 2)
-    expect(a.warnings('cannot reach')[0]?.fields?.reason).toBe('the peer does not answer pings')
+    expect(a.warnings('cannot reach')[0]?.fields?.reason).toBe(
+      'the peer is not responding to pings',
+    )
     await waitUntilConnected(a, b)
   })
 

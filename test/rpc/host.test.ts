@@ -84,7 +84,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       running = await serve(kind, [ask])
       await expect(running.host.bind('203.0.113.7', 0)).rejects.toMatchObject({
         code: 'address-unusable',
-        message: 'cannot listen on 203.0.113.7:0: this machine does not have that address',
+        message: 'cannot listen on 203.0.113.7:0: the address is not available on this machine',
       })
     })
 
@@ -97,7 +97,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
 
     test('two routes for one method are refused', () => {
-      expect(() => makeHost(kind, [ask, ask])).toThrow('two routes for /test.Text/Ask')
+      expect(() => makeHost(kind, [ask, ask])).toThrow('duplicate route for /test.Text/Ask')
     })
   })
 

@@ -86,9 +86,7 @@ test('the socket of a killed member is replaced, that of a running one and other
 
 test('a socket whose path the system would cut off is refused', async () => {
   const path = join(folder.path, 'x'.repeat(108))
-  await expect(start(`unix://${path}`)).rejects.toThrow(
-    /the path of a socket has \d+ bytes at most/,
-  )
+  await expect(start(`unix://${path}`)).rejects.toThrow(/socket path exceeds \d+ bytes/)
 })
 
 test.each(['0.0.0.0', '[::]'])(

@@ -60,7 +60,7 @@ async function serve(...flags: readonly string[]): Promise<Served> {
 }
 
 function refusals(lines: readonly Line[]): Line[] {
-  return lines.filter(({ message }) => message.startsWith('refused a TLS connection: '))
+  return lines.filter(({ message }) => message.startsWith('rejected TLS connection: '))
 }
 
 test('clients speak TLS at an https URL, and need no certificate for that', async () => {
@@ -90,7 +90,7 @@ describe('with --client-cert-auth', () => {
   })
 
   test.each<readonly [string, Identity | undefined, string]>([
-    ['none', undefined, 'the client shows no certificate'],
+    ['none', undefined, 'the client sent no certificate'],
     [
       'an expired one',
       authority.issue({ commonName: 'expired', notAfter: daysFromNow(-0.5) }),
@@ -99,23 +99,23 @@ describe('with --client-cert-auth', () => {
     [
       'one that is not valid yet',
       authority.issue({ commonName: 'early', notBefore: daysFromNow(0.5) }),
-      "the client's certificate is not valid yet; do the clocks agree?",
+      "the client's certificate is not valid yet; check for clock skew",
     ],
     [
       'one that it has signed itself',
       selfSigned({ commonName: 'self' }),
-      "the client's certificate is signed by itself, and not among those that are trusted",
+      "the client's certificate is self-signed and not trusted",
     ],
     [
       'one of another authority',
       new Authority('stranger').issue({ commonName: 'strange' }),
-      "the client's certificate is signed by an authority that is not trusted",
+      "the client's certificate is signed by an untrusted CA",
     ],
     ['a revoked one', revoked, "the client's certificate has been revoked"],
     [
       'one for another host',
       authority.issue({ commonName: 'elsewhere', hosts: ['elsewhere.example'] }),
-      "the client's certificate is good for none of the allowed hosts",
+      "the client's certificate is not valid for any of the allowed hosts",
     ],
   ])('a client that shows %s is refused, and the log says why', async (_, identity, reason) => {
     expect(await server.connect(identity)).toBe('closed')
@@ -137,14 +137,14 @@ test.each([
   socket.resume().write(text)
   await closed
   expect(refusals(server.lines).map(({ message }) => message)).toEqual([
-    'refused a TLS connection: the other side speaks plain text, not TLS; its URL has to begin with https://',
+    'rejected TLS connection: the remote side is not using TLS; its URL must start with https://',
   ])
 })
 
 test('a client that speaks TLS at an http URL is refused, and our own host says so', async () => {
   await using server = await serve('--listen-client-urls', 'http://127.0.0.1:0')
   expect(await server.connect()).toBe('closed')
-  const refusal = 'refused a connection: the client speaks TLS to a port for plain text'
+  const refusal = 'refused a connection: the client sent a TLS handshake to a plaintext port'
   const logged = server.lines.some(({ message }) => message === refusal)
   expect(logged).toBe(testHost === 'own')
 })
@@ -176,8 +176,8 @@ test('changed files count for the next connection, and break none', async () => 
   expect(await connectTls(server.port, { ...alice, ca: stranger.identity.cert })).toBe('served')
   expect(server.lines).toContainEqual({
     level: 'warn',
-    message: 'changed TLS files cannot be used; the earlier ones stay in use',
-    fields: { reason: `--key-file ${keyFile}: does not fit the certificate of --cert-file` },
+    message: 'failed to reload TLS files; keeping the previous ones',
+    fields: { reason: `--key-file ${keyFile}: does not match the certificate in --cert-file` },
   })
 
   write(authority.issue())
@@ -215,7 +215,7 @@ test('a program that embeds a server, and the small client, speak TLS too', asyn
   expect(await server.client.get('greeting')).toBe('hello')
   await using distrustful = connect(server.endpoints)
   await expect(distrustful.get('greeting')).rejects.toThrow(
-    'the certificate of the other side is signed by an authority that is not trusted',
+    'the remote certificate is signed by an untrusted CA',
   )
 })
 
@@ -256,18 +256,18 @@ describe('a file that cannot be used ends the start with a line that names it', 
     [
       'a key in place of the certificate',
       () => ['--cert-file', file('server.key'), '--key-file', file('server.key')],
-      () => `--cert-file ${file('server.key')}: is not a certificate in PEM form`,
+      () => `--cert-file ${file('server.key')}: is not a PEM certificate`,
     ],
     [
       'the key of another certificate',
       () => ['--cert-file', file('server.crt'), '--key-file', file('root.key')],
-      () => `--key-file ${file('root.key')}: does not fit the certificate of --cert-file`,
+      () => `--key-file ${file('root.key')}: does not match the certificate in --cert-file`,
     ],
     [
       'no revocation list',
       () => [...serverFlags, ...clientFlags, '--client-crl-file', file('server.crt')],
       () =>
-        `--client-crl-file ${file('server.crt')}: is not a revocation list (CRL) as in RFC 5280`,
+        `--client-crl-file ${file('server.crt')}: is not a valid certificate revocation list (RFC 5280)`,
     ],
   ])('%s', async (_, flags, message) => {
     await expect(serve(...flags())).rejects.toMatchObject({

@@ -60,20 +60,16 @@ function secure(options: TlsOptions): Server {
   return createServer({ ALPNProtocols: ['h2'], ...options }, (socket) => socket.destroy())
 }
 
-const ofServer = 'the certificate of the other side'
+const ofServer = 'the remote certificate'
 
 test.each<readonly [string, TlsOptions, string]>([
   ['has expired', authority.issue({ notAfter: daysFromNow(-0.5) }), `${ofServer} has expired`],
   [
     'is for another host',
     authority.issue({ hosts: ['elsewhere.example'] }),
-    `${ofServer} does not name this host`,
+    `${ofServer} is not valid for this host`,
   ],
-  [
-    'is signed by itself',
-    selfSigned(),
-    `${ofServer} is signed by itself, and not among those that are trusted`,
-  ],
+  ['is self-signed', selfSigned(), `${ofServer} is self-signed and not trusted`],
   ['is revoked', revoked, `${ofServer} has been revoked`],
   [
     'has another name than is allowed',
@@ -92,12 +88,12 @@ test('a server that speaks plain text is named as such', async () => {
       .end('HTTP/1.1 400\r\n'),
   )
   expect(await failure(plain)).toBe(
-    'the other side speaks plain text, not TLS; its URL has to begin with https://',
+    'the remote side is not using TLS; its URL must start with https://',
   )
 })
 
 test('a server that refuses this side closes, and the reason says where to look', async () => {
   expect(await failure(secure(authority.issue()))).toBe(
-    'the other side closed the connection; if it refuses the certificate of this one, its log says why',
+    'the remote side closed the connection; if it rejected the local certificate, see its log for the reason',
   )
 })

@@ -54,7 +54,7 @@ test('a client that stops in the middle of its handshake is disconnected', async
   const socket = connect(port, '127.0.0.1')
   socket.resume().write(Buffer.from('1603010200', 'hex'))
   await once(socket, 'close')
-  expect(warnings()).toEqual(['refused a TLS connection: the handshake took too long'])
+  expect(warnings()).toEqual(['rejected TLS connection: the handshake timed out'])
   expect(await connectTls(port, { ca: identity.cert })).toBe('served')
 })
 
@@ -63,7 +63,7 @@ test('a client that does not trust the certificate is told of in the log', async
   await expect
     .poll(warnings)
     .toEqual([
-      'refused a TLS connection: the client left during the handshake; does it trust the certificate?',
+      'rejected TLS connection: the client disconnected during the handshake; it may not trust the server certificate',
     ])
 })
 

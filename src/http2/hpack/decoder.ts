@@ -69,7 +69,7 @@ export class HpackDecoder {
 
   #readSizeUpdate(reader: BlockReader): void {
     const bytes = reader.integer(sizeUpdateMask)
-    if (bytes > this.#maxTableBytes) throw new HpackError('table size above the limit')
+    if (bytes > this.#maxTableBytes) throw new HpackError('table size exceeds the limit')
     this.#table.resize(bytes)
   }
 
@@ -81,7 +81,7 @@ export class HpackDecoder {
       this.#table.insert(field)
       return field
     }
-    if (isSizeUpdate(first)) throw new HpackError('table size update behind a field')
+    if (isSizeUpdate(first)) throw new HpackError('table size update after a field')
     return this.#readLiteral(reader, literalMask)
   }
 
@@ -96,7 +96,7 @@ export class HpackDecoder {
       index <= staticTable.length
         ? staticTable[index - 1]
         : this.#table.at(index - staticTable.length - 1)
-    if (entry === undefined) throw new HpackError('index of no table entry')
+    if (entry === undefined) throw new HpackError('invalid table index')
     return entry
   }
 }
@@ -168,5 +168,5 @@ export class BlockReader {
 }
 
 function truncated(): HpackError {
-  return new HpackError('header block is cut short')
+  return new HpackError('truncated header block')
 }

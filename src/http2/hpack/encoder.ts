@@ -107,7 +107,7 @@ function maxBlockBytes(fields: readonly OutgoingField[]): number {
   let bytes = maxSizeUpdates * maxIntegerBytes
   for (const { name, value } of fields) {
     if (hasWideCharacter.test(name) || hasWideCharacter.test(value)) {
-      throw new HpackError('a character of a header field is not a byte')
+      throw new HpackError('header field contains a non-Latin-1 character')
     }
     bytes += name.length + value.length + maxIntegersPerField * maxIntegerBytes
   }

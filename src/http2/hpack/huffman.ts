@@ -115,7 +115,7 @@ export class HuffmanDecoder {
     }
     if ((allSteps & endOfStringFlag) !== 0)
       throw new HpackError('end-of-string symbol inside a string')
-    if (mayEnd[state] !== 1) throw new HpackError('wrong padding of a Huffman string')
+    if (mayEnd[state] !== 1) throw new HpackError('invalid Huffman padding')
     return text === '' ? latin1Slice(chars, 0, length) : text + latin1Slice(chars, 0, length)
   }
 }

@@ -196,7 +196,7 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'headers.grpc-metadata-content-type: "application/grpc" expected, nothing came',
       'json.header: {"cluster_id":"<cluster>","member_id":"<member>","revision":"1","raft_term":"<term>"} expected, nothing came',
       'json.code: nothing expected, 7 came',
-      'json.message: nothing expected, "scripts of http://example.org may not use this server; --cors http://example.org lets them" came',
+      'json.message: nothing expected, "requests from origin http://example.org are not allowed; use --cors http://example.org to allow them" came',
     ],
     reason: otherSites,
   },

@@ -107,7 +107,7 @@ describe('the dynamic table', () => {
     })
     const oldest = 62 + Math.floor(4096 / 40) - 1
     expect(decoder.decode(Buffer.from([0xff, oldest - 127])).fields).toEqual(fields('name: 0198'))
-    expect(() => decoder.decode(Buffer.from([0xff, oldest - 126]))).toThrow('index of no')
+    expect(() => decoder.decode(Buffer.from([0xff, oldest - 126]))).toThrow('invalid table index')
   })
 })
 
@@ -134,10 +134,10 @@ describe('a table size update', () => {
     const oldest = (count: number) => Buffer.from([0xff, ...base128(61 + count - 127)])
     decoder.decode(fillings)
     expect(decoder.decode(oldest(102)).fields).toHaveLength(1)
-    expect(() => decoder.decode(oldest(103))).toThrow('index of no')
+    expect(() => decoder.decode(oldest(103))).toThrow('invalid table index')
     decoder.decode(Buffer.concat([hex('3fe13f'), fillings]))
     expect(decoder.decode(oldest(204)).fields).toHaveLength(1)
-    expect(() => decoder.decode(oldest(205))).toThrow('index of no')
+    expect(() => decoder.decode(oldest(205))).toThrow('invalid table index')
   })
 })
 
@@ -203,7 +203,7 @@ describe('the limit of a header list', () => {
 
   test('does not hide a mistake in the rest of the block', () => {
     const decoder = newDecoder({ maxListBytes: 0 })
-    expect(() => decoder.decode(hex('82 80'))).toThrow('index of no')
+    expect(() => decoder.decode(hex('82 80'))).toThrow('invalid table index')
   })
 })
 
@@ -231,30 +231,30 @@ function base128(value: number): number[] {
 }
 
 const malformed = [
-  { what: 'index 0', block: '80', message: 'index of no table entry' },
-  { what: 'an index behind an empty table', block: 'be', message: 'index of no table entry' },
-  { what: 'an index far behind everything', block: 'ff8001', message: 'index of no table entry' },
-  { what: 'a name of no entry, to index', block: '7e 00', message: 'index of no table entry' },
-  { what: 'a name of no entry', block: '0f 2f 00', message: 'index of no table entry' },
-  { what: 'a size update behind a field', block: '82 20', message: 'update behind a field' },
-  { what: 'a size above the limit', block: '3fe21f', message: 'table size above the limit' },
-  { what: 'an integer that ends early', block: 'ff', message: 'cut short' },
-  { what: 'an integer that never ends', block: 'ff80', message: 'cut short' },
-  { what: 'a literal without name', block: '40', message: 'cut short' },
-  { what: 'a literal without value', block: '40 01 61', message: 'cut short' },
-  { what: 'a name longer than the block', block: '40 03 6161', message: 'cut short' },
-  { what: 'a value longer than the block', block: '04 02 61', message: 'cut short' },
-  { what: 'a length far beyond the block', block: '04 7f ffffff7f 61', message: 'cut short' },
+  { what: 'index 0', block: '80', message: 'invalid table index' },
+  { what: 'an index behind an empty table', block: 'be', message: 'invalid table index' },
+  { what: 'an index far behind everything', block: 'ff8001', message: 'invalid table index' },
+  { what: 'a name of no entry, to index', block: '7e 00', message: 'invalid table index' },
+  { what: 'a name of no entry', block: '0f 2f 00', message: 'invalid table index' },
+  { what: 'a size update behind a field', block: '82 20', message: 'update after a field' },
+  { what: 'a size above the limit', block: '3fe21f', message: 'table size exceeds the limit' },
+  { what: 'an integer that ends early', block: 'ff', message: 'truncated' },
+  { what: 'an integer that never ends', block: 'ff80', message: 'truncated' },
+  { what: 'a literal without name', block: '40', message: 'truncated' },
+  { what: 'a literal without value', block: '40 01 61', message: 'truncated' },
+  { what: 'a name longer than the block', block: '40 03 6161', message: 'truncated' },
+  { what: 'a value longer than the block', block: '04 02 61', message: 'truncated' },
+  { what: 'a length far beyond the block', block: '04 7f ffffff7f 61', message: 'truncated' },
   { what: 'an integer of 33 bits', block: 'ff 81ffffff0f', message: 'integer too large' },
   { what: 'an integer of 35 bits', block: 'ff ffffffff7f', message: 'integer too large' },
   { what: 'six bytes of continuation', block: 'ff 808080808000', message: 'integer too long' },
   { what: 'the end-of-string symbol', block: '04 84 ffffffff', message: 'end-of-string' },
   { what: 'it behind other symbols', block: '04 85 1fffffffff', message: 'end-of-string' },
-  { what: 'padding of zeros', block: '04 81 18', message: 'wrong padding' },
-  { what: 'padding with one zero', block: '04 81 1e', message: 'wrong padding' },
-  { what: 'padding of eight bits', block: '04 82 1fff', message: 'wrong padding' },
-  { what: 'nothing but a byte of padding', block: '04 81 ff', message: 'wrong padding' },
-  { what: 'a code that is cut off', block: '04 82 ffc0', message: 'wrong padding' },
+  { what: 'padding of zeros', block: '04 81 18', message: 'invalid Huffman padding' },
+  { what: 'padding with one zero', block: '04 81 1e', message: 'invalid Huffman padding' },
+  { what: 'padding of eight bits', block: '04 82 1fff', message: 'invalid Huffman padding' },
+  { what: 'nothing but a byte of padding', block: '04 81 ff', message: 'invalid Huffman padding' },
+  { what: 'a code that is cut off', block: '04 82 ffc0', message: 'invalid Huffman padding' },
 ]
 
 describe('a malformed block', () => {
@@ -265,7 +265,7 @@ describe('a malformed block', () => {
   })
 
   test('is not a block with an integer of five further bytes', () => {
-    expect(() => newDecoder().decode(hex('ff 80ffffff0f'))).toThrow('index of no table entry')
+    expect(() => newDecoder().decode(hex('ff 80ffffff0f'))).toThrow('invalid table index')
     expect(newDecoder().decode(hex('3f e19f808000')).fields).toEqual([])
   })
 })
