@@ -53,7 +53,7 @@ export function checkRoles({ users, roles = {} }: AuthOptions): void {
     const unknown = given.find((role) => role !== root && !Object.hasOwn(roles, role))
     if (unknown === undefined) continue
     throw configurationError(
-      `auth.users.${excerpt(name)}: there is no role ${quote(unknown)} in auth.roles`,
+      `auth.users.${excerpt(name)}: role ${quote(unknown)} is not defined in auth.roles`,
     )
   }
 }

@@ -97,13 +97,13 @@ export class Bootstrap {
       throw this.#error('data-directory-unusable', `${peer}: ${incompatiblePeer}`)
     }
     if (conflict.answer !== 'remembers') {
-      const problem = `${peer} has not said in time whether ${member} has already been bootstrapped; try again`
+      const problem = `timed out asking ${peer} whether ${member} has already been bootstrapped; try again`
       throw this.#error('data-directory-unusable', problem)
     }
     const problem =
-      `${member} has already been bootstrapped, as ${peer} remembers; ` +
-      'without its data it could break the promises it has made; ' +
-      'start it with --replace and its name to take its own place'
+      `${member} has already been bootstrapped, according to ${peer}; ` +
+      'restarting it without its data could lose committed writes; ' +
+      'start it with --replace and its name to rejoin as a new member'
     throw this.#error('data-lost', problem)
   }
 
@@ -118,7 +118,7 @@ export class Bootstrap {
     if (directory !== undefined && !isSameMember(directory.identity, this.identity)) {
       await directory.close()
       throw directoryError(
-        `${this.#options?.dataDirectory}: another member has just been made here`,
+        `${this.#options?.dataDirectory}: was just initialized by another member`,
       )
     }
     if (
@@ -126,12 +126,12 @@ export class Bootstrap {
       !isSameMember(this.identity, this.#configured.identity)
     ) {
       logger.warn(
-        '--initial-cluster has no effect: there is data, and it says who founded the cluster',
+        '--initial-cluster has no effect: the data directory already records the initial members',
       )
     }
     if (directory?.hasFragileLock) {
       logger.warn(
-        'the data directory has only a POSIX record lock here; do not copy it or open it again from this process',
+        'the data directory is protected only by a POSIX record lock; do not copy or reopen it from this process',
       )
     }
     return directory
@@ -159,7 +159,7 @@ export function configuredIdentity(configuration: MemberConfiguration): Configur
     },
     source:
       configuration.identityGiven && configuration.initialClusterState === 'new'
-        ? '--initial-advertise-peer-urls and --initial-cluster-token make'
+        ? '--initial-advertise-peer-urls and --initial-cluster-token specify'
         : undefined,
   }
 }

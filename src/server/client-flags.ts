@@ -82,7 +82,9 @@ export class ClientFlags {
 export function stopSignal(process: CommandProcess): AbortSignal {
   const stop = new AbortController()
   for (const [name] of stopSignals()) {
-    process.on(name, () => stop.abort(new MetastoreError('request-canceled', `${name}: ended`)))
+    process.on(name, () =>
+      stop.abort(new MetastoreError('request-canceled', `interrupted by ${name}`)),
+    )
   }
   return stop.signal
 }

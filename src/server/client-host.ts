@@ -180,7 +180,7 @@ async function makeHost(
     maxConcurrentStreams,
     timesCalls,
     onInternalError: (error: unknown) =>
-      logger.error('an internal error ended a connection', { error }),
+      logger.error('closed a client connection after an internal error', { error }),
   }
   if (grpcServer === 'grpc-js') {
     const { GrpcJsHost } = await import('../rpc/grpc-js-host.js')
@@ -188,6 +188,6 @@ async function makeHost(
   }
   const warnings = new RateLimitedLogger(logger, systemClock)
   const onWrongProtocol = (client: string, reason: string) =>
-    warnings.warn(`refused a connection: ${reason}`, { client })
+    warnings.warn(`rejected a connection: ${reason}`, { client })
   return new Http2Host({ ...options, clock: systemClock, onWrongProtocol })
 }

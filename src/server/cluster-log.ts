@@ -15,9 +15,9 @@ export class ClusterLog {
 
   alarms(alarms: readonly AlarmMember[], forbidWrites: boolean): void {
     const fields = { alarms: alarms.map(alarmText) }
-    if (alarms.length === 0) this.#logger.info('the last alarm has ended')
-    else if (forbidWrites) this.#logger.warn('alarms stand, which forbid writes', fields)
-    else this.#logger.warn('members with damaged data are stopped; writes go on', fields)
+    if (alarms.length === 0) this.#logger.info('all alarms cleared')
+    else if (forbidWrites) this.#logger.warn('alarms are active; writes are rejected', fields)
+    else this.#logger.warn('corrupt members are stopped; writes are still accepted', fields)
   }
 
   /** Says how the members differ from those of the last call, so that changes within a snapshot are told too. */
@@ -37,7 +37,7 @@ export class ClusterLog {
   healed({ id, name }: MemberInfo, replaced: MemberInfo | undefined): void {
     const replacedId = replaced && toHexId(replaced.id)
     const fields = { memberId: toHexId(id), name, ...(replacedId && { replacedId }) }
-    this.#logger.info('a learner has caught up, and has a vote now', fields)
+    this.#logger.info('learner caught up and was promoted automatically', fields)
   }
 
   #added(member: MemberInfo, members: readonly MemberInfo[]): void {

@@ -130,7 +130,7 @@ export class CorruptionCheck {
     const { peerIds, logger } = this.#options
     if (closing.aborted || peerIds().length === 0) return
     await check(closing).catch((error: unknown) => {
-      if (!closing.aborted) logger.warn('cannot compare the members', { error })
+      if (!closing.aborted) logger.warn('corruption check failed to complete', { error })
     })
   }
 
@@ -151,7 +151,7 @@ export class CorruptionCheck {
     const verdict = judge(hashes)
     if (verdict.corrupt.length > 0 || verdict.isUndecided) {
       const members = [...hashes].map(([id, hash]) => `${toHexId(id)}: ${hash}`)
-      logger.error('the data of the members differs', { members })
+      logger.error('data hash mismatch between members', { members })
     }
     for (const id of verdict.corrupt) await store.stopCorruptMember(id)
     if (verdict.isUndecided) {
@@ -189,6 +189,6 @@ export class CorruptionCheck {
 
 /** What a member ends with when its data is not that of the others. */
 export function corruptError(memberId: bigint): MetastoreError {
-  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; delete it, and start the member with --replace and its name`
+  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; delete its data directory and start it with --replace and its name`
   return new MetastoreError('data-corrupt', message)
 }

@@ -164,7 +164,9 @@ function directorySpecs({
     return [{ ...data, holds: 'everything', folders: [...logFolders, ...levelFolders] }]
   }
   if (contains(dataDirectory, walDirectory) || contains(walDirectory, dataDirectory)) {
-    throw directoryError(`log directory ${walDirectory}: must lie apart from the data directory`)
+    throw directoryError(
+      `log directory ${walDirectory}: must not contain or be inside the data directory`,
+    )
   }
   return [
     { path: walDirectory, role: 'log directory', configured, holds: 'log', folders: logFolders },
@@ -177,7 +179,7 @@ async function inspectAll(specs: readonly DirectorySpec[]): Promise<MemberIdenti
   const [log, data] = specs
   if (log === undefined || data === undefined || second === undefined) return first
   if (first === undefined) {
-    throw directoryError(`${log.role} ${log.path}: the log of this member is not there`)
+    throw directoryError(`${log.role} ${log.path}: does not contain this member's write-ahead log`)
   }
   requireSameMember(data, second, first)
   return first
@@ -189,7 +191,7 @@ function requireSameMember(
   known: MemberIdentity | undefined,
 ): void {
   if (known === undefined || isSameMember(found, known)) return
-  throw directoryError(`${role} ${path}: belongs to another member than its log`)
+  throw directoryError(`${role} ${path}: belongs to a different member than the log directory`)
 }
 
 async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
@@ -238,7 +240,7 @@ async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | u
     if (typeof found === 'string') throw unusable(spec, found)
     await access(spec.path, constants.W_OK | constants.X_OK)
     const missing = spec.folders.find((folder) => !entries.includes(folder))
-    if (missing !== undefined) throw unusable(spec, `its folder "${missing}" is missing`)
+    if (missing !== undefined) throw unusable(spec, `subdirectory "${missing}" is missing`)
     return found
   })
 }
@@ -312,7 +314,10 @@ async function requireNoForeignFiles(
     if (namesInNewDirectory.includes(entry)) continue
     const isFolder = spec.folders.includes(entry)
     if (!isFolder || (await files.list(join(spec.path, entry))).length > 0) {
-      throw unusable(spec, `is not empty and holds no ${recordFileName}, so it is not metastore's`)
+      throw unusable(
+        spec,
+        `is not empty and has no ${recordFileName}, so it is not a metastore directory`,
+      )
     }
   }
 }
@@ -350,15 +355,15 @@ function reasonOf(error: unknown): string {
   switch (systemCodeOf(error)) {
     case 'ENOTDIR':
     case 'EEXIST':
-      return 'a file is in the way'
+      return 'a component of the path is not a directory'
     case 'EACCES':
     case 'EPERM':
       return 'permission denied: it must be readable and writable'
     case 'EROFS':
-      return 'it is on a read-only file system'
+      return 'read-only file system'
     case 'ENOSPC':
     case 'EDQUOT':
-      return 'no space is left on the disk'
+      return 'no space left on device'
     default:
       return `cannot be used: ${messageOf(error).split('\n')[0]}`
   }
@@ -453,12 +458,12 @@ function readRecord(
     return newerFormatProblem(recordFileName, 'memberRecord', version.output.formatVersion)
   }
   const parsed = v.safeParse(recordSchema, json)
-  if (!parsed.success) return `${recordFileName} is damaged`
+  if (!parsed.success) return `${recordFileName} is corrupt`
   const record = parsed.output
   if (record.holds !== holds) return contentProblem(record.holds, holds)
   const { identity } = configured
   if (record.engine !== identity.engine) {
-    return `holds data of the engine "${record.engine}", not "${identity.engine}" (--engine)`
+    return `was created with engine "${record.engine}", not "${identity.engine}" (--engine)`
   }
   const found = identityOf(record)
   // Who founded the cluster is settled once there is data, so its id may differ from the configured one. That of a member
@@ -492,11 +497,11 @@ function identityOf(record: MemberRecord): MemberIdentity {
 }
 
 function contentProblem(found: DirectoryContent, wanted: DirectoryContent): string {
-  if (found === 'log') return "holds a member's log alone (--wal-dir), not its data"
-  if (wanted === 'log') return "holds a member's data, not a log alone (--wal-dir)"
+  if (found === 'log') return "contains only a member's write-ahead log (--wal-dir), not its data"
+  if (wanted === 'log') return "is a member's data directory and cannot be used as --wal-dir"
   return found === 'data'
-    ? 'was made with a log in a place of its own; name it with --wal-dir'
-    : 'holds its log itself; --wal-dir cannot be given later'
+    ? 'was created with a separate log directory; specify it with --wal-dir'
+    : 'contains its own write-ahead log; --wal-dir cannot be added later'
 }
 
 function describe({ memberId, clusterId }: MemberIdentity): string {

@@ -39,7 +39,7 @@ export async function findCluster(
   const endMs = clock.nowMs() + timeoutMs
   while (true) {
     // All are told, or a member that is down could hide why the others refuse.
-    const problems = new Set(others.length === 0 ? ['--initial-cluster names no other member'] : [])
+    const problems = new Set(others.length === 0 ? ['--initial-cluster lists no other member'] : [])
     for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
       signal?.throwIfAborted()
       try {
@@ -48,7 +48,7 @@ export async function findCluster(
         if (cluster.joiningId !== 0n) return foundCluster(cluster, { name, engine })
         const flag = `--peer-urls=${ownUrls.join(',')}`
         problems.add(
-          `the cluster has no member with these URLs: etcdctl member add ${name} ${flag}`,
+          `the cluster has no member with these URLs; run: etcdctl member add ${name} ${flag}`,
         )
       } catch (error) {
         problems.add(messageOf(error))

@@ -93,7 +93,7 @@ export class Member {
       const { configuration, logger } = options
       const replacing = replacingItself(configuration, error)
       if (replacing === undefined) throw error
-      logger.warn('this member takes its own place again, with the data of the others', { error })
+      logger.warn('local data is lost or corrupt; rejoining as a new member', { error })
       return Member.#open({ ...options, configuration: replacing, discardsData: true })
     }
   }
@@ -113,7 +113,7 @@ export class Member {
       return new Member(data, host, cleanup)
     } catch (error) {
       await cleanup.close().catch((closeError: unknown) => {
-        options.logger.error('failed to close everything', { error: closeError })
+        options.logger.error('failed to shut down cleanly', { error: closeError })
       })
       throw fatalErrors.first ?? error
     }
@@ -185,8 +185,8 @@ async function openData(
   if (configuration.forceNewCluster) {
     logger.warn(
       hasData
-        ? 'all other members are removed from the cluster; start without --force-new-cluster from now on'
-        : '--force-new-cluster has no effect: there is no data',
+        ? 'removing all other members from the cluster; omit --force-new-cluster on the next start'
+        : '--force-new-cluster has no effect: the member has no data',
     )
   }
   const peers = await PeerHost.open({
@@ -268,15 +268,12 @@ async function serveClients(
     clientUrls: host.advertisedUrls,
   })
   if (!isReady || !(await clusterWait.untilDone(published))) {
-    logger.warn('timed out waiting for the cluster; clients are served without a leader')
+    logger.warn('timed out waiting for the cluster; serving clients without a leader')
   }
   const { quotaBytes, quotaUsedBytes } = store.storageStatus()
   if (quotaBytes > 0 && quotaUsedBytes >= quotaBytes) {
     const fields = { quotaBytes, quotaUsedBytes }
-    logger.warn(
-      'more is stored than the quota allows: writes are refused until there is room',
-      fields,
-    )
+    logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
   return host
 }
@@ -373,10 +370,10 @@ async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedS
     indexSaving: identity.engine === 'level' ? options.directory?.indexFolder : undefined,
     onRequiredVersion: (version) =>
       options.directory?.minVersion.raise(version).catch((error: unknown) => {
-        logger.warn('cannot write the min-version file', { error })
+        logger.warn('failed to write the min-version file', { error })
       }),
     ...clusterListeners(options),
-    onBackgroundError: (what, error) => logger.warn('a background task failed', { what, error }),
+    onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
   })
 }
 
@@ -399,10 +396,10 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
     onDropped: ({ from, type }, problem) => {
       if (problem === entriesLost) options.onFatal(entriesLostError(options.identity))
-      logger.warn('dropped a message that makes no sense', { from: toHexId(from), type, problem })
+      logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
     },
     onTornTail: ({ file, offset }) => {
-      logger.warn('cut off a write that a crash had left unfinished', { file, offset })
+      logger.warn('truncated a torn write at the end of the WAL', { file, offset })
     },
     ...(storage === undefined ? {} : { storage }),
   }
@@ -426,14 +423,14 @@ function clusterListeners(
 }
 
 function refuseAddition(error: unknown): never {
-  const message = `other members could not reach this one: ${messageOf(error)}; start it with --listen-peer-urls`
+  const message = `cannot listen for peers: ${messageOf(error)}; restart this member with --listen-peer-urls`
   throw new MetastoreError('address-unusable', message, { cause: error })
 }
 
 function leaderListener({ peers, work, logger }: MemberStoreOptions) {
   return (leaderId: bigint, term: number): void => {
     if (leaderId === 0n) {
-      logger.info('lost the leader', { term })
+      logger.info('lost leader', { term })
       return
     }
     work.leaderChanges++
@@ -450,7 +447,7 @@ async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngin
     onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
   })
   engine.onFailure((error) => {
-    logger.error('the engine can write no more', { error })
+    logger.error('storage engine write failed', { error })
     // On a full disk the member goes on with reads. What the engine could not write is still in the log.
     if (error.code !== 'no-space') onFatal(error)
   })

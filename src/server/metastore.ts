@@ -168,13 +168,13 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
   const parsed = v.safeParse(schema, options, { abortEarly: true })
   if (!parsed.success) {
     const [issue] = parsed.issues
-    const problem = issue.expected === 'never' ? 'is not an option' : issue.message
+    const problem = issue.expected === 'never' ? 'unknown option' : issue.message
     throw configurationError(`${v.getDotPath(issue) ?? 'options'}: ${problem}`)
   }
   const { dataDirectory, host = '127.0.0.1', port = 0 } = parsed.output
   const engine = options.engine ?? (dataDirectory === undefined ? 'memory' : 'level')
   if (engine === 'level' && dataDirectory === undefined) {
-    throw configurationError('engine: "level" needs a dataDirectory')
+    throw configurationError('engine: "level" requires a dataDirectory')
   }
   const { tls, auth } = options
   if (auth !== undefined) checkRoles(auth)
@@ -277,7 +277,8 @@ export class Metastore implements AsyncDisposable {
     processRef: ProcessRef,
   ) {
     // Plain JavaScript does not know that the constructor is private.
-    if (member === undefined) throw new TypeError('a server is made by await Metastore.create()')
+    if (member === undefined)
+      throw new TypeError('use await Metastore.create() instead of new Metastore()')
     this.name = name
     this.#member = member
     this.#seedData = seedData
@@ -336,7 +337,7 @@ export class Metastore implements AsyncDisposable {
       starting
         .then((member) => member.close())
         .catch((closeError: unknown) =>
-          logger.error('failed to close everything', { error: closeError }),
+          logger.error('failed to shut down cleanly', { error: closeError }),
         )
     }
     const { auth } = options
@@ -345,8 +346,7 @@ export class Metastore implements AsyncDisposable {
     const member = await starting
     const store = new CheckedStore(member.store, {
       maxRequestBytes: maxMessageBytes(configuration),
-      onSinkFailure: (error) =>
-        logger.error('a watch sink failed; its stream is closed', { error }),
+      onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
     })
     return new Metastore(configuration.name, member, store, seedData, processRef)
   }

@@ -9,23 +9,24 @@ import { printLine } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
-const usage = `Usage: metastore mirror --from <urls> [flags]
+export const usage = `Usage: metastore mirror --from <urls> [flags]
 
-Copies all keys of a running etcd or metastore to another one, and then every change, until a signal
-ends it. Revisions at the destination are its own, and keys come without their leases: they are
-deleted when the source deletes them.
+Copy all keys from a running etcd or metastore cluster to another one, then replicate changes until
+interrupted. The destination assigns its own revisions. Leases are not copied: a leased key is
+deleted when the source deletes it.
 
-  --from <urls>              where to copy from: members of one cluster
-  --to <urls>                where to copy to (default: 127.0.0.1:2379)
-  --prefix <text>            only the keys that begin with it (default: all)
-  --overwrite                replace keys that the destination has, and delete those that the source
-                             lacks; also to go on where an earlier mirror has ended
-  --max-txn-ops <number>     operations in one transaction of the destination (default: 128)
+  --from <urls>              Source endpoints, all in one cluster
+  --to <urls>                Destination endpoints (default: 127.0.0.1:2379)
+  --prefix <text>            Copy only keys with this prefix (default: all keys)
+  --overwrite                Overwrite existing keys and delete those missing from the source;
+                             also required to resume an earlier mirror
+  --max-txn-ops <number>     Maximum operations per destination transaction (default: 128)
 
-For each side, with to- in place of from- too:
-
-  --from-cacert, --from-cert, --from-key   authorities to trust, and the client's own certificate (PEM)
-  --from-user <name:password>              who calls, where there are users`
+Connection flags for the source (use --to-* for the destination):
+  --from-cacert <path>         CA certificates (PEM) for verifying the server
+  --from-cert, --from-key      Client certificate and private key (PEM)
+  --from-user <name:password>  Credentials, if authentication is enabled
+  --from-password <password>   Password, if --from-user has only a name`
 
 /** Runs `metastore mirror …` until a signal ends it. @throws MetastoreError whose message is for the user */
 export async function runMirrorCommand(
@@ -47,12 +48,12 @@ export async function runMirrorCommand(
     return
   }
   const [stray] = flags.operands
-  if (stray !== undefined) throw configurationError(`mirror: ${excerpt(stray)} has no meaning`)
+  if (stray !== undefined) throw configurationError(`mirror: unexpected argument ${excerpt(stray)}`)
   const from = flags.get('from')
-  if (from === undefined) throw configurationError('mirror: needs --from')
+  if (from === undefined) throw configurationError('mirror: --from is required')
   const maxOperations = Number(flags.get('max-txn-ops') ?? 128)
   if (!Number.isSafeInteger(maxOperations) || maxOperations < 1) {
-    throw configurationError('--max-txn-ops: must be a whole number from 1 on')
+    throw configurationError('--max-txn-ops: must be a positive integer')
   }
   const source = connectStore(from.split(','), flags.connectOptions('from-'))
   const to = (flags.get('to') ?? '127.0.0.1:2379').split(',')

@@ -56,7 +56,7 @@ export function openTopics(options: MemberTopicsOptions): Topics {
         onOutOfSpace: (error) =>
           logger
             .with({ caller: 'server/open-topics.ts' })
-            .error('the disk is full: the partitions here take no records until the next start', {
+            .error('disk full; partitions on this member reject records until it is restarted', {
               error,
             }),
         onFatal: (error) => options.onFatal(isError(error) ? error : new Error(messageOf(error))),

@@ -107,7 +107,7 @@ export class PeerHost {
       maxConcurrentStreams,
       clock: systemClock,
       onInternalError: (error) =>
-        logger.error('an internal error ended the connection of a peer', { error }),
+        logger.error('closed a peer connection after an internal error', { error }),
     })
     const bootstrapCheck = new BootstrapCheck({
       transport: network.transport(processGroupId),

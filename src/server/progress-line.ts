@@ -19,7 +19,7 @@ export class ProgressLine {
 
   showBytes(doneBytes: number, totalBytes: number): void {
     const percent = Math.floor((100 * doneBytes) / totalBytes)
-    this.show(`${percent} % of ${(totalBytes / 1024 ** 2).toFixed(1)} MiB`)
+    this.show(`${percent}% of ${(totalBytes / 1024 ** 2).toFixed(1)} MiB`)
   }
 
   clear(): void {

@@ -71,13 +71,13 @@ export function restoreDataDirectory(options: RestoreOptions): Promise<Restored>
 async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise<Restored> {
   const { configuration, path, raisedBy } = options
   const { dataDirectory, walDirectory } = configuration
-  if (dataDirectory === undefined) throw directoryError('--data-dir: there is none')
+  if (dataDirectory === undefined) throw directoryError('--data-dir is required')
   const configured = configuredIdentity(configuration)
   const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
   await DataDirectory.checkVersions({ dataDirectory, walDirectory, configured })
   for (const folder of folders) await files.remove(join(folder, buildingFolder))
   if ((await DataDirectory.inspect({ dataDirectory, walDirectory, configured })) !== undefined) {
-    throw directoryError(`data directory ${dataDirectory}: holds the data of a member already`)
+    throw directoryError(`data directory ${dataDirectory}: already contains member data`)
   }
   const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy
   const read = new ReadContents(snapshot, options)

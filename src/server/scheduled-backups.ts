@@ -84,7 +84,7 @@ export class ScheduledBackups {
       if (this.#closing.signal.aborted) return
       work.isBackupFailing = true
       const lastBackup = work.lastBackupMs && new Date(work.lastBackupMs).toISOString()
-      logger.error('a backup failed', { error, lastBackup: lastBackup ?? 'none' })
+      logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
     }
     if (this.#closing.signal.aborted) return
     this.#timer = clock.schedule(Math.min(checkIntervalMs, configuration.everyMs), () => {
@@ -111,7 +111,7 @@ export class ScheduledBackups {
     const { revision, sizeBytes } = await writeSnapshotFile({ files, path, responses })
     const lastAgeSeconds = work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000)
     work.lastBackupMs = startMs
-    logger.info('saved a backup', { path, revision, sizeBytes, lastAgeSeconds })
+    logger.info('saved backup', { path, revision, sizeBytes, lastAgeSeconds })
     await this.#removeOld()
   }
 

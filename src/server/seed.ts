@@ -112,11 +112,13 @@ function seedValue(key: string, value: unknown): Buffer {
   try {
     json = JSON.stringify(value)
   } catch (error) {
-    throw configurationError(`seed: the value of ${quote(key)} is no JSON: ${messageOf(error)}`)
+    throw configurationError(
+      `seed: the value of ${quote(key)} is not JSON-serializable: ${messageOf(error)}`,
+    )
   }
   if (json === undefined) {
     throw configurationError(
-      `seed: the value of ${quote(key)} is ${typeof value}, which is no JSON`,
+      `seed: the value of ${quote(key)} has type ${typeof value}, which is not JSON-serializable`,
     )
   }
   return Buffer.from(json)

@@ -10,13 +10,13 @@ export function removedError(
   hasData = true,
 ): MetastoreError {
   const data = dataDirectory === undefined ? 'start it' : `delete ${dataDirectory}, and start it`
-  const message = `member ${toHexId(memberId)} was removed from the cluster, and its id never comes back; to use it again, add a new member, ${data} with --initial-cluster-state existing`
+  const message = `member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin, add a new member, ${data} with --initial-cluster-state existing`
   return new MetastoreError(hasData ? 'member-removed' : 'data-lost', message)
 }
 
 /** What a member ends with that has acknowledged entries to the leader and does not have them any more. */
 export function entriesLostError({ memberId }: MemberIdentity): MetastoreError {
-  const message = `member ${toHexId(memberId)} has lost a part of its log, and could break the promises it has made; delete its data, and start it with --replace and its name`
+  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; delete its data directory and start it with --replace and its name`
   return new MetastoreError('data-lost', message)
 }
 

@@ -89,7 +89,7 @@ async function serveUntil(
   })
   if (process.env.NOTIFY_SOCKET !== undefined) await notifySystemd(process.env, logger)
   const failure = await stopRequest.received
-  if (failure !== undefined) logger.fatal('cannot go on', { error: failure })
+  if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
   await closeInTime(member, configuration, logger)
   const replacing = replacingItself(configuration, failure)
   if (replacing !== undefined && !stopRequest.signal.aborted) {
@@ -106,7 +106,7 @@ async function serveUntil(
 async function notifySystemd(env: NodeJS.ProcessEnv, logger: Logger): Promise<void> {
   const { execFile } = await import('node:child_process')
   execFile('systemd-notify', ['--ready'], { env }, (error) => {
-    if (error !== null) logger.warn('cannot tell systemd that the member serves', { error })
+    if (error !== null) logger.warn('failed to notify systemd of readiness', { error })
   })
 }
 
@@ -167,10 +167,11 @@ async function closeInTime(
   })
   try {
     const outcome = await Promise.race([member.close(), late])
-    if (outcome === 'late') logger.warn('closing takes too long; the log holds all that matters')
+    if (outcome === 'late')
+      logger.warn('shutdown timed out; all acknowledged writes are in the WAL')
     else logger.info('closed')
   } catch (error) {
-    logger.error('failed to close everything', { error })
+    logger.error('failed to shut down cleanly', { error })
   } finally {
     clearTimeout(timer)
   }
@@ -179,7 +180,7 @@ async function closeInTime(
 /** One line for errors that users can cause or cure; the stack too for all others. */
 function describeFailure(error: unknown): string {
   if (hasCode(error, 'address-unusable')) {
-    return `${error.message} (other ones: --listen-client-urls, --listen-peer-urls)`
+    return `${error.message} (choose another address with --listen-client-urls or --listen-peer-urls)`
   }
   if (error instanceof MetastoreError && error.code !== 'invariant-violated') return error.message
   return isError(error) ? (error.stack ?? error.message) : messageOf(error)

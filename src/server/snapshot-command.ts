@@ -7,27 +7,27 @@ import { ProgressLine } from './progress-line.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from './restore.js'
 import type { CommandProcess } from './serve.js'
 
-const usage = `Usage: metastore snapshot <command>
+export const usage = `Usage: metastore snapshot <command>
 
-  save FILE [flags]      write a snapshot of a running server to it
-  status FILE            check a snapshot, and print what it holds
-  restore FILE [flags]   make the data directory of a new member from it
+  save FILE [flags]      Save a snapshot of a running server
+  status FILE            Verify a snapshot and print a summary
+  restore FILE [flags]   Create a new member's data directory from a snapshot
 
-FILE is a snapshot of metastore or etcd, or the file member/snap/db of an etcd that has stopped.
+FILE is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.
 
-save takes etcdctl's flags and variables (ETCDCTL_ENDPOINTS and so on):
+save accepts these etcdctl flags and their environment variables (such as ETCDCTL_ENDPOINTS):
+  --endpoints <urls>         Endpoints; the first to respond is used (default: 127.0.0.1:2379)
+  --cacert <path>            CA certificates (PEM) for verifying the server
+  --cert, --key <path>       Client certificate and private key (PEM)
+  --user <name:password>     Credentials, if authentication is enabled; requires the root role
+  --password <password>      Password, if --user has only a name
 
-  --endpoints <urls>         the first one that answers is saved (default: 127.0.0.1:2379)
-  --cacert, --cert, --key    authorities to trust, and the client's own certificate and key (PEM)
-  --user <name:password>     who calls, where there are users; it needs the role root
-
-restore takes the flags of the server that say who the member is and where its data lives: --name,
---data-dir, --wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and
---initial-cluster-token. For a cluster, restore each member from the same file.
-
-  --bump-revision <number>   how much to raise the revision (default: 1000000000). What clients
-                             remember of the old cluster is then older than everything in the new
-                             one, and history is compacted. 0 keeps revisions and history`
+restore accepts the server flags for member identity and data location: --name, --data-dir,
+--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and --initial-cluster-token.
+To restore a cluster, restore every member from the same file.
+  --bump-revision <number>   Amount to add to the revision (default: 1000000000), so that revisions
+                             cached by clients are older than any in the new cluster. History is
+                             compacted. 0 preserves revisions and history`
 
 const defaultRaise = 1_000_000_000
 
@@ -55,12 +55,14 @@ export async function runSnapshotCommand(
     return
   }
   if (!['status', 'restore'].includes(verb)) {
-    throw configurationError(`snapshot ${excerpt(verb)}: there are save, status and restore`)
+    throw configurationError(
+      `snapshot ${excerpt(verb)}: unknown command (expected save, status or restore)`,
+    )
   }
-  if (path === undefined) throw configurationError(`snapshot ${verb}: needs a file`)
+  if (path === undefined) throw configurationError(`snapshot ${verb}: missing file name`)
   const excess = stray ?? (verb === 'status' ? flags[0] : undefined)
   if (excess !== undefined)
-    throw configurationError(`snapshot ${verb}: ${excerpt(excess)} has no meaning`)
+    throw configurationError(`snapshot ${verb}: unexpected argument ${excerpt(excess)}`)
   if (verb === 'status') {
     const text = await describe(path, progress).finally(() => progress.clear())
     stdout.write(`${text}\n`)
@@ -68,12 +70,13 @@ export async function runSnapshotCommand(
   }
   const readFile = (file: string) => readFileSync(file, 'utf8')
   const invocation = readInvocation({ words: flags, environment: env, readFile })
-  if (invocation.kind !== 'serve') throw configurationError('--version: has no meaning here')
+  if (invocation.kind !== 'serve')
+    throw configurationError('snapshot restore: unexpected argument --version')
   const { configuration } = invocation
   const raise = Number(bumpRevision ?? defaultRaise)
   if (!Number.isSafeInteger(raise) || raise < 0) {
     throw configurationError(
-      `--bump-revision: ${excerpt(bumpRevision ?? '')} is no whole number from 0 on`,
+      `--bump-revision: must be a non-negative integer, not ${excerpt(bumpRevision ?? '')}`,
     )
   }
   const onRestored = (changes: number) => progress.show(`restoring: ${changes} changes`)
@@ -94,7 +97,7 @@ function describe(path: string, progress: ProgressLine): Promise<string> {
     const { changes, leases, sizeBytes } = await snapshot.check(onChecked).catch(nameFile(path))
     const { revision, compactedRevision, auth, hasChecksum } = snapshot
     const { storageVersion = 'before 3.6' } = snapshot
-    const history = compactedRevision < 0 ? 'all' : `from revision ${compactedRevision} on`
+    const history = compactedRevision < 0 ? 'all' : `from revision ${compactedRevision}`
     return [
       `revision: ${revision}`,
       `history: ${history}`,
@@ -103,7 +106,7 @@ function describe(path: string, progress: ProgressLine): Promise<string> {
       `users: ${auth.users.length}`,
       `bytes: ${sizeBytes}`,
       `storage version: ${excerpt(storageVersion)}`,
-      `checksum: ${hasChecksum ? 'right' : 'none'}`,
+      `checksum: ${hasChecksum ? 'valid' : 'none'}`,
     ].join('\n')
   })
 }

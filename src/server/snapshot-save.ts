@@ -41,9 +41,9 @@ export async function saveSnapshot(
 function readWords(words: readonly string[], env: CommandProcess['env']): SaveRequest {
   const flags = new ClientFlags('snapshot save', words, env, ['endpoints', ...connectionFlags()])
   const [path, stray] = flags.operands
-  if (path === undefined) throw configurationError('snapshot save: needs a file')
+  if (path === undefined) throw configurationError('snapshot save: missing file name')
   if (stray !== undefined)
-    throw configurationError(`snapshot save: ${excerpt(stray)} has no meaning`)
+    throw configurationError(`snapshot save: unexpected argument ${excerpt(stray)}`)
   const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
   return { path, endpoints, options: flags.connectOptions() }
 }

@@ -36,9 +36,7 @@ interface ScheduledTimer extends Timer {
   readonly callback: () => void
 }
 
-const amount = durationOrZero(
-  'must be milliseconds as a number, or a duration such as 90s or 1h30m',
-)
+const amount = durationOrZero('must be a number of milliseconds or a duration such as 90s or 1h30m')
 
 /**
  * A clock that only moves when a test calls {@link TestClock.advance}. Leases of the servers that get this clock expire

@@ -13,33 +13,38 @@ import { drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
-const usage = `Usage: metastore topic <command>
+export const usage = `Usage: metastore topic <command>
 
-  create NAME [--partitions 1] [--replicas 1] [--dry-run]
-  list
-  describe NAME              its partitions, who leads them, and where their replicas are
-  delete NAME                with all its records
-  alter NAME                 changes a topic:
-             [--partitions 6]       so many partitions in all
-             [retention.ms=86400000]     records are kept for so long; -1: for ever
-             [retention.bytes=1000000]   each partition keeps so much of the newest records
-  append NAME [RECORD...]    without a record: each line of the standard input is one
-             [--partition 0]
-  read NAME [--partition 0]  prints each record in a line
-             [--from 0]      the offset of the first one (default: the oldest)
-             [--follow]      go on with records to come, until a signal ends it
-  reassign NAME BROKER...    moves a partition to these brokers; the first one is to lead
-             [--partition 0]
-             [--cancel]      without brokers: leaves it where it was
-  reassignments [NAME]       the partitions that are moving
-  elect NAME                 lets the first replica of each partition lead, if it is online
-  quorum NAME                how far each replica is, and what it lacks
+  create NAME                Create a topic
+    [--partitions 1]           Number of partitions
+    [--replicas 1]             Replication factor
+    [--dry-run]                Validate the request without creating the topic
+  list                       List topics
+  describe NAME              Show the leader and replicas of each partition
+  delete NAME                Delete a topic and all its records
+  alter NAME                 Change a topic
+    [--partitions 6]           New total number of partitions
+    [retention.ms=86400000]    How long to retain records; -1 means forever
+    [retention.bytes=1000000]  How many bytes to retain per partition
+  append NAME [RECORD...]    Append the given records, or one record per line of standard input
+    [--partition 0]
+  read NAME                  Print records, one per line
+    [--partition 0]
+    [--from 0]                 Offset of the first record (default: the oldest)
+    [--follow]                 Keep printing new records until interrupted
+  reassign NAME BROKER...    Move a partition to these brokers; the first is the preferred leader
+    [--partition 0]
+    [--cancel]                 Cancel the reassignment (omit the brokers)
+  reassignments [NAME]       List reassignments in progress
+  elect NAME                 Elect each partition's preferred leader, if it is online
+  quorum NAME                Show the offsets and lag of each replica
 
-All take etcdctl's flags and variables (ETCDCTL_ENDPOINTS and so on):
-
-  --endpoints <urls>         members of the cluster (default: 127.0.0.1:2379)
-  --cacert, --cert, --key    authorities to trust, and the client's own certificate and key (PEM)
-  --user <name:password>     who calls, where there are users`
+All commands accept these etcdctl flags and their environment variables (such as ETCDCTL_ENDPOINTS):
+  --endpoints <urls>         Cluster endpoints (default: 127.0.0.1:2379)
+  --cacert <path>            CA certificates (PEM) for verifying the server
+  --cert, --key <path>       Client certificate and private key (PEM)
+  --user <name:password>     Credentials, if authentication is enabled
+  --password <password>      Password, if --user has only a name`
 
 /** The longest call is the creation of a topic. */
 const timeoutMs = 45_000
@@ -71,13 +76,15 @@ export async function runTopicCommand(
     return
   }
   if (!verbs.some((known) => known === verb)) {
-    throw configurationError(`topic ${excerpt(verb)}: there are ${verbs.join(', ')}`)
+    throw configurationError(
+      `topic ${excerpt(verb)}: unknown command (expected one of ${verbs.join(', ')})`,
+    )
   }
   const isNamed = name !== '' || verb === 'list' || verb === 'reassignments'
-  if (!isNamed) throw configurationError(`topic ${verb}: needs a name`)
+  if (!isNamed) throw configurationError(`topic ${verb}: missing topic name`)
   const takesMore = verb === 'append' || verb === 'alter' || verb === 'reassign'
   const stray = verb === 'list' ? name : takesMore ? '' : (operands[0] ?? '')
-  if (stray !== '') throw configurationError(`topic ${verb}: ${excerpt(stray)} has no meaning`)
+  if (stray !== '') throw configurationError(`topic ${verb}: unexpected argument ${excerpt(stray)}`)
   const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
   const store = connectStore(endpoints, { timeoutMs, ...flags.connectOptions() })
   const command = new TopicCommand(store, flags, process, name)
@@ -137,7 +144,7 @@ class TopicCommand {
       replicationFactor: this.#number('replicas', 1),
       dryRun: this.#flags.has('dry-run'),
     }
-    const { topic, warnings } = await this.#showing('waiting for the leaders', () =>
+    const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
       this.#store.call(TopicsService.createTopic, request, { repeatable: true }),
     )
     if (topic !== undefined) this.#printTopic(topic)
@@ -168,7 +175,7 @@ class TopicCommand {
       'waiting for the partitions to stop',
       () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
     )
-    const stopped = `${raftGroupsStopped} of their Raft groups have stopped`
+    const stopped = `stopped ${raftGroupsStopped} Raft groups`
     this.#print(`deleted topic ${this.#name} with ${partitionsDeleted} partitions; ${stopped}`)
     for (const failure of failures) printProblem(this.#process.stderr, failure)
   }
@@ -178,12 +185,13 @@ class TopicCommand {
     const partitions = this.#number('partitions', 0)
     if (partitions === 0 && settings.length === 0) {
       throw configurationError(
-        'topic alter: needs --partitions or a setting such as retention.ms=1000',
+        'topic alter: requires --partitions or a setting such as retention.ms=1000',
       )
     }
     const config = settings.map((setting) => {
       const end = setting.indexOf('=')
-      if (end < 0) throw configurationError(`topic alter: ${excerpt(setting)} is no NAME=VALUE`)
+      if (end < 0)
+        throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
       return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
     })
     const options = { repeatable: true }
@@ -191,7 +199,7 @@ class TopicCommand {
       await this.#store.call(TopicsService.alterTopicConfig, { name, config }, options)
     }
     if (partitions > 0) {
-      const { warnings } = await this.#showing('waiting for the leaders', () =>
+      const { warnings } = await this.#showing('waiting for partition leaders', () =>
         this.#store.call(TopicsService.createPartitions, { name, partitions }, options),
       )
       for (const warning of warnings) printProblem(this.#process.stderr, warning)
@@ -201,7 +209,7 @@ class TopicCommand {
 
   async #reassign(brokers: readonly string[]): Promise<void> {
     if (this.#flags.has('cancel') !== (brokers.length === 0)) {
-      throw configurationError('topic reassign: needs either brokers or --cancel')
+      throw configurationError('topic reassign: requires either a list of brokers or --cancel')
     }
     const partition = this.#number('partition', 0)
     const replicas = brokers.map((name) => Broker.create({ name }))
@@ -216,12 +224,12 @@ class TopicCommand {
     const options = { repeatable: true }
     const { topics } = await this.#store.call(TopicsService.listReassignments, request, options)
     for (const topic of topics) this.#printTopic(topic)
-    if (topics.length === 0) this.#print('no partition is moving')
+    if (topics.length === 0) this.#print('no reassignments in progress')
   }
 
   async #elect(): Promise<void> {
     const request = { name: this.#name }
-    const { topic } = await this.#showing('waiting for the leaders', () =>
+    const { topic } = await this.#showing('waiting for partition leaders', () =>
       this.#store.call(TopicsService.electPreferredLeaders, request, { repeatable: true }),
     )
     if (topic !== undefined) this.#printTopic(topic)
@@ -239,7 +247,7 @@ class TopicCommand {
       options,
     )
     for (const { partition, brokerId, state, firstOffset, endOffset, followers } of replicas) {
-      const lags = followers.map((each) => `${nameOf(each.brokerId)} lacks ${each.lag}`)
+      const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
       const records = `offsets ${firstOffset} up to ${endOffset}`
       const known = [`${state} ${nameOf(brokerId)}`, records, ...lags]
       this.#print(`partition ${partition}: ${known.join(', ')}`)
@@ -306,7 +314,7 @@ class TopicCommand {
     const text = this.#flags.get(flag)
     const value = Number(text ?? otherwise)
     if (Number.isSafeInteger(value) && text !== '') return value
-    throw configurationError(`--${flag}: ${excerpt(text ?? '')} is no whole number`)
+    throw configurationError(`--${flag}: must be an integer, not ${excerpt(text ?? '')}`)
   }
 
   #print(line: string | Buffer): void {
@@ -341,5 +349,5 @@ async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]
 
 function summaryOf({ name, topicId, partitionCount, replicationFactor }: Topic): string {
   const id = topicId === 0 ? 'not created' : `id ${topicId}`
-  return `${name}: ${partitionCount} partitions, ${replicationFactor} replicas of each, ${id}`
+  return `${name}: ${partitionCount} partitions, replication factor ${replicationFactor}, ${id}`
 }

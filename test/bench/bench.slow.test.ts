@@ -186,7 +186,7 @@ describe('the bench', () => {
       ...smallOptions('empty server: start', 0),
       subjects: [member('broken', ['--no-such-flag']), member('metastore', [])],
     })
-    expect(failures).toEqual([expect.stringMatching(/^broken: failed: .*not a flag/s)])
+    expect(failures).toEqual([expect.stringMatching(/^broken: failed: .*unknown flag/s)])
     expect(markdown).toMatch(/^\| start to ready, empty \(ms\) \| - \| [\d,.]+[ ;]/m)
     expect(markdown).toMatch(/^- broken, start to ready, empty: failed: .*not ready$/m)
   })

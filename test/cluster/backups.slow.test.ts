@@ -17,7 +17,7 @@ test('a follower writes the backups, another member when it is killed, and the l
   })
   using clients = new ClusterClients(cluster.seats)
   const leader = await clients.agreedLeader(cluster.seats)
-  const savedBy = (seat: Seat) => cluster.member(seat).process.output.split('saved a backup').length
+  const savedBy = (seat: Seat) => cluster.member(seat).process.output.split('saved backup').length
   const nextWriter = async (candidates: readonly Seat[]) => {
     const before = candidates.map(savedBy)
     const writer = () => candidates.find((seat, at) => savedBy(seat) !== before[at])

@@ -46,9 +46,11 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
       const refusal = await refusalOf(cluster, leader)
       expect(performance.now() - startedMs).toBeLessThan(5000)
       expect(refusal).toContain(
-        `${leader.dataDirectory}: member ${idOf(leader)} has already been bootstrapped, as member `,
+        `${leader.dataDirectory}: member ${idOf(leader)} has already been bootstrapped, according to member `,
       )
-      expect(others.some((seat) => refusal.includes(`${idOf(seat)} remembers`))).toBe(true)
+      expect(others.some((seat) => refusal.includes(`according to member ${idOf(seat)};`))).toBe(
+        true,
+      )
       await expect(access(leader.dataDirectory)).rejects.toMatchObject({ code: 'ENOENT' })
     }
     await clients.agreedLeader(others)
@@ -76,7 +78,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     await cluster.kill(informed)
 
     await cluster.start(informed)
-    expect(await refusalOf(cluster, lost)).toContain(`as member ${idOf(informed)} remembers`)
+    expect(await refusalOf(cluster, lost)).toContain(`according to member ${idOf(informed)};`)
   })
 
   test('stops when it started all the same, because nobody could be asked', {
@@ -101,6 +103,6 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     })
     const { code } = await member.process.ended
     expect(code).toBe(1)
-    expect(member.process.output).toContain('has lost a part of its log')
+    expect(member.process.output).toContain('has lost log entries')
   })
 })

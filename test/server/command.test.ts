@@ -77,8 +77,7 @@ describe('what ends at once', () => {
     expect(await readdir(folder.path)).toEqual([])
     expect(await run('--discovery', 'x')).toEqual({
       code: 2,
-      output:
-        "metastore: --discovery: is a setting of etcd's that metastore does not support yet\n",
+      output: 'metastore: --discovery: this etcd setting is not supported by metastore\n',
     })
   })
 
@@ -88,7 +87,7 @@ describe('what ends at once', () => {
     const url = `http://${endpoint}`
     expect(await run('--listen-client-urls', url, '--data-dir', dataDirectory)).toEqual({
       code: 1,
-      output: `metastore: cannot listen on ${endpoint}: the address is already in use (other ones: --listen-client-urls, --listen-peer-urls)\n`,
+      output: `metastore: cannot listen on ${endpoint}: the address is already in use (choose another address with --listen-client-urls or --listen-peer-urls)\n`,
     })
     expect(await readdir(folder.path)).toEqual([])
   })
@@ -107,7 +106,7 @@ describe('what ends at once', () => {
     const words = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
     expect(await run(...words, '--initial-cluster-state', 'existing')).toEqual({
       code: 1,
-      output: 'metastore: cannot join a cluster: --initial-cluster names no other member\n',
+      output: 'metastore: cannot join a cluster: --initial-cluster lists no other member\n',
     })
     expect(await readdir(folder.path)).toEqual([])
   })
@@ -119,8 +118,8 @@ describe('what ends at once', () => {
     expect(await run(...words)).toEqual({
       code: 1,
       output:
-        `metastore: data directory ${dataDirectory}: is not empty and holds no member.json, ` +
-        "so it is not metastore's\n",
+        `metastore: data directory ${dataDirectory}: is not empty and has no member.json, ` +
+        'so it is not a metastore directory\n',
     })
     expect(await readdir(dataDirectory)).toEqual(['letter.txt'])
   })
@@ -171,7 +170,9 @@ test('a member whose disk fails says why and ends with exit code 1', async () =>
   }
   const writing = expect(write()).rejects.toMatchObject({ name: 'MetastoreError' })
   expect((await member.process.ended).code).toBe(1)
-  expect(fieldsOf(member.process.output, 'cannot go on')).toMatchObject({ level: 'fatal' })
+  expect(fieldsOf(member.process.output, 'stopping after a fatal error')).toMatchObject({
+    level: 'fatal',
+  })
   await client.close()
   await writing
 })

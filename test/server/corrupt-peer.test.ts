@@ -16,10 +16,10 @@ test('a member stays healthy when another one is stopped as corrupt, and says th
   const lastAlarm = () => served.lines.findLast(({ fields }) => fields?.alarms)?.message
   await store.stopCorruptMember(corruptId)
   expect(await statuses()).toEqual([200, 200])
-  expect(lastAlarm()).toBe('members with damaged data are stopped; writes go on')
+  expect(lastAlarm()).toBe('corrupt members are stopped; writes are still accepted')
   await store.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT })
   expect(await statuses()).toEqual([503, 503])
-  expect(lastAlarm()).toBe('alarms stand, which forbid writes')
+  expect(lastAlarm()).toBe('alarms are active; writes are rejected')
 })
 
 test('a backup from that time is restored to a cluster that takes writes', async () => {

@@ -171,23 +171,23 @@ describe('a log in a directory of its own', () => {
   test('must be named at each start, cannot be added later, and is no data directory', async () => {
     await make({ walDirectory: walPath })
     expect(await refusal()).toBe(
-      `data directory ${path}: was made with a log in a place of its own; name it with --wal-dir`,
+      `data directory ${path}: was created with a separate log directory; specify it with --wal-dir`,
     )
     const other = join(root, 'other')
     expect(await refusal({ walDirectory: other })).toBe(
-      `log directory ${other}: the log of this member is not there`,
+      `log directory ${other}: does not contain this member's write-ahead log`,
     )
     expect(await refusal({ walDirectory: join(path, 'wal') })).toBe(
-      `log directory ${join(path, 'wal')}: must lie apart from the data directory`,
+      `log directory ${join(path, 'wal')}: must not contain or be inside the data directory`,
     )
     path = walPath
     expect(await refusal()).toBe(
-      `data directory ${walPath}: holds a member's log alone (--wal-dir), not its data`,
+      `data directory ${walPath}: contains only a member's write-ahead log (--wal-dir), not its data`,
     )
     path = other
     await make()
     expect(await refusal({ walDirectory: walPath })).toBe(
-      `data directory ${other}: holds its log itself; --wal-dir cannot be given later`,
+      `data directory ${other}: contains its own write-ahead log; --wal-dir cannot be added later`,
     )
   })
 
@@ -205,21 +205,25 @@ describe('refused with one line, and left unchanged:', () => {
     await mkdir(join(path, 'log'), { recursive: true })
     await writeFile(join(path, 'log', '1'), 'somebody else wrote this')
     expect(await refusal()).toBe(
-      `data directory ${path}: is not empty and holds no member.json, so it is not metastore's`,
+      `data directory ${path}: is not empty and has no member.json, so it is not a metastore directory`,
     )
   })
 
   test('a file in the way', async () => {
     await writeFile(join(root, 'deep'), '')
-    expect(await refusal()).toBe(`data directory ${path}: a file is in the way`)
+    expect(await refusal()).toBe(
+      `data directory ${path}: a component of the path is not a directory`,
+    )
     path = join(root, 'deep')
-    expect(await refusal()).toBe(`data directory ${path}: a file is in the way`)
+    expect(await refusal()).toBe(
+      `data directory ${path}: a component of the path is not a directory`,
+    )
   })
 
   test('data of another engine', async () => {
     await make()
     expect(await refusal({ identity: { engine: 'level' } })).toBe(
-      `data directory ${path}: holds data of the engine "memory", not "level" (--engine)`,
+      `data directory ${path}: was created with engine "memory", not "level" (--engine)`,
     )
   })
 
@@ -237,7 +241,7 @@ describe('refused with one line, and left unchanged:', () => {
     const other = join(root, 'other')
     await make({ walDirectory: other, identity: { memberId: 3n } })
     expect(await refusal({ walDirectory: walPath, byDefault: true })).toBe(
-      `data directory ${path}: belongs to another member than its log`,
+      `data directory ${path}: belongs to a different member than the log directory`,
     )
   })
 
@@ -252,13 +256,13 @@ describe('refused with one line, and left unchanged:', () => {
   test.each(['', '{"formatVersion": 1}', '[]'])('a damaged record: %j', async (text) => {
     await make()
     await writeFile(join(path, 'member.json'), text)
-    expect(await refusal()).toBe(`data directory ${path}: member.json is damaged`)
+    expect(await refusal()).toBe(`data directory ${path}: member.json is corrupt`)
   })
 
   test('a member whose log is gone', async () => {
     await make()
     await rm(join(path, 'log'), { recursive: true })
-    expect(await refusal()).toBe(`data directory ${path}: its folder "log" is missing`)
+    expect(await refusal()).toBe(`data directory ${path}: subdirectory "log" is missing`)
   })
 
   test('a second user in the same process', async () => {

@@ -104,7 +104,9 @@ test('a founding member may start later than the others, but cannot restart with
   await late.close()
   await expect(start('c')).rejects.toMatchObject({
     code: 'data-lost',
-    message: expect.stringMatching(/^member [0-9a-f]{16} has already been bootstrapped, as /),
+    message: expect.stringMatching(
+      /^member [0-9a-f]{16} has already been bootstrapped, according to /,
+    ),
   })
   await Promise.all(founders.map((server) => server.close()))
 })

@@ -17,7 +17,9 @@ test('a member that was alone and cannot be reached by others says what to do wh
     const answer = await client.unary(ClusterService.memberAdd, request)
     expect(answer).toMatchObject({
       failure: {
-        message: expect.stringMatching(/2380.* in use.*start it with --listen-peer-urls$/),
+        message: expect.stringMatching(
+          /2380.* in use.*restart this member with --listen-peer-urls$/,
+        ),
       },
     })
     const { members } = await client.call(ClusterService.memberList, { linearizable: true })

@@ -70,13 +70,13 @@ describe('a server in this process', () => {
     const server = await create({ ...options, quotaBytes: 1500, logger })
     expect(lines).toEqual([
       [
-        'more is stored than the quota allows: writes are refused until there is room',
+        'storage quota exceeded; writes are rejected until space is freed',
         { quotaBytes: 1500, quotaUsedBytes: 2000 },
       ],
     ])
     await expect(put(server, 'c', '')).rejects.toMatchObject({ code: 'no-space' })
     const alarms = [`memberID:${server.store.header().memberId} alarm:NOSPACE`]
-    expect(lines.at(-1)).toEqual(['alarms stand, which forbid writes', { alarms }])
+    expect(lines.at(-1)).toEqual(['alarms are active; writes are rejected', { alarms }])
     await server.store.deleteRange({ key: 'a' })
     await server.store.compact({ revision: 4 })
     await put(server, 'c', '')
@@ -257,19 +257,19 @@ describe('refused:', () => {
     [{ port: 65_536 }, 'host and port: '],
     [{ port: -1 }, 'host and port: '],
     [{ port: 1.5 }, 'host and port: '],
-    [{ host: 'example.com' }, 'host and port: must name an IP address or localhost to listen on'],
-    [{ engine: 'level' }, 'engine: "level" needs a dataDirectory'],
+    [{ host: 'example.com' }, 'host and port: must use an IP address or localhost as the host'],
+    [{ engine: 'level' }, 'engine: "level" requires a dataDirectory'],
     [{ engine: 'disk' } as unknown as MetastoreOptions, 'engine: must be one of memory, level'],
     [{ name: '' }, 'name: must not be empty'],
-    [{ maxTxnOps: 0 }, 'maxTxnOps: must be a whole number from 1 to 1000000'],
+    [{ maxTxnOps: 0 }, 'maxTxnOps: must be an integer from 1 to 1000000'],
     [{ maxRequestBytes: Number.NaN }, 'maxRequestBytes: '],
     [{ electionTimeoutMs: 499 }, 'electionTimeoutMs: must be at least 5 times the heartbeat'],
-    [{ watchProgressIntervalMs: 0 }, 'watchProgressIntervalMs: must be a duration above zero'],
+    [{ watchProgressIntervalMs: 0 }, 'watchProgressIntervalMs: must be a positive duration'],
     [
       { grpcServer: 'java' } as unknown as MetastoreOptions,
       'grpcServer: must be one of own, grpc-js',
     ],
-    [{ prot: 1 } as MetastoreOptions, 'prot: is not an option'],
+    [{ prot: 1 } as MetastoreOptions, 'prot: unknown option'],
     [{ port: '1' } as unknown as MetastoreOptions, 'port: '],
   ])('%j', async (options, beginning) => {
     const { code, message } = await refusal(options)

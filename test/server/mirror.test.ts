@@ -148,8 +148,8 @@ test('copies a prefix over TLS as some user, and overwrites only if told to', as
 })
 
 test.each([
-  [[], 'needs --from'],
-  [['--from', 'a', 'b'], 'b has no meaning'],
+  [[], '--from is required'],
+  [['--from', 'a', 'b'], 'unexpected argument b'],
   [['--from', 'a', '--max-txn-ops', '0'], '--max-txn-ops'],
   [['--from', 'a', '--unknown'], '--unknown'],
 ])('%j is refused', async (words, problem) => {

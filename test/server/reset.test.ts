@@ -54,8 +54,11 @@ describe('a seed', () => {
   })
 
   test.each([
-    [{ a: undefined }, 'seed: the value of "a" is undefined, which is no JSON'],
-    [{ a: 1n }, 'seed: the value of "a" is no JSON: Do not know how to serialize a BigInt'],
+    [{ a: undefined }, 'seed: the value of "a" has type undefined, which is not JSON-serializable'],
+    [
+      { a: 1n },
+      'seed: the value of "a" is not JSON-serializable: Do not know how to serialize a BigInt',
+    ],
     [{ '': 'a' }, 'seed: a key must not be empty'],
   ])('is refused when it cannot be written: %o', async (wrong, message) => {
     await start({})

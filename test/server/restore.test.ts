@@ -72,7 +72,7 @@ test.each(['level', 'memory'] as const)(
     }
     const before = await readdir(dataDirectory)
     const [code, printed] = await snapshotCommand('restore', file, ...flags)
-    expect([code, printed]).toEqual([1, expect.stringContaining('holds the data of a member')])
+    expect([code, printed]).toEqual([1, expect.stringContaining('already contains member data')])
     expect(await readdir(dataDirectory)).toEqual(before)
   },
 )

@@ -110,14 +110,14 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   member.isBroken = true
   await passMinute()
   expect(lines.at(-1)).toMatchObject({
-    ...{ level: 'error', message: 'a backup failed' },
+    ...{ level: 'error', message: 'backup failed' },
     fields: { lastBackup: '1970-01-01T00:02:00.000Z' },
   })
   expect(second.work.isBackupFailing).toBe(true)
   member.isBroken = false
   await passMinute()
   expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt'])
-  expect(lines.at(-1)).toMatchObject({ message: 'saved a backup', fields: { lastAgeSeconds: 180 } })
+  expect(lines.at(-1)).toMatchObject({ message: 'saved backup', fields: { lastAgeSeconds: 180 } })
 
   expect(second.work.isBackupFailing).toBe(false)
   member.cluster = 'Lf'
@@ -127,5 +127,5 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   expect(await readdir(directory)).toEqual([nameAt(2), nameAt(5), 'notes.txt'])
   await second.backups.close()
   const [code, status] = await snapshotCommand('status', `${directory}/${nameAt(5)}`)
-  expect([code, status]).toEqual([0, expect.stringContaining('checksum: right')])
+  expect([code, status]).toEqual([0, expect.stringContaining('checksum: valid')])
 })

@@ -29,9 +29,9 @@ test('root saves a server with users over TLS, and nobody else does', async () =
   expect(await readdir(backups)).toEqual([])
   const [code, printed] = await save('--user', 'root:a:b')
   expect([code, printed]).toEqual([0, expect.stringContaining('with 8 changes and 0 leases')])
-  expect(printed).toMatch(/\r[1-9]\d % of 7\.\d MiB.*\r100 % of 7\.\d MiB/s)
+  expect(printed).toMatch(/\r[1-9]\d% of 7\.\d MiB.*\r100% of 7\.\d MiB/s)
   const [, status] = await snapshotCommand('status', `${backups}/saved.db`)
-  expect(status).toMatch(/changes: 8\n.*users: 2\n.*checksum: right/s)
+  expect(status).toMatch(/changes: 8\n.*users: 2\n.*checksum: valid/s)
 })
 
 test('a signal ends it, and leaves nothing', async () => {
@@ -41,13 +41,13 @@ test('a signal ends it, and leaves nothing', async () => {
     (name, listener) => name === 'SIGTERM' && listener(),
     ...['save', `${folder.path}/saved.db`, '--endpoints', server.endpoints.join()],
   )
-  expect([code, printed]).toEqual([1, 'metastore: SIGTERM: ended\n'])
+  expect([code, printed]).toEqual([1, 'metastore: interrupted by SIGTERM\n'])
   expect(await readdir(folder.path)).toEqual([])
 })
 
 test.each([
-  [[], 'needs a file'],
-  [['a', 'b'], 'b has no meaning'],
+  [[], 'missing file name'],
+  [['a', 'b'], 'unexpected argument b'],
   [['a', '--cacert', '/nowhere'], '--cacert: ENOENT'],
   [['a', '--bump-revision', '1'], '--bump-revision'],
 ])('save %j is refused', async (words, problem) => {

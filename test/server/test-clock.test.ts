@@ -92,6 +92,6 @@ test('moves all servers that were given it, and none that is closed', async () =
 test.each(['10', -1, Number.NaN, 'soon'])('refuses to move by %s', async (by) => {
   await expect(clock.advance(by)).rejects.toMatchObject({
     code: 'configuration-invalid',
-    message: `advance: must be milliseconds as a number, or a duration such as 90s or 1h30m, not ${by}`,
+    message: `advance: must be a number of milliseconds or a duration such as 90s or 1h30m, not ${by}`,
   })
 })

@@ -144,7 +144,7 @@ test.each([
 test('a client that speaks TLS at an http URL is refused, and our own host says so', async () => {
   await using server = await serve('--listen-client-urls', 'http://127.0.0.1:0')
   expect(await server.connect()).toBe('closed')
-  const refusal = 'refused a connection: the client sent a TLS handshake to a plaintext port'
+  const refusal = 'rejected a connection: the client sent a TLS handshake to a plaintext port'
   const logged = server.lines.some(({ message }) => message === refusal)
   expect(logged).toBe(testHost === 'own')
 })

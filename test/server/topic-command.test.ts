@@ -29,7 +29,7 @@ async function topic(endpoints: readonly string[], words: string, input = '') {
 test('a topic is made, filled, read and deleted on the command line', async () => {
   await using server = await createMetastore({ name: 'a' })
   const run = (words: string, input?: string) => topic(server.endpoints, words, input)
-  const summary = /^orders: 2 partitions, 1 replicas of each, id \d+\n/
+  const summary = /^orders: 2 partitions, replication factor 1, id \d+\n/
   const [code, created] = await run('create orders --partitions 2')
   expect([code, created]).toEqual([0, expect.stringMatching(summary)])
   expect(created).toContain('  partition 1: leader a, replicas on a\n')
@@ -44,17 +44,20 @@ test('a topic is made, filled, read and deleted on the command line', async () =
   expect(altered[1]).toMatch(
     /^orders: 3 partitions.*\n {2}retention.ms=5000\n {2}partition 0: leader a/,
   )
-  expect(await run('reassign orders a --partition 2')).toEqual([0, 'no partition is moving\n'])
+  expect(await run('reassign orders a --partition 2')).toEqual([
+    0,
+    'no reassignments in progress\n',
+  ])
   expect((await run('elect orders'))[1]).toBe(altered[1])
   expect((await run('quorum orders'))[1]).toMatch(/^partition 0: leader a, offsets 0 up to 2\n/)
-  const deleted = 'deleted topic orders with 3 partitions; 3 of their Raft groups have stopped\n'
+  const deleted = 'deleted topic orders with 3 partitions; stopped 3 Raft groups\n'
   expect(await run('delete orders')).toEqual([0, deleted])
   expect(await run('delete orders')).toEqual([1, 'metastore: topic orders does not exist\n'])
 })
 
 test('a dry run creates nothing', async () => {
   await using server = await createMetastore({ name: 'a' })
-  const planned = expect.stringContaining('orders: 1 partitions, 1 replicas of each, not created')
+  const planned = expect.stringContaining('orders: 1 partitions, replication factor 1, not created')
   expect(await topic(server.endpoints, 'create orders --dry-run')).toEqual([0, planned])
   expect(await topic(server.endpoints, 'list')).toEqual([0, ''])
 })
@@ -85,14 +88,14 @@ test('lines are appended in batches, and one that is larger than a batch goes al
 test.each([
   [
     'burn orders',
-    'topic burn: there are create, list, describe, delete, alter, append, read, reassign',
+    'topic burn: unknown command (expected one of create, list, describe, delete, alter, append, read, reassign',
   ],
-  ['create', 'topic create: needs a name'],
-  ['alter orders', 'topic alter: needs --partitions or a setting'],
-  ['alter orders retention.ms', 'topic alter: retention.ms is no NAME=VALUE'],
-  ['reassign orders', 'topic reassign: needs either brokers or --cancel'],
-  ['delete orders now', 'topic delete: now has no meaning'],
-  ['create orders --partitions many', '--partitions: many is no whole number'],
+  ['create', 'topic create: missing topic name'],
+  ['alter orders', 'topic alter: requires --partitions or a setting'],
+  ['alter orders retention.ms', 'topic alter: expected NAME=VALUE, not retention.ms'],
+  ['reassign orders', 'topic reassign: requires either a list of brokers or --cancel'],
+  ['delete orders now', 'topic delete: unexpected argument now'],
+  ['create orders --partitions many', '--partitions: must be an integer, not many'],
   ['create orders --colour red', "Unknown option '--colour'"],
 ])('%s is refused', async (words, problem) => {
   expect(await topic(['127.0.0.1:1'], words)).toEqual([2, expect.stringContaining(problem)])

@@ -76,7 +76,7 @@ test('users that a first start has added before it crashed are completed by the 
 test('a role that is not declared is refused by name', async () => {
   const users = { ann: { password: 'hers', roles: ['ap'] } }
   await expect(createMetastore({ auth: { ...auth, users } })).rejects.toThrow(
-    'auth.users.ann: there is no role "ap" in auth.roles',
+    'auth.users.ann: role "ap" is not defined in auth.roles',
   )
   expect(() => connect('127.0.0.1', { user: 'ann' })).toThrow('one needs the other')
 })

@@ -223,7 +223,7 @@ function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefine
   const secureUrl = listenMetricsUrls.find(({ isSecure }) => isSecure)
   checks.compare('listen-metrics-urls', ['cert-file'], () =>
     secureUrl !== undefined && clientTls === undefined
-      ? `${secureUrl.text} needs --cert-file and --key-file`
+      ? `${secureUrl.text} requires --cert-file and --key-file`
       : undefined,
   )
   return {
@@ -461,23 +461,23 @@ function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof s
   const rules: readonly (readonly [SettingName | undefined | false, string])[] = [
     [
       isAuto && besideAuto && names.auto,
-      `makes a certificate that nobody has signed, and does not go with --${besideAuto}`,
+      `generates a self-signed certificate and cannot be combined with --${besideAuto}`,
     ],
-    [hasIdentity && !isGiven(names.key) && names.certificate, `needs --${names.key} beside it`],
-    [!hasIdentity && isGiven(names.key) && names.key, `needs --${names.certificate} beside it`],
-    [!hasIdentity && !isAuto && secureUrl && names.urls, `${secureUrl?.text} needs ${pair}`],
-    [!hasIdentity && required, `needs ${pair}, and https in --${names.urls}`],
+    [hasIdentity && !isGiven(names.key) && names.certificate, `requires --${names.key}`],
+    [!hasIdentity && isGiven(names.key) && names.key, `requires --${names.certificate}`],
+    [!hasIdentity && !isAuto && secureUrl && names.urls, `${secureUrl?.text} requires ${pair}`],
+    [!hasIdentity && required, `requires ${pair}, and an https URL in --${names.urls}`],
     [
       !isGiven(names.authorities) && checking,
-      `needs --${names.authorities}, the authorities that sign the certificates`,
+      `requires --${names.authorities} to verify certificates`,
     ],
     [
       required && plainUrl && names.urls,
-      `${plainUrl?.text} would let in who has no certificate, beside --${required}; use https`,
+      `${plainUrl?.text} would accept connections without a certificate despite --${required}; use https`,
     ],
     [
       plainUrl && !secureUrl && (isAuto ? names.auto : hasIdentity && names.certificate),
-      `is for https, and --${names.urls} has only ${plainUrl?.text}`,
+      `requires an https URL, but --${names.urls} has only ${plainUrl?.text}`,
     ],
   ]
   for (const [name, problem] of rules) {
@@ -494,11 +494,11 @@ function protocolOf(checks: Checks): TlsProtocol {
     'cipher-suites': ciphers,
   } = checks.values
   checks.compare('tls-max-version', ['tls-min-version'], () =>
-    maxVersion < minVersion ? `must not be older than --tls-min-version ${minVersion}` : undefined,
+    maxVersion < minVersion ? `must not be lower than --tls-min-version ${minVersion}` : undefined,
   )
   checks.compare('cipher-suites', ['tls-min-version'], () =>
     ciphers !== undefined && minVersion === 'TLS1.3'
-      ? 'are for TLS1.2 alone, which --tls-min-version excludes'
+      ? 'applies only to TLS1.2, which --tls-min-version excludes'
       : undefined,
   )
   return {

@@ -134,7 +134,7 @@ export function ignoredFlagsWarning(values: OtherFlagValues, file?: string): str
   if (given.length === 0) return []
   const names = given.map(([name, { origin }]) => (file === undefined ? origin : name)).join(', ')
   const place = file === undefined ? '' : ` in ${file}`
-  return [`settings of etcd's that have no effect in metastore: ${names}${place}`]
+  return [`ignoring etcd settings that have no effect in metastore: ${names}${place}`]
 }
 
 /** One warning for each deprecated flag. */
@@ -154,5 +154,5 @@ function turnsFeatureOff(name: string, text: string): boolean {
 }
 
 export function unsupportedProblem(origin: string): string {
-  return `${origin}: is a setting of etcd's that metastore does not support yet`
+  return `${origin}: this etcd setting is not supported by metastore`
 }

@@ -69,7 +69,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
       unsupportedFlagProblems(otherFlags),
     ),
     warnings: [
-      ...environment.unrecognized.map((variable) => `${variable} has no effect: not a setting`),
+      ...environment.unrecognized.map((variable) => `${variable} has no effect: unknown setting`),
       ...ignoredFlagsWarning(otherFlags),
       ...deprecatedFlagWarnings(otherFlags),
     ],
@@ -91,7 +91,8 @@ function serveFromFile(
     ]),
     warnings: [
       ...replaced.map(
-        (origin) => `${origin} has no effect: ${configFile.text} replaces flags and variables`,
+        (origin) =>
+          `${origin} has no effect: ${configFile.text} overrides all flags and environment variables`,
       ),
       ...ignoredFlagsWarning(otherFlags, configFile.text),
       ...deprecatedFlagWarnings(otherFlags),
@@ -118,8 +119,8 @@ export interface CommandLine {
 const general = 'General:'
 
 const footer = `
-Every flag is also a variable: --data-dir is ETCD_DATA_DIR. Flags win over variables. A file given
-with --config-file (YAML, the flags' names as keys) replaces both: then nothing else is read.
+Every flag can be set as an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
+over variables. With --config-file (YAML, with flag names as keys), both are ignored.
 
 Examples:
   metastore
@@ -149,8 +150,8 @@ function readCommandLine({ words, environment }: InvocationSources): CommandLine
     // npm keeps the flags' names to itself, and passes on their values.
     const isFromNpm = environment.npm_lifecycle_event === 'start'
     const problem = isFromNpm
-      ? 'is not a flag (with npm start, put -- before the flags)'
-      : 'is neither a flag nor a command: these are snapshot, mirror and topic'
+      ? 'unexpected argument (with npm start, put -- before the flags)'
+      : 'unknown command (expected snapshot, mirror or topic)'
     throw configurationError(`${quote(stray)}: ${problem}`)
   }
   const given = command.opts<Record<string, unknown>>()
@@ -184,9 +185,7 @@ export function helpText(): string {
 function describeCommand(): Command {
   const command = new Command('metastore')
     .usage('[flags]')
-    .description(
-      'An etcd-compatible server: a member of a cluster, serving until it is told to stop.',
-    )
+    .description('Run one member of an etcd-compatible cluster.')
     .helpOption(false)
     .allowExcessArguments(true)
     .exitOverride()
@@ -195,7 +194,9 @@ function describeCommand(): Command {
   for (const name of settingNames) command.addOption(describeSetting(name))
   for (const name of Object.keys(deprecatedSettings)) {
     command.addOption(
-      new Option(`--${name} <bytes>`, 'no effect; use --row-cache-bytes').helpGroup('Deprecated:'),
+      new Option(`--${name} <bytes>`, 'Has no effect; use --row-cache-bytes').helpGroup(
+        'Deprecated:',
+      ),
     )
   }
   for (const name of otherFlagNames.withValue) command.addOption(hidden(`--${name} <value>`))
@@ -204,11 +205,11 @@ function describeCommand(): Command {
     .addOption(
       new Option(
         '--config-file <path>',
-        'YAML file to read instead of flags and variables',
+        'YAML configuration file; if set, other flags and environment variables are ignored',
       ).helpGroup(general),
     )
-    .addOption(new Option('--version', 'print versions').helpGroup(general))
-    .addOption(new Option('-h, --help', 'print this text').helpGroup(general))
+    .addOption(new Option('--version', 'Print the version and exit').helpGroup(general))
+    .addOption(new Option('-h, --help', 'Print this help and exit').helpGroup(general))
 }
 
 function hidden(flags: string): Option {
@@ -243,12 +244,12 @@ function translate(error: CommanderError): Error {
     if (isOtherFlag(flag.replace(/^-+/, ''))) return configurationError(unsupportedProblem(flag))
     const ofCommander = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
     const hint = flagsOfOthers.has(flag)
-      ? ' (the address is a URL: --listen-client-urls http://localhost:2379)'
+      ? ' (to set the address, use --listen-client-urls http://localhost:2379)'
       : ofCommander
-    return configurationError(`${excerpt(flag)}: is not a flag${hint}`, error)
+    return configurationError(`${excerpt(flag)}: unknown flag${hint}`, error)
   }
   if (error.code === 'commander.optionMissingArgument' && flag !== undefined) {
-    return configurationError(`${excerpt(flag)}: needs a value`, error)
+    return configurationError(`${excerpt(flag)}: requires a value`, error)
   }
   return configurationError(named ?? error.message, error)
 }
@@ -320,14 +321,14 @@ function readConfigFile(file: RawValue, readFile: (path: string) => string): Fil
   const document = parseDocument(textOf(file, readFile))
   if (document.errors.length > 0) {
     const problems = document.errors.map(
-      ({ message }) => `${label}: is not YAML: ${message.split('\n')[0]?.replace(/:$/, '')}`,
+      ({ message }) => `${label}: invalid YAML: ${message.split('\n')[0]?.replace(/:$/, '')}`,
     )
     throw configurationError(problems.join('\n'), document.errors[0])
   }
   const reading = new FileReading(path)
   if (isMap(document.contents)) reading.addAll(document.contents)
   else if (document.contents !== null) {
-    throw configurationError(`${label}: must hold settings of the form "name: value"`)
+    throw configurationError(`${label}: must contain settings of the form "name: value"`)
   }
   return reading
 }
@@ -350,7 +351,7 @@ class FileReading implements FileValues {
       if (flagOf === undefined) this.#add(name, name, value)
       else if (yaml().isMap(value)) this.#addSection(name, value, flagOf)
       else if (textOfNode(value) !== undefined) {
-        this.problems.push(`${name} in ${this.#path}: must hold settings of its own`)
+        this.problems.push(`${name} in ${this.#path}: must be a map of settings`)
       }
     }
   }
@@ -374,7 +375,7 @@ class FileReading implements FileValues {
     } else if (isOtherFlag(flag)) {
       const text = textOfNode(node, true)
       if (text !== undefined) this.otherFlags.set(flag, { text: text ?? 'a map', origin })
-    } else this.problems.push(`${origin}: is not a setting`)
+    } else this.problems.push(`${origin}: unknown setting`)
   }
 }
 

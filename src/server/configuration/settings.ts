@@ -47,14 +47,14 @@ export const settings = {
   name: setting<string>({
     group: member,
     placeholder: '<text>',
-    description: 'human-readable name of this member',
+    description: 'Human-readable name of this member',
     defaultText: 'default',
     schema: memberName,
   }),
   'data-dir': setting<string | undefined>({
     group: member,
     placeholder: '<path>',
-    description: 'where the data lives',
+    description: 'Path to the data directory',
     defaultText: '',
     defaultNote: '<name>.metastore',
     schema: emptyOr(anyText()),
@@ -62,16 +62,16 @@ export const settings = {
   'wal-dir': setting<string | undefined>({
     group: member,
     placeholder: '<path>',
-    description: 'where the write-ahead log lives, if not with the data',
+    description: 'Path to a dedicated directory for the write-ahead log',
     defaultText: '',
-    defaultNote: 'with the data',
+    defaultNote: 'the data directory',
     schema: emptyOr(anyText()),
   }),
   engine: setting<'memory' | 'level'>({
     group: member,
     placeholder: '<engine>',
     description:
-      'how data is kept: "level" on the disk (LevelDB), "memory" in memory beside its log',
+      'Storage engine: "level" (LevelDB on disk) or "memory" (in memory, recovered from the write-ahead log)',
     defaultText: 'level',
     schema: oneOf(['memory', 'level']),
   }),
@@ -79,36 +79,37 @@ export const settings = {
     group: member,
     placeholder: '<urls>',
     description:
-      'where to serve clients, separated by commas; port 0 takes any free one; unix:///path is a socket',
+      'Comma-separated URLs to listen on for clients; port 0 picks a free port, and unix:///path listens on a Unix socket',
     defaultText: 'http://localhost:2379',
     schema: clientListenUrls(),
   }),
   'advertise-client-urls': setting<readonly (HostUrl | SocketUrl)[] | undefined>({
     group: member,
     placeholder: '<urls>',
-    description: 'client URLs to tell others',
+    description: 'Comma-separated client URLs to advertise to the cluster and its clients',
     defaultText: '',
-    defaultNote: "the URLs listened on, with this machine's address for 0.0.0.0",
+    defaultNote: "the listen URLs, with 0.0.0.0 replaced by this machine's address",
     schema: emptyOr(clientUrls()),
   }),
   'heartbeat-interval': setting<number>({
     group: member,
     placeholder: '<milliseconds>',
-    description: 'time between heartbeats',
+    description: 'Interval between Raft heartbeats',
     defaultText: '100',
     schema: wholeNumber(1, 10_000),
   }),
   'election-timeout': setting<number>({
     group: member,
     placeholder: '<milliseconds>',
-    description: 'time without a leader before an election; at least 5 heartbeat intervals',
+    description:
+      'Time without a heartbeat before a follower starts an election; at least 5 heartbeat intervals',
     defaultText: '1000',
     schema: wholeNumber(1, 50_000),
   }),
   'watch-progress-notify-interval': setting<number>({
     group: member,
     placeholder: '<duration>',
-    description: 'how often idle watches that asked for it are told of their progress',
+    description: 'Interval between progress notifications for idle watches that request them',
     defaultText: '10m',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -116,37 +117,40 @@ export const settings = {
   'listen-peer-urls': setting<readonly HostUrl[] | undefined>({
     group: cluster,
     placeholder: '<urls>',
-    description: 'where to listen for other members, separated by commas',
+    description: 'Comma-separated URLs to listen on for peers',
     defaultText: '',
-    defaultNote: 'http://localhost:2380, for a member that is alone from when another one is added',
+    defaultNote:
+      'http://localhost:2380; a single-member cluster listens only once a member is added',
     schema: emptyOr(listenUrls()),
   }),
   'initial-advertise-peer-urls': setting<readonly HostUrl[]>({
     group: cluster,
     placeholder: '<urls>',
-    description: "where other members reach this one; a founding member's id derives from them",
+    description:
+      "Comma-separated peer URLs to advertise to the cluster; an initial member's ID is derived from them",
     defaultText: 'http://localhost:2380',
     schema: advertisedUrls(),
   }),
   'initial-cluster': setting<string>({
     group: cluster,
     placeholder: '<name=url,...>',
-    description: 'the founding members and their peer URLs; without effect once there is data',
+    description: 'Initial members and their peer URLs; ignored if the member already has data',
     defaultText: '',
-    defaultNote: 'this member alone',
+    defaultNote: 'only this member',
     schema: anyText(),
   }),
   'initial-cluster-state': setting<InitialClusterState>({
     group: cluster,
     placeholder: '<state>',
-    description: '"new": found the cluster; "existing": join a cluster that has added this member',
+    description:
+      '"new" bootstraps a cluster; "existing" joins a cluster to which this member has been added',
     defaultText: 'new',
     schema: oneOf(['new', 'existing']),
   }),
   'initial-cluster-token': setting<string>({
     group: cluster,
     placeholder: '<text>',
-    description: 'tells clusters of the same URLs apart',
+    description: 'Token that gives clusters with the same peer URLs different IDs',
     defaultText: 'etcd-cluster',
     schema: anyText(),
   }),
@@ -154,43 +158,43 @@ export const settings = {
     group: cluster,
     placeholder: '[boolean]',
     description:
-      'whether a starting member waits one heartbeat, not a whole election timeout, and the first of a new cluster not at all',
+      'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
     defaultText: 'true',
     schema: truth(),
   }),
   'max-learners': setting<number>({
     group: cluster,
     placeholder: '<count>',
-    description: 'how many members without a vote there may be at a time',
+    description: 'Maximum number of learners (non-voting members)',
     defaultText: '1',
     schema: wholeNumber(1, 100),
   }),
   'strict-reconfig-check': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
-    description: 'whether changes of members are refused after which too few could be up',
+    description: 'Reject membership changes that could cause a loss of quorum',
     defaultText: 'true',
     schema: truth(),
   }),
   'auto-promote': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
-    description: 'whether learners get their votes by themselves when they have caught up',
+    description: 'Promote learners automatically once they have caught up',
     defaultText: 'false',
     schema: truth(),
   }),
   'auto-replace': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
-    description:
-      'whether this member takes its own place again, as with replace, when its data is lost or damaged',
+    description: 'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
     defaultText: 'false',
     schema: truth(),
   }),
   'auto-replace-after': setting<number>({
     group: cluster,
     placeholder: '<duration>',
-    description: 'how long the others must not have heard of a member whose data is lost',
+    description:
+      'How long a member that lost its data must have been unreachable before --auto-replace replaces it',
     defaultText: '30s',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -199,16 +203,16 @@ export const settings = {
     group: cluster,
     placeholder: '<name>',
     description:
-      'take the place of this member, whose data is lost; without effect once there is data',
+      'Join the cluster in place of the named member, whose data is lost; ignored if this member already has data',
     defaultText: '',
-    defaultNote: 'nobody',
+    defaultNote: 'none',
     schema: anyText(),
   }),
   'force-new-cluster': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
     description:
-      'make a cluster of this member alone, with its data: for one start, when most of the others are lost for ever',
+      'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
     defaultText: 'false',
     schema: truth(),
   }),
@@ -216,15 +220,16 @@ export const settings = {
     group: cluster,
     placeholder: '<duration>',
     description:
-      'how often the leader compares all data of the members; 0: never, nor does a member after its start',
+      "Interval between the leader's full corruption checks; 0s disables them and the check after startup",
     defaultText: '4h',
-    schema: durationOrZero('must be a duration, such as 4h or 30m, or 0s for never'),
+    schema: durationOrZero('must be a duration such as 4h or 30m, or 0s to disable'),
     fileNumberUnit: 'ns',
   }),
   'compact-hash-check-time': setting<number>({
     group: cluster,
     placeholder: '<duration>',
-    description: 'how soon after a compaction the leader compares the data of the members',
+    description:
+      'Interval at which the leader compares the hashes of the latest compaction across members',
     defaultText: '1m',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -232,7 +237,7 @@ export const settings = {
   'wait-cluster-ready-timeout': setting<number>({
     group: cluster,
     placeholder: '<duration>',
-    description: 'how long clients wait at most for a cluster without a leader at the start',
+    description: 'Maximum time to wait for a leader at startup before serving clients',
     defaultText: '5s',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -241,28 +246,31 @@ export const settings = {
     group: cluster,
     placeholder: '<count>',
     description:
-      'log entries kept for members that are behind, of 64 MiB at most; who lacks more gets a snapshot',
+      'Number of log entries (up to 64 MiB) retained for slow followers; a follower that is further behind receives a snapshot',
     defaultText: '10000',
     schema: wholeNumber(1, 10_000_000),
   }),
   'auto-compaction-mode': setting<'periodic' | 'revision'>({
     group: compaction,
     placeholder: '<mode>',
-    description: 'what the retention counts: "periodic" time, "revision" revisions',
+    description:
+      'Unit of --auto-compaction-retention: "periodic" for time, "revision" for revisions',
     defaultText: 'periodic',
     schema: oneOf(['periodic', 'revision']),
   }),
   'auto-compaction-retention': setting<string>({
     group: compaction,
     placeholder: '<amount>',
-    description: 'history to keep: a duration or a number of hours, or of revisions; 0: all of it',
+    description:
+      'History to retain: a duration or number of hours (periodic), or a number of revisions; 0 disables auto-compaction',
     defaultText: '0',
     schema: anyText(),
   }),
   'backup-directory': setting<string | undefined>({
     group: backups,
     placeholder: '<path>',
-    description: 'where one of the members writes backups by itself; the same for all members',
+    description:
+      'Directory for scheduled backups, which one member writes; set the same value on all members',
     defaultText: '',
     defaultNote: 'no backups',
     schema: emptyOr(anyText()),
@@ -270,7 +278,7 @@ export const settings = {
   'backup-every': setting<number>({
     group: backups,
     placeholder: '<duration>',
-    description: 'time between two backups',
+    description: 'Interval between scheduled backups',
     defaultText: '24h',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -278,21 +286,22 @@ export const settings = {
   'backup-keep': setting<number>({
     group: backups,
     placeholder: '<count>',
-    description: 'how many backups stay there, the newest ones',
+    description: 'Number of most recent backups to keep',
     defaultText: '7',
     schema: wholeNumber(1, 1_000_000),
   }),
   'max-txn-ops': setting<number>({
     group: limits,
     placeholder: '<count>',
-    description: 'most operations in one list of a transaction',
+    description:
+      'Maximum number of operations in each list (compare, success, failure) of a transaction',
     defaultText: '128',
     schema: wholeNumber(1, 1_000_000),
   }),
   'max-request-bytes': setting<number>({
     group: limits,
     placeholder: '<bytes>',
-    description: 'largest request that writes',
+    description: 'Maximum size of a write request',
     defaultText: '1572864',
     schema: wholeNumber(1, 1_073_741_824),
   }),
@@ -300,7 +309,7 @@ export const settings = {
     group: limits,
     placeholder: '<bytes>',
     description:
-      'what the cluster may store: 256 bytes, key and value for each version of a key, 64 for a lease; 0 or less: no limit',
+      'Storage quota; each key version counts as its key and value plus 256 bytes, and each lease as 64 bytes; 0 or less means no limit',
     defaultText: '0',
     schema: quotaBytes(),
   }),
@@ -308,21 +317,21 @@ export const settings = {
     group: limits,
     placeholder: '[boolean]',
     description:
-      'whether the alarm of a full quota ends when there is room again, or, as with etcd, by "etcdctl alarm disarm" alone',
+      'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
     defaultText: 'true',
     schema: truth(),
   }),
   'row-cache-bytes': setting<number>({
     group: limits,
     placeholder: '<bytes>',
-    description: 'memory for the keys and values that were written or read last; 0: none',
+    description: 'Size of the cache for recently read or written keys and values; 0 disables it',
     defaultText: '67108864',
     schema: wholeNumber(0, 17_179_869_184),
   }),
   'max-concurrent-streams': setting<number>({
     group: limits,
     placeholder: '<count>',
-    description: 'most streams open at once on one connection',
+    description: 'Maximum number of concurrent streams per connection',
     defaultText: '4294967295',
     schema: wholeNumber(1, 4_294_967_295),
   }),
@@ -330,7 +339,7 @@ export const settings = {
     group: limits,
     placeholder: '<count>',
     description:
-      'maximum number of client connections; 0: as many as the file descriptor limit allows',
+      'Maximum number of client connections; 0 means as many as the file descriptor limit allows',
     defaultText: '0',
     schema: wholeNumber(0, 4_294_967_295),
   }),
@@ -338,30 +347,30 @@ export const settings = {
   'listen-metrics-urls': setting<readonly HostUrl[] | undefined>({
     group: serving,
     placeholder: '<urls>',
-    description:
-      'where to serve metrics and health alone, separated by commas; the client URLs have them too',
+    description: 'Comma-separated additional URLs that serve only the metrics and health endpoints',
     defaultText: '',
-    defaultNote: 'nowhere else',
+    defaultNote: 'none',
     schema: emptyOr(listenUrls()),
   }),
   metrics: setting<'basic' | 'extensive'>({
     group: serving,
     placeholder: '<amount>',
-    description: '"extensive": how long calls take is among the metrics',
+    description:
+      'Level of detail for metrics: "basic", or "extensive" to add gRPC latency histograms',
     defaultText: 'basic',
     schema: oneOf(['basic', 'extensive']),
   }),
   'enable-grpc-gateway': setting<boolean>({
     group: serving,
     placeholder: '[boolean]',
-    description: 'whether the client URLs serve JSON over HTTP too',
+    description: 'Serve the HTTP/JSON API on the client URLs',
     defaultText: 'true',
     schema: truth(),
   }),
   ui: setting<boolean>({
     group: serving,
     placeholder: '[boolean]',
-    description: 'whether the client URLs serve a page for people; it needs JSON over HTTP',
+    description: 'Serve the web UI on the client URLs; requires --enable-grpc-gateway',
     defaultText: 'true',
     schema: truth(),
   }),
@@ -369,9 +378,9 @@ export const settings = {
     group: serving,
     placeholder: '<origins>',
     description:
-      'whose scripts in a browser may use the server, such as https://example.org; "*": any',
+      'Comma-separated origins allowed by CORS, such as https://example.org; "*" allows all',
     defaultText: '',
-    defaultNote: 'its own pages',
+    defaultNote: 'same origin only',
     isList: true,
     schema: emptyOr(commaList()),
   }),
@@ -379,7 +388,7 @@ export const settings = {
     group: serving,
     placeholder: '<hosts>',
     description:
-      'names by which HTTP clients may call the server without TLS; "*": any, but not from scripts in a browser',
+      'Comma-separated host names accepted in HTTP requests without TLS; "*" accepts any, except from browser scripts',
     defaultText: '*',
     isList: true,
     schema: commaList(),
@@ -387,7 +396,8 @@ export const settings = {
   'grpc-server': setting<GrpcServerKind>({
     group: serving,
     placeholder: '<kind>',
-    description: 'what speaks gRPC: "own", made for speed, or "grpc-js", the library',
+    description:
+      'gRPC server implementation: "own" (built in, faster) or "grpc-js" (@grpc/grpc-js)',
     defaultText: 'own',
     schema: oneOf(['own', 'grpc-js']),
   }),
@@ -395,9 +405,9 @@ export const settings = {
     group: features,
     placeholder: '<gate=bool,...>',
     description:
-      'LeaseCheckpoint: a change of leader gives leases what was left of them (with ' +
-      'LeaseCheckpointPersist, the same). InitialCorruptCheck: a member compares its data with the others before it serves. ' +
-      'CompactHashCheck: see compact-hash-check-time. Other gates of etcd can only be off',
+      'Comma-separated feature gates. LeaseCheckpoint preserves remaining lease TTLs across leader changes ' +
+      '(LeaseCheckpointPersist adds nothing to it). InitialCorruptCheck compares data with peers before serving. ' +
+      'CompactHashCheck enables --compact-hash-check-time. Other etcd gates can only be set to false',
     defaultText: '',
     defaultNote: 'CompactHashCheck=true',
     schema: featureGates(),
@@ -405,14 +415,14 @@ export const settings = {
   'log-level': setting<LogLevel>({
     group: logging,
     placeholder: '<level>',
-    description: 'least severe lines to write: debug, info, warn, error, panic or fatal',
+    description: 'Minimum log level: debug, info, warn, error, panic or fatal',
     defaultText: 'info',
     schema: oneOf(['debug', 'info', 'warn', 'error', 'panic', 'fatal']),
   }),
   'warning-unary-request-duration': setting<number>({
     group: logging,
     placeholder: '<duration>',
-    description: 'a call of one request that takes longer is logged with what it cost',
+    description: 'Log unary requests that take longer than this',
     defaultText: '300ms',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -420,8 +430,7 @@ export const settings = {
   'warning-apply-duration': setting<number>({
     group: logging,
     placeholder: '<duration>',
-    description:
-      'so is one whose write takes longer to be applied, or whose keys take longer to be read',
+    description: 'Log requests that take longer than this to apply or to read their keys',
     defaultText: '100ms',
     schema: duration(),
     fileNumberUnit: 'ns',
@@ -430,7 +439,7 @@ export const settings = {
     group: logging,
     placeholder: '<outputs>',
     description:
-      'where log lines go, separated by commas: stderr, stdout, or files such as /var/log/etcd.log',
+      'Comma-separated log outputs: stderr, stdout, or file paths such as /var/log/etcd.log',
     defaultText: 'default',
     defaultNote: 'stderr',
     isList: true,
@@ -439,9 +448,9 @@ export const settings = {
   'log-format': setting<'json' | 'console' | undefined>({
     group: logging,
     placeholder: '<format>',
-    description: 'json, or console for people',
+    description: 'Log format: "json", or "console" for human-readable output',
     defaultText: '',
-    defaultNote: 'console on a terminal, else json',
+    defaultNote: 'console on a terminal, otherwise json',
     schema: emptyOr(oneOf(['json', 'console'])),
   }),
 } as const
@@ -481,11 +490,11 @@ export function variableOf(flagName: string): string {
 function logOutputs(text: string): readonly LogOutput[] | string {
   const outputs: LogOutput[] = []
   for (const name of text.split(',').map((part) => part.trim())) {
-    if (name === 'systemd/journal') return 'must be stderr, which systemd keeps in its journal too'
+    if (name === 'systemd/journal') return 'must be stderr to log to the systemd journal'
     if (name === 'default' || name === 'stderr') outputs.push('stderr')
     else if (name === 'stdout') outputs.push('stdout')
     else if (name.includes('/')) outputs.push({ path: name })
-    else return 'must be stderr, stdout or paths of files with a slash in them'
+    else return 'must be stderr, stdout or a file path that contains a slash'
   }
   return outputs
 }

@@ -73,15 +73,17 @@ function parseEach<Url extends { readonly text: string }>(
 function bindable(url: HostUrl): string | undefined {
   return url.host === 'localhost' || isIP(url.host) !== 0
     ? undefined
-    : 'must name an IP address or localhost to listen on'
+    : 'must use an IP address or localhost as the host'
 }
 
 function hasHost(url: HostUrl): string | undefined {
-  return url.host === '' ? 'must name a host in every URL' : undefined
+  return url.host === '' ? 'must have a host in every URL' : undefined
 }
 
 function parseHostUrl(text: string): HostUrl | string {
-  return /^unix:/i.test(text) ? 'unix sockets are for clients alone; use http' : parseUrl(text)
+  return /^unix:/i.test(text)
+    ? 'Unix sockets are supported only for client URLs; use http'
+    : parseUrl(text)
 }
 
 function parseAnyUrl(text: string): HostUrl | SocketUrl | string {
@@ -91,7 +93,7 @@ function parseAnyUrl(text: string): HostUrl | SocketUrl | string {
 
 function parseUrl(text: string): HostUrl | string {
   const scheme = /^([a-z]+):/i.exec(text)?.[1]?.toLowerCase()
-  if (scheme === 'unixs') return 'unixs is not supported yet; use unix'
+  if (scheme === 'unixs') return 'unixs is not supported; use unix'
   const parts = /^https?:\/\/(?:\[([0-9a-f:.%]+)\]|([^\s:/?#@[\]]*)):([0-9]{1,5})$/i.exec(text)
   const port = Number(parts?.[3])
   if (parts === null || port > 65_535) {
@@ -146,7 +148,7 @@ export function foundingMembers(
 }
 
 function reachable(url: HostUrl): string | undefined {
-  return url.host === '' || url.port === 0 ? 'must name a host and a port in every URL' : undefined
+  return url.host === '' || url.port === 0 ? 'must have a host and a port in every URL' : undefined
 }
 
 function differingUrls(

@@ -57,7 +57,7 @@ export function readWith<T extends object>(read: (text: string) => T | string): 
 
 /** A decimal whole number from `smallest` to `largest`, both included. */
 export function wholeNumber(smallest: number, largest: number): ValueSchema<number> {
-  const problem = `must be a whole number from ${smallest} to ${largest}`
+  const problem = `must be an integer from ${smallest} to ${largest}`
   return v.pipe(
     v.string(),
     v.regex(/^[0-9]{1,16}$/, problem),
@@ -69,7 +69,7 @@ export function wholeNumber(smallest: number, largest: number): ValueSchema<numb
 
 /** As in etcd, a value below 0 means that there is no quota. */
 export function quotaBytes(): ValueSchema<number> {
-  const problem = `must be a whole number up to ${Number.MAX_SAFE_INTEGER}`
+  const problem = `must be an integer no greater than ${Number.MAX_SAFE_INTEGER}`
   return v.pipe(
     v.string(),
     v.regex(/^-?[0-9]{1,19}$/, problem),
@@ -103,7 +103,7 @@ export function emptyOr<T>(schema: ValueSchema<T>): ValueSchema<T | undefined> {
 
 /** A duration as Go writes it, such as `10m` or `1h30m`; the value is in milliseconds, above 0. */
 export function duration(): ValueSchema<number> {
-  const problem = 'must be a duration above zero, such as 10m, 90s or 1h30m'
+  const problem = 'must be a positive duration, such as 10m, 90s or 1h30m'
   return v.pipe(
     durationOrZero(problem),
     v.check((value) => value > 0, problem),
@@ -232,7 +232,7 @@ function parse(text: string): ReadonlySet<FeatureGate> | string {
     if (problem !== undefined) return problem
   }
   return on.has('LeaseCheckpointPersist') && !on.has('LeaseCheckpoint')
-    ? 'LeaseCheckpointPersist needs LeaseCheckpoint=true'
+    ? 'LeaseCheckpointPersist requires LeaseCheckpoint=true'
     : on
 }
 
@@ -248,7 +248,7 @@ function readGate(part: string, on: Set<FeatureGate>): string | undefined {
     return undefined
   }
   if (!onlyOff.includes(name)) return `${excerpt(name)} is not a feature gate`
-  return value ? `${name} is a feature gate that metastore does not support yet` : undefined
+  return value ? `feature gate ${name} is not supported by metastore` : undefined
 }
 
 /** Reads a boolean as Go does. */
@@ -285,9 +285,9 @@ export function authToken(): ValueSchema<AuthTokenConfiguration> {
       const [name = '', value = '', ...rest] = part.split('=')
       const isKnown = optionNames.some((option) => option === name)
       if (!isKnown || value === '' || rest.length > 0) {
-        return `must have options such as priv-key=<path>, with the names ${optionNames.join(', ')}`
+        return `must have options of the form name=value, where name is one of ${optionNames.join(', ')}`
       }
-      if (given.has(name)) return `must have ${name} once`
+      if (given.has(name)) return `must not repeat ${name}`
       given.set(name, value)
     }
     const signMethod = given.get('sign-method')

@@ -140,7 +140,7 @@ describe('the commands of the README', () => {
       expect(code, output).toBe(0)
       return output
     }
-    expect(await run('create')).toContain('orders: 3 partitions, 3 replicas of each')
+    expect(await run('create')).toContain('orders: 3 partitions, replication factor 3')
     expect(await run('append')).toBe('partition 0, offset 0 to 1\n')
     cluster.write('k\n')
     await waitFor('a member is killed', () => cluster.output.includes('ended: SIGKILL'))

@@ -91,8 +91,8 @@ tls-min-version: 'TLS1.2'
 tls-max-version: 'TLS1.3'
 `
 
-const noEffect = "settings of etcd's that have no effect in metastore: "
-const unsupported = "is a setting of etcd's that metastore does not support yet"
+const noEffect = 'ignoring etcd settings that have no effect in metastore: '
+const unsupported = 'this etcd setting is not supported by metastore'
 
 test.each(etcdFlags)('--%s is a flag here too, whatever it does', (flag) => {
   const refused = (() => {
@@ -103,7 +103,7 @@ test.each(etcdFlags)('--%s is a flag here too, whatever it does', (flag) => {
       return String(error)
     }
   })()
-  expect(refused).not.toContain('is not a flag')
+  expect(refused).not.toContain('unknown flag')
 })
 
 describe('flags that tune what is not here', () => {
@@ -172,10 +172,10 @@ describe("etcd's configuration files", () => {
       'socket-options: { reuse-port: true }',
     ].join('\n')
     expect(refusal({ words: fromFile, file }).split('\n')).toEqual([
-      'peer-transport-security.cart-file in etcd.yaml: is not a setting',
-      'client-transport-security.cert-file in etcd.yaml: needs --key-file beside it',
-      'peer-transport-security.auto-tls in etcd.yaml: makes a certificate that nobody has signed, and ' +
-        'does not go with --peer-key-file',
+      'peer-transport-security.cart-file in etcd.yaml: unknown setting',
+      'client-transport-security.cert-file in etcd.yaml: requires --key-file',
+      'peer-transport-security.auto-tls in etcd.yaml: generates a self-signed certificate and ' +
+        'cannot be combined with --peer-key-file',
     ])
   })
 
@@ -190,11 +190,11 @@ auto-compaction-retention: much
 discovery: x
 peer-transport-security: tls`
     expect(refusal({ words: fromFile, file }).split('\n')).toEqual([
-      'nam in etcd.yaml: is not a setting',
-      'peer-transport-security in etcd.yaml: must hold settings of its own',
+      'nam in etcd.yaml: unknown setting',
+      'peer-transport-security in etcd.yaml: must be a map of settings',
       `discovery in etcd.yaml: ${unsupported}`,
       'engine in etcd.yaml: must be one of memory, level, not "disk"',
-      'heartbeat-interval in etcd.yaml: must be a whole number from 1 to 10000, not "fast"',
+      'heartbeat-interval in etcd.yaml: must be an integer from 1 to 10000, not "fast"',
       'auto-compaction-retention in etcd.yaml: must be a duration, such as 30m or 8h, or a whole ' +
         'number of hours, not "much"',
       'initial-cluster in etcd.yaml: couldn\'t find local name "default" in the initial cluster ' +

@@ -268,9 +268,9 @@ describe('precedence', () => {
     expect(invocation).toMatchObject({
       configuration: { name: 'default', engine: 'level', maxTxnOps: 9 },
       warnings: [
-        '--engine has no effect: etcd.yaml replaces flags and variables',
-        'ETCD_NAME has no effect: etcd.yaml replaces flags and variables',
-        'ETCD_OTHER has no effect: etcd.yaml replaces flags and variables',
+        '--engine has no effect: etcd.yaml overrides all flags and environment variables',
+        'ETCD_NAME has no effect: etcd.yaml overrides all flags and environment variables',
+        'ETCD_OTHER has no effect: etcd.yaml overrides all flags and environment variables',
       ],
     })
   })
@@ -302,7 +302,7 @@ describe('precedence', () => {
 
   test('a variable that means nothing is reported, not refused', () => {
     expect(invoke({ environment: { ETCD_VERSION: 'v3', ETCDCTL_API: '3' } })).toMatchObject({
-      warnings: ['ETCD_VERSION has no effect: not a setting'],
+      warnings: ['ETCD_VERSION has no effect: unknown setting'],
     })
   })
 })

@@ -4,18 +4,18 @@ import { fromFile, refusal } from './invoke.js'
 describe('one line says what is wrong, and where', () => {
   const urlForm = 'must be URLs of the form http://host:port, separated by commas'
   const nameRule = 'must not be empty or contain a comma or an equals sign'
-  const unsupported = "is a setting of etcd's that metastore does not support yet"
+  const unsupported = 'this etcd setting is not supported by metastore'
 
   test.each([
-    ['--nam x', '--nam: is not a flag (did you mean --name?)'],
-    ['--zzz=3', '--zzz: is not a flag'],
-    ['-x', '-x: is not a flag'],
-    ['serve', '"serve": is neither a flag nor a command: these are snapshot, mirror and topic'],
+    ['--nam x', '--nam: unknown flag (did you mean --name?)'],
+    ['--zzz=3', '--zzz: unknown flag'],
+    ['-x', '-x: unknown flag'],
+    ['serve', '"serve": unknown command (expected snapshot, mirror or topic)'],
     [
       '--port 80',
-      '--port: is not a flag (the address is a URL: --listen-client-urls http://localhost:2379)',
+      '--port: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)',
     ],
-    ['--name', '--name: needs a value'],
+    ['--name', '--name: requires a value'],
     ['--name=', `--name: ${nameRule}, not ""`],
     ['--name a=b', `--name: ${nameRule}, not "a=b"`],
     ['--engine disk', '--engine: must be one of memory, level, not "disk"'],
@@ -24,8 +24,8 @@ describe('one line says what is wrong, and where', () => {
       '--log-level: must be one of debug, info, warn, error, panic, fatal, not "verbose"',
     ],
     ['--log-format xml', '--log-format: must be one of json, console, not "xml"'],
-    ['--max-txn-ops 0', '--max-txn-ops: must be a whole number from 1 to 1000000, not "0"'],
-    ['--max-txn-ops -5', '--max-txn-ops: must be a whole number from 1 to 1000000, not "-5"'],
+    ['--max-txn-ops 0', '--max-txn-ops: must be an integer from 1 to 1000000, not "0"'],
+    ['--max-txn-ops -5', '--max-txn-ops: must be an integer from 1 to 1000000, not "-5"'],
     [
       '--auto-compaction-mode hourly',
       '--auto-compaction-mode: must be one of periodic, revision, not "hourly"',
@@ -37,38 +37,38 @@ describe('one line says what is wrong, and where', () => {
     ]),
     [
       '--auto-compaction-mode revision --auto-compaction-retention 1h',
-      '--auto-compaction-retention: must be a whole number from 0 to 9007199254740991, not "1h"',
+      '--auto-compaction-retention: must be an integer from 0 to 9007199254740991, not "1h"',
     ],
     ...[
       ['LeaseCheckpoint', 'must be of the form Gate=true,Gate=false'],
       ['LeaseCheckpoint=yes', 'must be of the form Gate=true,Gate=false'],
       ['LeaseCheckpoint=true,Other=false', 'Other is not a feature gate'],
-      ['AllBeta=true', 'AllBeta is a feature gate that metastore does not support yet'],
-      ['LeaseCheckpointPersist=true', 'LeaseCheckpointPersist needs LeaseCheckpoint=true'],
+      ['AllBeta=true', 'feature gate AllBeta is not supported by metastore'],
+      ['LeaseCheckpointPersist=true', 'LeaseCheckpointPersist requires LeaseCheckpoint=true'],
     ].map(([text, problem]) => [
       `--feature-gates ${text}`,
       `--feature-gates: ${problem}, not "${text}"`,
     ]),
     [
       '--max-request-bytes 1k',
-      '--max-request-bytes: must be a whole number from 1 to 1073741824, not "1k"',
+      '--max-request-bytes: must be an integer from 1 to 1073741824, not "1k"',
     ],
     ...['1G', '1.5', '', '9007199254740992'].map((text) => [
       `--quota-backend-bytes=${text}`,
-      `--quota-backend-bytes: must be a whole number up to 9007199254740991, not "${text}"`,
+      `--quota-backend-bytes: must be an integer no greater than 9007199254740991, not "${text}"`,
     ]),
     ['--quota-alarm-clears=no', '--quota-alarm-clears: must be true or false, not "no"'],
     [
       '--max-concurrent-streams 4294967296',
-      '--max-concurrent-streams: must be a whole number from 1 to 4294967295, not "4294967296"',
+      '--max-concurrent-streams: must be an integer from 1 to 4294967295, not "4294967296"',
     ],
     [
       '--heartbeat-interval 0.5',
-      '--heartbeat-interval: must be a whole number from 1 to 10000, not "0.5"',
+      '--heartbeat-interval: must be an integer from 1 to 10000, not "0.5"',
     ],
     [
       '--election-timeout 50001',
-      '--election-timeout: must be a whole number from 1 to 50000, not "50001"',
+      '--election-timeout: must be an integer from 1 to 50000, not "50001"',
     ],
     [
       '--election-timeout 499',
@@ -76,7 +76,7 @@ describe('one line says what is wrong, and where', () => {
     ],
     ...['5', '0s', '1d', ''].map((text) => [
       `--watch-progress-notify-interval=${text}`,
-      '--watch-progress-notify-interval: must be a duration above zero, such as 10m, 90s or ' +
+      '--watch-progress-notify-interval: must be a positive duration, such as 10m, 90s or ' +
         `1h30m, not "${text}"`,
     ]),
     ...['', 'localhost:1', 'http://localhost', 'http://localhost:1/', 'http://localhost:65536'].map(
@@ -84,21 +84,21 @@ describe('one line says what is wrong, and where', () => {
     ),
     [
       '--listen-client-urls http://example.com:1',
-      '--listen-client-urls: must name an IP address or localhost to listen on, not ' +
+      '--listen-client-urls: must use an IP address or localhost as the host, not ' +
         '"http://example.com:1"',
     ],
     [
       '--listen-client-urls unixs://x:1',
-      '--listen-client-urls: unixs is not supported yet; use unix, not "unixs://x:1"',
+      '--listen-client-urls: unixs is not supported; use unix, not "unixs://x:1"',
     ],
     ['--listen-client-urls unix://', `--listen-client-urls: ${urlForm}, not "unix://"`],
     [
       '--listen-peer-urls unix:///x',
-      '--listen-peer-urls: unix sockets are for clients alone; use http, not "unix:///x"',
+      '--listen-peer-urls: Unix sockets are supported only for client URLs; use http, not "unix:///x"',
     ],
     [
       '--initial-advertise-peer-urls http://:1',
-      '--initial-advertise-peer-urls: must name a host in every URL, not "http://:1"',
+      '--initial-advertise-peer-urls: must have a host in every URL, not "http://:1"',
     ],
     [
       '--initial-cluster-state joining',
@@ -126,7 +126,7 @@ describe('one line says what is wrong, and where', () => {
     ]),
     ...['http://:1', 'http://b:0'].map((url) => [
       `--initial-cluster default=http://localhost:2380,b=${url}`,
-      '--initial-cluster: must name a host and a port in every URL, in ' +
+      '--initial-cluster: must have a host and a port in every URL, in ' +
         `"default=http://localhost:2380,b=${url}"`,
     ]),
     [
@@ -139,12 +139,12 @@ describe('one line says what is wrong, and where', () => {
     ],
     [
       '--listen-peer-urls http://example.com:1',
-      '--listen-peer-urls: must name an IP address or localhost to listen on, not ' +
+      '--listen-peer-urls: must use an IP address or localhost as the host, not ' +
         '"http://example.com:1"',
     ],
     [
       '--wait-cluster-ready-timeout 5',
-      '--wait-cluster-ready-timeout: must be a duration above zero, such as 10m, 90s or 1h30m, ' +
+      '--wait-cluster-ready-timeout: must be a positive duration, such as 10m, 90s or 1h30m, ' +
         'not "5"',
     ],
     [
@@ -154,11 +154,11 @@ describe('one line says what is wrong, and where', () => {
     ['--config-file missing.yaml', '--config-file missing.yaml: cannot be read: no such file'],
     [
       '--log-outputs stdeer',
-      '--log-outputs: must be stderr, stdout or paths of files with a slash in them, not "stdeer"',
+      '--log-outputs: must be stderr, stdout or a file path that contains a slash, not "stdeer"',
     ],
     [
       '--log-outputs systemd/journal',
-      '--log-outputs: must be stderr, which systemd keeps in its journal too, not "systemd/journal"',
+      '--log-outputs: must be stderr to log to the systemd journal, not "systemd/journal"',
     ],
     ['--auth-token x', '--auth-token: must begin with simple or jwt, not "x"'],
     [
@@ -167,10 +167,10 @@ describe('one line says what is wrong, and where', () => {
     ],
     [
       '--auth-token jwt,sign-method=ES256,key=a',
-      '--auth-token: must have options such as priv-key=<path>, with the names sign-method, pub-key, ' +
+      '--auth-token: must have options of the form name=value, where name is one of sign-method, pub-key, ' +
         'priv-key, ttl, not "jwt,sign-method=ES256,key=a"',
     ],
-    ['--auth-token jwt,ttl=1m,ttl=2m', '--auth-token: must have ttl once, not "jwt,ttl=1m,ttl=2m"'],
+    ['--auth-token jwt,ttl=1m,ttl=2m', '--auth-token: must not repeat ttl, not "jwt,ttl=1m,ttl=2m"'],
     [
       '--auth-token jwt,sign-method=ES256,ttl=5',
       '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
@@ -188,55 +188,55 @@ describe('one line says what is wrong, and where', () => {
   const identity = '--cert-file c --key-file k'
   const secure = '--listen-client-urls https://127.0.0.1:1'
   test.each([
-    [secure, '--listen-client-urls: https://127.0.0.1:1 needs --cert-file and --key-file'],
-    [`${secure} --cert-file c`, '--cert-file: needs --key-file beside it'],
-    [`${secure} --key-file k`, '--key-file: needs --cert-file beside it'],
+    [secure, '--listen-client-urls: https://127.0.0.1:1 requires --cert-file and --key-file'],
+    [`${secure} --cert-file c`, '--cert-file: requires --key-file'],
+    [`${secure} --key-file k`, '--key-file: requires --cert-file'],
     [
       identity,
-      '--cert-file: is for https, and --listen-client-urls has only http://localhost:2379',
+      '--cert-file: requires an https URL, but --listen-client-urls has only http://localhost:2379',
     ],
     [
       '--client-cert-auth',
-      '--client-cert-auth: needs --cert-file and --key-file, and https in --listen-client-urls',
+      '--client-cert-auth: requires --cert-file and --key-file, and an https URL in --listen-client-urls',
     ],
     ...['client-cert-auth', 'client-crl-file=x', 'client-cert-allowed-hostname=x'].map((flag) => [
       `${secure} ${identity} --${flag}`,
-      `--${flag.split('=')[0]}: needs --trusted-ca-file, the authorities that sign the certificates`,
+      `--${flag.split('=')[0]}: requires --trusted-ca-file to verify certificates`,
     ]),
     ...['--trusted-ca-file ca', '--trusted-ca-file ca --client-cert-auth'].map((flags) => [
       `${secure},http://127.0.0.1:2 ${identity} ${flags}`,
-      '--listen-client-urls: http://127.0.0.1:2 would let in who has no certificate, beside ' +
+      '--listen-client-urls: http://127.0.0.1:2 would accept connections without a certificate despite ' +
         `${flags.split(' ').at(-1) === 'ca' ? '--trusted-ca-file' : '--client-cert-auth'}; use https`,
     ]),
     [
       `${secure} --auto-tls --client-cert-auth`,
-      '--auto-tls: makes a certificate that nobody has signed, and does not go with --client-cert-auth',
+      '--auto-tls: generates a self-signed certificate and cannot be combined with --client-cert-auth',
     ],
     [
       '--auto-tls',
-      '--auto-tls: is for https, and --listen-client-urls has only http://localhost:2379',
+      '--auto-tls: requires an https URL, but --listen-client-urls has only http://localhost:2379',
     ],
     [
       '--listen-peer-urls https://127.0.0.1:1',
-      '--listen-peer-urls: https://127.0.0.1:1 needs --peer-cert-file and --peer-key-file',
+      '--listen-peer-urls: https://127.0.0.1:1 requires --peer-cert-file and --peer-key-file',
     ],
     [
       '--peer-cert-file c --peer-key-file k --peer-cert-allowed-cn x',
-      '--peer-cert-allowed-cn: needs --peer-trusted-ca-file, the authorities that sign the certificates',
+      '--peer-cert-allowed-cn: requires --peer-trusted-ca-file to verify certificates',
     ],
     [
       '--listen-peer-urls https://127.0.0.1:1,http://127.0.0.1:2 --peer-cert-file c ' +
         '--peer-key-file k --peer-trusted-ca-file ca',
-      '--listen-peer-urls: http://127.0.0.1:2 would let in who has no certificate, beside ' +
+      '--listen-peer-urls: http://127.0.0.1:2 would accept connections without a certificate despite ' +
         '--peer-trusted-ca-file; use https',
     ],
     [
       `${secure} ${identity} --tls-min-version TLS1.3 --tls-max-version TLS1.2`,
-      '--tls-max-version: must not be older than --tls-min-version TLS1.3',
+      '--tls-max-version: must not be lower than --tls-min-version TLS1.3',
     ],
     [
       `${secure} ${identity} --tls-min-version TLS1.3 --cipher-suites TLS_AES_128_GCM_SHA256`,
-      '--cipher-suites: are for TLS1.2 alone, which --tls-min-version excludes',
+      '--cipher-suites: applies only to TLS1.2, which --tls-min-version excludes',
     ],
     ['--tls-min-version TLS1.1', '--tls-min-version: must be one of TLS1.2, TLS1.3, not "TLS1.1"'],
     ['--cipher-suites TLS_NO', '--cipher-suites: TLS_NO is not a cipher suite, not "TLS_NO"'],
@@ -247,13 +247,13 @@ describe('one line says what is wrong, and where', () => {
   test('npm start without --, of which only the values arrive', () => {
     const environment = { npm_lifecycle_event: 'start' }
     expect(refusal({ words: ['one'], environment })).toBe(
-      '"one": is not a flag (with npm start, put -- before the flags)',
+      '"one": unexpected argument (with npm start, put -- before the flags)',
     )
   })
 
   test('a variable is named as such', () => {
     expect(refusal({ environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
-      'ETCD_MAX_TXN_OPS: must be a whole number from 1 to 1000000, not "x"',
+      'ETCD_MAX_TXN_OPS: must be an integer from 1 to 1000000, not "x"',
     )
     expect(refusal({ environment: { ETCD_DISCOVERY_SRV: 'x' } })).toBe(
       `ETCD_DISCOVERY_SRV: ${unsupported}`,
@@ -266,16 +266,16 @@ describe('one line says what is wrong, and where', () => {
   test.each([
     ['engine: disk', 'engine in etcd.yaml: must be one of memory, level, not "disk"'],
     ['name: [a]', 'name in etcd.yaml: must be a single value'],
-    ['nam: a', 'nam in etcd.yaml: is not a setting'],
+    ['nam: a', 'nam in etcd.yaml: unknown setting'],
     ['discovery-srv: a', `discovery-srv in etcd.yaml: ${unsupported}`],
     [
       'client-transport-security:\n  cert-file: x',
-      'client-transport-security.cert-file in etcd.yaml: needs --key-file beside it',
+      'client-transport-security.cert-file in etcd.yaml: requires --key-file',
     ],
-    ['- name', '--config-file etcd.yaml: must hold settings of the form "name: value"'],
+    ['- name', '--config-file etcd.yaml: must contain settings of the form "name: value"'],
     [
       'name: a\nname: b',
-      '--config-file etcd.yaml: is not YAML: Map keys must be unique at line 2, column 1',
+      '--config-file etcd.yaml: invalid YAML: Map keys must be unique at line 2, column 1',
     ],
   ])('in a file: %s', (file, message) => {
     expect(refusal({ words: fromFile, file })).toBe(message)
