@@ -15,16 +15,16 @@ export default defineConfig({
     globalSetup: ['test/runner/global-setup.ts'],
     setupFiles: ['test/runner/process-setup.ts'],
     pool: 'forks',
-    // Loading Vitest and the source anew for each file took more time than most files.
+    // Reloading Vitest and the sources for each file takes longer than running most files.
     isolate: false,
-    // Tests wait for disks and elections: with no more workers than processors, some would be idle.
+    // Tests wait for disks and elections, so one extra worker keeps the CPUs busy.
     maxWorkers: availableParallelism() + 1,
     testTimeout: 120_000 * Math.max(1, effort),
-    // They start members too, and the machine may be busy.
+    // Hooks also start members, which can be slow on a busy machine.
     hookTimeout: 60_000,
     // The default of one second is too short for a busy machine.
     expect: { poll: { timeout: 20_000 } },
-    // Only what is slow even on a busy machine gets a line of its own.
+    // Report only tests that are slow even for a busy machine.
     slowTestThreshold: 10_000,
   },
 })

@@ -1,4 +1,4 @@
-# An image of one member. From the root of the repository:
+# Image for a single member. Build and run it from the repository root:
 #   docker build -f scripts/Dockerfile -t metastore .
 #   docker run -p 2379:2379 -v metastore:/data metastore
 

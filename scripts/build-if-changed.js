@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 
-/** Folders count too: their time changes when a file is added or removed. */
+/** Includes folders, whose mtime changes when a file is added or removed. */
 function newestInputMs() {
   const paths = ['package.json', 'package-lock.json', 'scripts/build.ts']
   for (const folder of ['src', 'scripts/build']) {

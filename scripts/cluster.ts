@@ -5,75 +5,77 @@ import { freePorts } from '../src/testing/free-ports.js'
 import { Announcer } from './cluster/announcer.js'
 import { Cluster } from './cluster/cluster.js'
 import { runCommand, type Typed } from './cluster/commands.js'
-import { Ending } from './cluster/ending.js'
 import { Guard } from './cluster/guard.js'
 import { readKeys, readLines } from './cluster/keyboard.js'
-import type { Seat } from './cluster/member.js'
+import type { Seat } from './cluster/local-member.js'
 import { readOptions, type ScriptOptions } from './cluster/options.js'
 import { Screen } from './cluster/screen.js'
+import { Shutdown } from './cluster/shutdown.js'
 
 const host = '127.0.0.1'
 
 process.exitCode = await run(readOptions(process.argv.slice(2)))
-// The members have ended, and what may still be open is of no use to anybody.
+// All members have exited, so do not wait for any remaining handles.
 process.exit()
 
-/** Serves until somebody wants it to end, or it cannot start; answers the exit code. */
+/** Runs the cluster until it is stopped or fails to start. Returns the exit code. */
 async function run(options: ScriptOptions): Promise<number> {
   const seats = await takeSeats(options)
   const folder = options.dataDirectory ?? (await mkdtemp(join(tmpdir(), 'metastore-cluster-')))
   const guard = new Guard(options.dataDirectory === undefined ? folder : undefined)
   const screen = new Screen(process.stdout, process.stdin.isTTY)
   const announcer = new Announcer(screen, options.verbose)
-  const ending = new Ending()
+  const shutdown = new Shutdown()
   let isReady = false
   const cluster: Cluster = new Cluster({
     ...{ seats, folder, guard, flags: options.memberFlags },
     onLine: (member, line) => announcer.showLine(cluster, member, line),
     onEnd: (member, end) => {
       announcer.showEnd(cluster, member, end)
-      // Wrong flags or a port that is taken: there is nothing to try again.
-      if (!isReady && end.signal === undefined && end.code !== 0) ending.fail()
+      // Invalid flags or a port in use: retrying would not help.
+      if (!isReady && end.signal === undefined && end.code !== 0) shutdown.fail()
     },
     onLeader: (leader, leaderlessMs) => announcer.showLeader(leader, leaderlessMs),
   })
   const ready = cluster.until(() => cluster.members.every(({ status }) => status !== undefined))
   const execute = (typed: Typed) =>
-    runCommand({ cluster, print: (line) => screen.print(line), quit: () => ending.quit() }, typed)
-  const stopReading = readCommands(execute, ready, announcer, ending)
+    runCommand({ cluster, print: (line) => screen.print(line), quit: () => shutdown.quit() }, typed)
+  const stopReading = readCommands(execute, ready, announcer, shutdown)
   void ready.then((all) => {
     if (!all) return
     isReady = true
     const clients = cluster.members.map(({ endpoint }) => endpoint).join(',')
     const isTemporary = options.dataDirectory === undefined
     screen.print(
-      `the cluster serves; its data is in ${folder}${isTemporary ? ' until it ends' : ''}`,
+      `cluster is ready; data directory: ${folder}${isTemporary ? ' (deleted on exit)' : ''}`,
     )
     screen.print(`etcdctl --endpoints=${clients} endpoint status --cluster -w table`)
-    screen.print('h prints the commands, Ctrl-C ends it')
+    screen.print('press h for help, Ctrl-C to stop')
   })
 
-  const exitCode = await ending.reached
+  const exitCode = await shutdown.reached
   screen.setFooter('')
-  await cluster.close(ending.hurried)
+  await cluster.close(shutdown.hurried)
   stopReading()
   await guard.close()
   screen.print('stopped')
   return exitCode
 }
 
-/** Letters of a terminal are obeyed at once; lines one after the other, when the cluster serves. */
+/**
+ * Keystrokes from a terminal run immediately. Piped lines run in order once the cluster is ready.
+ */
 function readCommands(
   execute: (typed: Typed) => Promise<void>,
   ready: Promise<boolean>,
   announcer: Announcer,
-  ending: Ending,
+  shutdown: Shutdown,
 ): () => void {
   const { stdin } = process
   if (stdin.isTTY) {
     return readKeys(stdin, {
       onTyped: (typed) => void execute(typed),
-      onInterrupt: () => ending.quit(),
+      onInterrupt: () => shutdown.quit(),
       onWaiting: (command) => announcer.showKeys(command),
     })
   }

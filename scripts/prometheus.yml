@@ -1,5 +1,5 @@
-# Prometheus for a cluster of three members. etcd's dashboards and rules for alerts (contrib/mixin in its repository) look
-# for jobs with "etcd" in their names.
+# Prometheus scrape configuration for a three-member cluster. etcd's dashboards and alerting rules (contrib/mixin in the
+# etcd repository) match job names that contain "etcd".
 scrape_configs:
   - job_name: etcd
     static_configs:

@@ -4,8 +4,8 @@ import { build, type InputOptions, type OutputChunk, type Plugin } from 'rolldow
 import { commandEntry, libraryEntries, output, root } from './entries.js'
 
 /**
- * These patch the environment before libraries and Node's network modules load. Each stays a file of its own, because a
- * merged chunk loads all of its libraries first.
+ * These patch the environment before libraries and Node's network modules load. Each stays a
+ * separate file, because a merged chunk loads all of its libraries first.
  */
 const preludes = ['base/timers', 'base/text-globals']
 

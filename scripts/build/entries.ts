@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url'
 export const root: string = fileURLToPath(new URL('../..', import.meta.url))
 export const output: string = join(root, 'dist')
 
-/** The files in `src` behind the package's export map. */
+/** The source files of the package's export map, relative to `src`. */
 export const libraryEntries: readonly string[] = ['index', 'client', 'jest', 'vitest']
 
-/** The file in `src` behind the `metastore` command. */
+/** The source file of the `metastore` command, relative to `src`. */
 export const commandEntry = 'main'

@@ -1,6 +1,6 @@
 import { build } from 'esbuild'
 
-/** What JSX makes: an element, or a component that is a function of its properties alone. */
+/** A JSX node: an HTML element or a pure function component. */
 interface Element {
   readonly type: string | ((props: Properties) => Node)
   readonly props: Properties
@@ -9,7 +9,10 @@ interface Element {
 type Node = Element | readonly Node[] | string | undefined
 type Properties = { readonly children?: Node } & Readonly<Record<string, unknown>>
 
-/** The HTML of the component `name` in a file. It may have neither state nor effects, and gets no properties. */
+/**
+ * Renders the exported component `name` to HTML, without props. The component must not use state or
+ * effects.
+ */
 export async function renderComponent(file: string, name: string): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [file],

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { libraryEntries, output, root } from './entries.js'
 
-/** Writes the type declarations that the library entries need to `dist`. */
+/** Emits into `dist` the type declarations reachable from the library entries. */
 export function declareTypes(): void {
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   execFileSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], {
@@ -26,11 +26,14 @@ function importsOf(path: string): string[] {
   return [...specifiers].map(([, file = '']) => join(dirname(path), file.replace(/\.js$/, '.d.ts')))
 }
 
-/** The declarations of an entry's module: those of its CommonJS file, whose default is all it exports. */
+/**
+ * Writes the declarations of an entry's ES module wrapper, which re-export those of the CommonJS
+ * file.
+ */
 function declareModule(name: string): void {
   const declared = readFileSync(join(output, `${name}.d.ts`), 'utf8')
   const lines = [`export * from './${name}.js'`]
-  // What is added to another package's module is added to the kind of module that the file is itself.
+  // A module augmentation applies only to the declaring file's module format, so repeat it for ESM.
   lines.push(...(declared.match(/^declare module .*?^\}/gms) ?? []))
   if (/^export (default|\{.*\bas default\b)/m.test(declared))
     lines.push(

@@ -1,32 +1,35 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { endpointOf } from '../../src/base/address.js'
 import type { Guard } from './guard.js'
-import { Member, type Seat } from './member.js'
+import { LocalMember, type Seat } from './local-member.js'
 import type { ProcessEnd } from './member-process.js'
 
-const lookIntervalMs = 100
+const pollIntervalMs = 100
 
 export interface ClusterOptions {
   readonly seats: readonly Seat[]
   readonly folder: string
   readonly flags: readonly string[]
   readonly guard: Guard
-  /** Takes each line that a member writes. */
-  readonly onLine: (member: Member, line: string) => void
-  readonly onEnd: (member: Member, end: ProcessEnd) => void
-  /** Somebody else leads, or nobody; `leaderlessMs`: how long nobody did before. */
-  readonly onLeader: (leader: Member | undefined, leaderlessMs: number) => void
+  /** Called for each line of a member's output. */
+  readonly onLine: (member: LocalMember, line: string) => void
+  readonly onEnd: (member: LocalMember, end: ProcessEnd) => void
+  /**
+   * Called when the leader changes or is lost. `leaderlessMs` is how long there was no leader
+   * before.
+   */
+  readonly onLeader: (leader: LocalMember | undefined, leaderlessMs: number) => void
 }
 
-/** Members on the loopback interface, and who leads them. */
+/** Runs members on the loopback interface and tracks their leader. */
 export class Cluster {
-  readonly #members: Member[]
-  readonly #seats: Map<Member, Seat>
+  readonly #members: LocalMember[]
+  readonly #seats: Map<LocalMember, Seat>
   readonly #options: ClusterOptions
   readonly #closing = new AbortController()
   readonly #watching: Promise<void>
-  #leader: Member | undefined
-  /** Undefined: somebody leads, or nobody ever did. */
+  #leader: LocalMember | undefined
+  /** Undefined while there is a leader, and before the first election. */
   #leaderlessSinceMs: number | undefined
 
   /** Starts all members. */
@@ -39,12 +42,12 @@ export class Cluster {
     this.#watching = this.#watch()
   }
 
-  get members(): readonly Member[] {
+  get members(): readonly LocalMember[] {
     return this.#members
   }
 
-  /** Adds a member to the cluster, and starts it. */
-  async add(seat: Seat): Promise<Member> {
+  /** Adds a member to the cluster and starts it. */
+  async add(seat: Seat): Promise<LocalMember> {
     await this.#anyServing(undefined).add(seat)
     const member = this.#newMember(seat, [...this.#seats.values(), seat], true)
     this.#members.push(member)
@@ -53,8 +56,8 @@ export class Cluster {
     return member
   }
 
-  /** Removes a member from the cluster; resolves when it has ended and its data is deleted. */
-  async remove(member: Member): Promise<void> {
+  /** Removes a member from the cluster. Resolves once it has exited and its data is deleted. */
+  async remove(member: LocalMember): Promise<void> {
     await this.#anyServing(member).remove(member)
     await this.until(() => member.pid === undefined)
     this.#members.splice(this.#members.indexOf(member), 1)
@@ -63,16 +66,16 @@ export class Cluster {
     await member.deleteData()
   }
 
-  #anyServing(except: Member | undefined): Member {
+  #anyServing(except: LocalMember | undefined): LocalMember {
     const asked = this.members.find((each) => each !== except && each.status !== undefined)
-    if (asked === undefined) throw new Error('no other member answers')
+    if (asked === undefined) throw new Error('no other member is responding')
     return asked
   }
 
-  #newMember(seat: Seat, seats: readonly Seat[], isAdded: boolean): Member {
+  #newMember(seat: Seat, seats: readonly Seat[], isAdded: boolean): LocalMember {
     const { onLine, onEnd, ...options } = this.#options
     const urls = seats.map(({ name, peer }) => `${name}=http://${endpointOf(peer)}`)
-    const member: Member = new Member({
+    const member: LocalMember = new LocalMember({
       ...{ ...options, seat, isAdded, initialCluster: urls.join(',') },
       onLine: (line) => onLine(member, line),
       onEnd: (end) => {
@@ -83,11 +86,10 @@ export class Cluster {
     return member
   }
 
-  get leader(): Member | undefined {
+  get leader(): LocalMember | undefined {
     return this.#leader
   }
 
-  /** How many members a leader needs, itself among them. */
   get quorum(): number {
     return Math.floor(this.members.length / 2) + 1
   }
@@ -96,20 +98,20 @@ export class Cluster {
     return this.#closing.signal.aborted
   }
 
-  get running(): readonly Member[] {
+  get running(): readonly LocalMember[] {
     return this.members.filter(({ pid }) => pid !== undefined)
   }
 
-  /** Resolves when `condition` holds; false when the cluster closes before. */
+  /** Resolves to true once `condition` holds, or to false if the cluster closes first. */
   async until(condition: () => boolean): Promise<boolean> {
     while (!this.#closing.signal.aborted) {
       if (condition()) return true
-      await pause(lookIntervalMs)
+      await pause(pollIntervalMs)
     }
     return false
   }
 
-  /** Ends all members; resolves when they have ended. `hurried`: aborting kills them. */
+  /** Stops all members and waits for them to exit. Aborting `hurried` kills them. */
   async close(hurried: AbortSignal): Promise<void> {
     this.#closing.abort()
     const killAll = () => this.members.map((member) => member.kill())
@@ -121,25 +123,25 @@ export class Cluster {
 
   async #watch(): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      await this.#look()
-      await pause(lookIntervalMs)
+      await this.#poll()
+      await pause(pollIntervalMs)
     }
   }
 
   /** Updates all statuses and the leader in one step, so that no command sees a new status with an old leader. */
-  async #look(): Promise<void> {
-    const answers = await Promise.all(
-      this.members.map(async (member) => ({ member, answer: await member.askStatus() })),
+  async #poll(): Promise<void> {
+    const responses = await Promise.all(
+      this.members.map(async (member) => ({ member, response: await member.fetchStatus() })),
     )
-    for (const { member, answer } of answers) member.noteStatus(answer)
+    for (const { member, response } of responses) member.noteStatus(response)
     this.#noteLeader()
   }
 
-  /** One that was cut off may still believe that it leads: the latest term counts. */
+  /** A partitioned member may still consider itself the leader, so the highest term wins. */
   #noteLeader(): void {
     if (this.#closing.signal.aborted) return
     const [leader] = this.members
-      .filter(({ leads }) => leads)
+      .filter(({ isLeader }) => isLeader)
       .sort((left, right) => (right.status?.raftTerm ?? 0) - (left.status?.raftTerm ?? 0))
     if (leader === this.#leader) return
     const nowMs = performance.now()

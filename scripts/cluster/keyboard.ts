@@ -1,26 +1,29 @@
 import { createInterface } from 'node:readline'
 import { type Command, commandOf, readLine, type Typed } from './commands.js'
 
-/** How long a letter waits for the name of a member before it is taken to stand alone. */
+/** How long a command waits for a member name before it uses its default target. */
 const nameTimeoutMs = 3000
 const ctrlC = '\u0003'
 const ctrlD = '\u0004'
 const escapeKey = '\u001b'
 
-/** The input of a terminal. */
+/** A terminal's input stream. */
 export interface Keys extends NodeJS.ReadableStream {
   setRawMode(mode: boolean): unknown
 }
 
 export interface KeyboardOptions {
   readonly onTyped: (typed: Typed) => void
-  /** Ctrl-C, which a terminal sends as a letter while it is read letter by letter. */
+  /** Called on Ctrl-C, which arrives as a character in raw mode. */
   readonly onInterrupt: () => void
-  /** A letter waits for the name of a member; undefined: it waits no longer. */
+  /**
+   * Called with a command that starts waiting for a member name, and with undefined when the wait
+   * is over.
+   */
   readonly onWaiting: (command: Command | undefined) => void
 }
 
-/** Reads commands letter by letter from a terminal. Returns what ends it. */
+/** Reads single-key commands from a terminal. Returns a function that stops reading. */
 export function readKeys(input: Keys, options: KeyboardOptions): () => void {
   const { onTyped, onInterrupt, onWaiting } = options
   let waiting: Command | undefined
@@ -42,7 +45,7 @@ export function readKeys(input: Keys, options: KeyboardOptions): () => void {
     } else if (key.trim() !== '') {
       const command = commandOf(key)
       if (command === undefined)
-        onTyped({ error: `no command: ${printable(key)} (h prints the commands)` })
+        onTyped({ error: `unknown command: ${printable(key)} (press h for help)` })
       else if (command.withoutName === undefined) onTyped({ command, name: '' })
       else {
         wait(command)
@@ -53,10 +56,10 @@ export function readKeys(input: Keys, options: KeyboardOptions): () => void {
   input.setRawMode(true)
   input.setEncoding('utf8')
   input.on('data', (text: string) => {
-    // An arrow or function key comes as one text that begins with an escapeKey.
+    // Arrow and function keys arrive as a single escape sequence.
     for (const key of text.startsWith(escapeKey) ? [text] : text) take(key)
   })
-  // A terminal that closes is reported by a signal too.
+  // A closed terminal also raises a signal.
   input.on('error', onInterrupt)
   return () => {
     clearTimeout(timer)
@@ -65,7 +68,9 @@ export function readKeys(input: Keys, options: KeyboardOptions): () => void {
   }
 }
 
-/** Reads one command a line. Its end ends nothing: a cluster in the background has no input. */
+/**
+ * Reads one command per line. EOF does not stop the cluster, because a background job has no input.
+ */
 export function readLines(
   input: NodeJS.ReadableStream,
   onTyped: (typed: Typed) => void,

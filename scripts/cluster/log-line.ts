@@ -1,18 +1,18 @@
-/** One line of a member's log, or anything else that it wrote. */
+/** One line of a member's output, which may or may not be a log entry. */
 export interface LogLine {
-  /** As in etcd's logs; undefined: no line of the log. */
+  /** The log level, as in etcd. Undefined if the line is not a log entry. */
   readonly level: string | undefined
-  /** What it says without its time and its fields. */
+  /** The message without its timestamp and fields. */
   readonly message: string
   readonly text: string
 }
 
 const quietLevels = ['debug', 'info']
 
-/** Follow from a member that ends or starts, which the script says itself. */
+/** Warnings caused by a member starting or stopping, which the script already reports. */
 const expectedMessages = ['cannot reach peer', 'dropped messages for an unknown group']
 
-/** Makes a line of a log in JSON short enough to be read beside those of other members. */
+/** Condenses a JSON log entry so that the interleaved output of several members stays readable. */
 export function readLogLine(line: string): LogLine {
   let entry: unknown
   try {
@@ -32,7 +32,7 @@ export function readLogLine(line: string): LogLine {
   }
 }
 
-/** Whether somebody should see it who did not ask for everything. */
+/** Whether to print the line without `--verbose`. */
 export function isImportant({ level, message }: LogLine): boolean {
   return level === undefined || !(quietLevels.includes(level) || expectedMessages.includes(message))
 }

@@ -7,7 +7,7 @@ import type { MethodDescriptor } from '../../src/rpc/method.js'
 const pingIntervalMs = 2000
 const maxReceiveBytes = 1024 * 1024
 
-/** Calls one member, on a connection that is made anew when it was lost. */
+/** A client for one member that reconnects on demand. */
 export class MemberClient {
   readonly #address: Address
   #connection: ClientConnection | undefined
@@ -16,7 +16,7 @@ export class MemberClient {
     this.#address = address
   }
 
-  /** Rejects with the status's message when the call fails, or has no answer after `timeoutMs`. */
+  /** Rejects if the request fails or takes longer than `timeoutMs`. */
   call<Request, Response>(
     method: MethodDescriptor<Request, Response>,
     request: Request,
@@ -24,22 +24,22 @@ export class MemberClient {
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
       let call: ClientCall | undefined
-      let answer: Buffer | undefined
+      let response: Buffer | undefined
       const timer = setTimeout(() => {
         call?.cancel()
-        reject(new Error(`no answer after ${timeoutMs} ms`))
+        reject(new Error(`request timed out after ${timeoutMs} ms`))
       }, timeoutMs)
       const onEnd = ({ code, message }: CallStatus) => {
         clearTimeout(timer)
-        if (code !== statusCodes.ok || answer === undefined) reject(new Error(message))
-        else resolve(method.response.decode(answer))
+        if (code !== statusCodes.ok || response === undefined) reject(new Error(message))
+        else resolve(method.response.decode(response))
       }
       call = this.#connect().call(
         method.path,
         {},
         {
           onMessage: (bytes) => {
-            answer = Buffer.from(bytes)
+            response = Buffer.from(bytes)
           },
           onDrain: () => {},
           onEnd,

@@ -9,28 +9,28 @@ export interface MemberProcessOptions {
   readonly program: string
   readonly args: readonly string[]
   readonly guard: Guard
-  /** Takes each line that the member writes. */
+  /** Called for each line of the member's output. */
   readonly onLine: (line: string) => void
 }
 
-/** How a process ended: the signal that killed it, or its exit code. */
+/** The terminating signal or exit code of a process. */
 export interface ProcessEnd {
   readonly signal: string | undefined
   readonly code: number
 }
 
-/** One member in a process of its own. */
+/** A member running in a child process. */
 export class MemberProcess {
   readonly pid: number
-  /** Resolves when it has ended and all that it wrote is read. */
+  /** Resolves once the process has exited and all its output has been read. */
   readonly ended: Promise<ProcessEnd>
   readonly #child: ChildProcess
 
   constructor({ program, args, guard, onLine }: MemberProcessOptions) {
     this.#child = spawn(process.execPath, [program, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
-      // Its own process group, so that Ctrl-C reaches it once, from here. On Windows a detached
-      // process would get its own console instead.
+      // Use a separate process group so that only this script receives Ctrl-C. On Windows, a
+      // detached process would get its own console instead.
       detached: process.platform !== 'win32',
     })
     this.pid = this.#child.pid ?? 0
@@ -54,7 +54,7 @@ export class MemberProcess {
     this.#child.kill('SIGKILL')
   }
 
-  /** Asks it to end, and kills it where it does not. Idempotent. */
+  /** Sends SIGTERM, then SIGKILL if the process does not exit in time. Idempotent. */
   async stop(): Promise<void> {
     this.#child.kill('SIGTERM')
     const timer = setTimeout(() => this.kill(), killAfterMs)

@@ -3,34 +3,34 @@ import { shortHelp } from './commands.js'
 
 export interface ScriptOptions {
   readonly members: number
-  /** Clients on this one and those after it, then peers; undefined: any that are free. */
+  /** The first of a range of ports: client ports, then peer ports. Defaults to free ports. */
   readonly firstPort: number | undefined
-  /** Kept at the end; undefined: a temporary folder, deleted at the end. */
+  /** Kept on exit. Defaults to a temporary folder that is deleted on exit. */
   readonly dataDirectory: string | undefined
-  /** Whether to print all that the members log. */
+  /** Whether to print every log line of the members. */
   readonly verbose: boolean
-  /** Flags that every member gets. */
+  /** Flags passed to every member. */
   readonly memberFlags: readonly string[]
 }
 
-/** Reads the words of a command line; prints what is wrong with them and ends the process. */
+/** Parses the command line. Prints an error and exits if it is invalid. */
 export function readOptions(words: readonly string[]): ScriptOptions {
   const command = new Command('npm run cluster --')
-    .usage('[options] [-- flags of the members]')
+    .usage('[options] [-- member flags]')
     .description(
-      'Starts a cluster on the loopback interface, and takes commands until it is told to stop:\n' +
+      'Starts a local cluster on the loopback interface and accepts these commands:\n' +
         `${shortHelp()}\n` +
-        'Each is one letter, some with the name of a member after it; lines where no terminal is read.',
+        'Press a key, optionally followed by a member name. Piped input has one command per line.',
     )
-    .option('--members <count>', 'how many', wholeNumber(1, 9), 3)
+    .option('--members <count>', 'number of members', wholeNumber(1, 9), 3)
     .option(
       '--port <first>',
-      'clients on this port and those after it, then peers (default: any free ones)',
+      'first of a range of client ports, followed by peer ports (default: free ports)',
       wholeNumber(1, 65_000),
     )
-    .option('--data-dir <path>', 'where to keep the data (default: a folder deleted at the end)')
-    .option('--verbose', 'print all that the members log, not warnings and errors alone', false)
-    .argument('[flags...]', 'such as --engine memory')
+    .option('--data-dir <path>', 'data directory (default: a temporary folder, deleted on exit)')
+    .option('--verbose', 'print all member logs, not just warnings and errors', false)
+    .argument('[flags...]', 'flags passed to every member, such as --engine memory')
     .parse(words, { from: 'user' })
   const given = command.opts<{
     members: number
@@ -51,6 +51,6 @@ function wholeNumber(smallest: number, largest: number): (text: string) => numbe
   return (text) => {
     const value = Number(text)
     if (Number.isInteger(value) && value >= smallest && value <= largest) return value
-    throw new InvalidArgumentError(`must be a whole number from ${smallest} to ${largest}`)
+    throw new InvalidArgumentError(`must be an integer from ${smallest} to ${largest}`)
   }
 }

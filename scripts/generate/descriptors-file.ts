@@ -8,13 +8,16 @@ type FileDescriptor = NonNullable<descriptor.IFileDescriptorSet['file']>[number]
 /** The packages whose messages clients may send as JSON. */
 const packages = ['authpb', 'etcdserverpb', 'metastore.v1', 'mvccpb', 'v3electionpb', 'v3lockpb']
 
-/** The services of our own that clients may call so. Their package has much else, of which they need nothing. */
+/** The metastore services available as JSON. The rest of their package is left out. */
 const ownServices = ['Admin', 'Keys', 'Topics']
 
-/** The module with the descriptors of all messages that the JSON gateway reads and writes, in base64. */
+/**
+ * Generates the module with the base64-encoded descriptors of all messages used by the JSON
+ * gateway.
+ */
 export function descriptorsFile(files: readonly ProtoFile[]): string {
   const root = files[0]?.types[0]?.root
-  if (root === undefined) throw new Error('there is no proto file with a message')
+  if (root === undefined) throw new Error('no messages found in the proto files')
   const { file = [] } = root.toDescriptor('proto3') as descriptor.IFileDescriptorSet
   const needed = file.filter((each) => packages.includes(each.package ?? ''))
   for (const each of needed) {
@@ -33,7 +36,7 @@ export function descriptorsFile(files: readonly ProtoFile[]): string {
   ].join('\n')
 }
 
-/** Removes the other services, and the messages that these do not need. */
+/** Removes all other services, and the messages that the remaining ones do not reference. */
 function keepOwnServices(file: FileDescriptor): void {
   file.service = (file.service ?? []).filter(({ name }) => ownServices.includes(name ?? ''))
   file.enumType = []
@@ -51,20 +54,20 @@ function keepOwnServices(file: FileDescriptor): void {
   file.messageType = [...needed]
 }
 
-/** Adds what protobufjs leaves out: names in JSON, and the packages in the names of types. */
+/** Adds what protobufjs omits: JSON names and fully qualified type names. */
 function complete(root: protobuf.Root, parent: string, message: IDescriptorProto): void {
   const path = `${parent}.${message.name}`
   for (const field of message.field ?? []) {
     field.jsonName = (field.name ?? '').replace(/_(.)/g, (_, letter) => letter.toUpperCase())
     if (!field.typeName) continue
     const found = root.lookupType(path).lookup(field.typeName)
-    if (found === null) throw new Error(`${path}.${field.name}: no type ${field.typeName}`)
+    if (found === null) throw new Error(`${path}.${field.name}: unknown type ${field.typeName}`)
     field.typeName = found.fullName
   }
   for (const inner of message.nestedType ?? []) complete(root, path, inner)
 }
 
-/** Each file after those that it imports, which are worked out from the names of types. */
+/** Sorts the files in dependency order. Imports are inferred from type names. */
 function inOrder(files: readonly FileDescriptor[]): FileDescriptor[] {
   const ordered = new Set<FileDescriptor>()
   const visit = (file: FileDescriptor): void => {

@@ -1,21 +1,21 @@
 import protobuf from 'protobufjs'
 import { camelCase } from './names.js'
 
-/** How a field's single value appears in generated code. */
+/** Describes how a single value of a field is represented in generated code. */
 export interface FieldKind {
   readonly type: string
-  /** The default of proto3, as an expression. */
+  /** An expression for the proto3 default value. */
   readonly zero: string
-  /** Reads the value; a method of Reader. Undefined for messages. */
+  /** The Reader method that reads the value. Undefined for messages. */
   readonly read: string | undefined
-  /** Writes tag and value; a method of Writer. Undefined for messages. */
+  /** The Writer method that writes the tag and value. Undefined for messages. */
   readonly write: string | undefined
-  /** Whether `value` differs from the default, as an expression. */
+  /** Returns an expression that tests whether `value` differs from the default. */
   isSet(value: string): string
   readonly wireType: number
 }
 
-/** 64-bit numbers that name something and are never reckoned with. */
+/** 64-bit fields that hold identifiers and are never used in arithmetic. */
 const idFields = new Set([
   'lease',
   'ID',
@@ -68,19 +68,19 @@ export function messageOf(field: protobuf.Field): protobuf.Type | undefined {
   return field.resolvedType instanceof protobuf.Type ? field.resolvedType : undefined
 }
 
-/** The property's type in the interface of the message. */
+/** Returns the property's type in the message interface. */
 export function propertyType(field: protobuf.Field): string {
   const { type } = fieldKind(field)
   if (field.repeated) return `readonly ${type}[]`
   return hasPresence(field) ? `${type} | undefined` : type
 }
 
-/** Whether "not there" differs from "the default". */
+/** Whether an absent field can be distinguished from its default value. */
 export function hasPresence(field: protobuf.Field): boolean {
   return !field.repeated && (field.partOf !== null || messageOf(field) !== undefined)
 }
 
-/** Whether all values of a repeated field stand in one field on the wire. */
+/** Whether a repeated field uses packed encoding. */
 export function isPacked(field: protobuf.Field): boolean {
   const packed = field.repeated && fieldKind(field).wireType === varint
   if (packed && fieldKind(field).write !== 'int32') {
@@ -93,12 +93,13 @@ export function tagOf(field: protobuf.Field, wireType = fieldKind(field).wireTyp
   return field.id * 8 + wireType
 }
 
-/** Names a field may not have, because generated functions use them. */
+/** Names reserved for variables in the generated functions. */
 const takenNames = new Set(['reader', 'writer', 'message', 'tag', 'outer', 'mark', 'index', 'init'])
 
 export function propertyName(field: protobuf.Field): string {
   const name = camelCase(field.name)
-  if (takenNames.has(name)) throw new Error(`${field.fullName}: the name is taken`)
+  if (takenNames.has(name))
+    throw new Error(`${field.fullName}: field name is reserved by the generator`)
   return name
 }
 
@@ -128,10 +129,10 @@ function kind(
   return { type, zero, read, write, wireType, isSet }
 }
 
-/** Which module has the functions of a message type. */
+/** Locates the functions that read and write a message type. */
 export interface TypeLocations {
-  /** Whether they are in the module that is being generated. */
+  /** Whether the functions are in the module being generated. */
   isLocal(type: protobuf.Type): boolean
-  /** Whether they are written by hand. */
+  /** Whether the functions are handwritten. */
   isHandWritten(type: protobuf.Type): boolean
 }

@@ -4,7 +4,7 @@ import { camelCase, enumName, fullName } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines } from './text.js'
 
-/** What programs hand to the store themselves, without the way over the wire. */
+/** Requests that programs pass to the store directly, bypassing wire decoding. */
 const requests: ReadonlySet<string> = new Set([
   'etcdserverpb.RangeRequest',
   'etcdserverpb.PutRequest',
@@ -22,11 +22,13 @@ const requests: ReadonlySet<string> = new Set([
   'metastore.v1.ChangesRequest',
 ])
 
-/** The module that says what each field of the requests, and of the messages in them, may hold. */
+/**
+ * Generates the module that describes the field types of these requests and their nested messages.
+ */
 export function fieldsFile(files: readonly ProtoFile[]): string {
   const types = files.flatMap((file) => file.types)
   const described = new Set(types.filter((type) => requests.has(fullName(type))))
-  // A set's loop also visits what is added meanwhile.
+  // Iterating over a Set also visits the elements added during the loop.
   for (const type of described) {
     for (const field of type.fieldsArray) {
       const inner = messageOf(field)

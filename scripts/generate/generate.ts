@@ -8,16 +8,16 @@ import { servicesFile } from './services-file.js'
 const messageDirectory = 'src/wire/generated'
 const descriptorDirectory = 'src/http/generated'
 
-/** Services that clients do not call, and who serves them. */
+/** Output directories of internal services, which clients do not use. */
 const ownDirectories: ReadonlyMap<string, string> = new Map([
   ['metastore.v1.Peer', 'src/peers/generated'],
 ])
 const serviceDirectories = ['src/api/generated', ...ownDirectories.values()]
 
-/** Directories that hold generated files and nothing else. */
+/** Directories that contain only generated files. */
 export const generatedDirectories = [messageDirectory, descriptorDirectory, ...serviceDirectories]
 
-/** The text of every generated file by its path from the root of the project. */
+/** Returns the contents of every generated file, keyed by its path relative to the project root. */
 export function generate(protoDirectory: string): Map<string, string> {
   const protoFiles = loadProtoFiles(protoDirectory)
   const texts = new Map<string, string>()

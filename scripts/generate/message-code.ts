@@ -11,7 +11,7 @@ import { readFunction } from './read-code.js'
 import { fitted } from './text.js'
 import { writeFunction } from './write-code.js'
 
-/** Interface, codec and the functions behind it. */
+/** Generates a message's interface, codec, and read and write functions. */
 export function messageLines(type: protobuf.Type, locations: TypeLocations): string[] {
   return [
     ...interfaceLines(type),

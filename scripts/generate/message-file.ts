@@ -5,7 +5,7 @@ import { enumName, fullName } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines } from './text.js'
 
-/** Messages whose classes are written by hand, and where. */
+/** Messages with handwritten classes, and their modules. */
 const handWritten: ReadonlyMap<string, string> = new Map([
   ['mvccpb.KeyValue', '../key-value.js'],
   ['mvccpb.Event', '../event.js'],
@@ -15,7 +15,7 @@ function isHandWritten(type: protobuf.Type): boolean {
   return handWritten.has(fullName(type))
 }
 
-/** The module with the interfaces and codecs of one proto file's messages. */
+/** Generates the module with the interfaces and codecs for one proto file. */
 export function messageFile(file: ProtoFile): string {
   const types = file.types.filter((type) => !isHandWritten(type))
   const isLocal = (type: protobuf.Type): boolean => types.includes(type)
@@ -56,7 +56,7 @@ function imports(file: ProtoFile, types: readonly protobuf.Type[]): string[] {
     .flatMap(([, lines]) => lines)
 }
 
-/** As the formatter sorts: the farthest first, then by name. */
+/** Matches the formatter's import order: most distant first, then by name. */
 function compareModules(left: string, right: string): number {
   const steps = (path: string): number => path.split('../').length
   return steps(right) - steps(left) || left.localeCompare(right, 'en', { numeric: true })

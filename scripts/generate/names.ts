@@ -11,18 +11,21 @@ export function pascalCase(name: string): string {
   return words(name).map(capitalized).join('')
 }
 
-/** The enum's own name; one that is just `Type` is named after what it is the type of. */
+/** Returns the enum's name. An enum named `Type` is prefixed with its parent's name. */
 export function enumName(declared: protobuf.Enum): string {
   return declared.name === 'Type' ? `${declared.parent?.name ?? ''}Type` : declared.name
 }
 
-/** `grpc.reflection.v1` -> `reflectionV1`: how src/wire/index.ts calls a package it keeps apart. */
+/**
+ * `grpc.reflection.v1` -> `reflectionV1`: the namespace under which src/wire/index.ts exports a
+ * package.
+ */
 export function namespaceName(type: protobuf.Type): string {
   const [last = '', previous = ''] = packageName(type).split('.').reverse()
   return camelCase(`${previous}_${last}`)
 }
 
-/** `etcdserverpb.PutRequest`. */
+/** For example, `etcdserverpb.PutRequest`. */
 export function fullName(object: protobuf.ReflectionObject): string {
   return object.fullName.slice(1)
 }

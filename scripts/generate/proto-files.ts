@@ -2,15 +2,15 @@ import { readdirSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
 import protobuf from 'protobufjs'
 
-/** What one proto file declares, with all names resolved. */
+/** The declarations of one proto file, with all names resolved. */
 export interface ProtoFile {
-  /** Such as `etcdserverpb-kv`: the proto file's path, joined. */
+  /** The file's path joined with hyphens, such as `etcdserverpb-kv`. */
   readonly moduleName: string
   readonly types: readonly protobuf.Type[]
-  /** Nested ones included. */
+  /** Includes nested enums. */
   readonly enums: readonly protobuf.Enum[]
   readonly services: readonly protobuf.Service[]
-  /** The module name of any type of any of the files. */
+  /** Returns the name of the module that declares `type`, which may come from any file. */
   moduleOf(type: protobuf.Type): string
 }
 
@@ -47,7 +47,7 @@ function moduleName(directory: string, path: string): string {
     .join('-')
 }
 
-/** Everything that stands directly in a package. */
+/** Returns the top-level declarations of all packages. */
 function declarations(namespace: protobuf.NamespaceBase): protobuf.ReflectionObject[] {
   return namespace.nestedArray.flatMap((object) =>
     object instanceof protobuf.Namespace && object.constructor === protobuf.Namespace

@@ -13,7 +13,7 @@ import { indented } from './text.js'
 
 const lengthDelimited = 2
 
-/** The function that reads a message up to the reader's limit. */
+/** Generates the function that reads a message up to the reader's limit. */
 export function readFunction(type: protobuf.Type, locations: TypeLocations): string[] {
   const head = `function read${type.name}(reader: Reader): ${type.name} {`
   if (type.fieldsArray.length === 0) {
@@ -52,7 +52,7 @@ function cases(field: protobuf.Field, locations: TypeLocations): string[] {
     const read = locations.isLocal(message)
       ? `read${message.name}(reader)`
       : `${message.name}.read(reader)`
-    return inScope(field, [...refuseSecond(field), store(field, read), ...forgetOthers(field)])
+    return inScope(field, [...rejectDuplicate(field), store(field, read), ...forgetOthers(field)])
   }
   const value =
     message === undefined
@@ -61,7 +61,7 @@ function cases(field: protobuf.Field, locations: TypeLocations): string[] {
   const plain = [
     `case ${tagOf(field)}:`,
     ...indented([
-      ...(message === undefined ? [] : refuseSecond(field)),
+      ...(message === undefined ? [] : rejectDuplicate(field)),
       store(field, value),
       ...forgetOthers(field),
       'break',
@@ -85,11 +85,11 @@ function store(field: protobuf.Field, value: string): string {
   return field.repeated ? `${name}.push(${value})` : `${name} = ${value}`
 }
 
-function refuseSecond(field: protobuf.Field): string[] {
+function rejectDuplicate(field: protobuf.Field): string[] {
   return field.repeated ? [] : [`reader.once(${propertyName(field)})`]
 }
 
-/** Of the members of a oneof the last on the wire wins. */
+/** The last field of a oneof on the wire wins. */
 function forgetOthers(field: protobuf.Field): string[] {
   const members = field.partOf?.fieldsArray ?? []
   return members

@@ -3,7 +3,7 @@ import { camelCase, fullName, namespaceName, pascalCase } from './names.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice, importLines, indented } from './text.js'
 
-/** The module with one table of methods for each of `services`. */
+/** Generates the module with a method table for each service. */
 export function servicesFile(
   files: readonly ProtoFile[],
   services: readonly protobuf.Service[],

@@ -1,15 +1,15 @@
 const lineWidth = 100
 
-export const generatedNotice = '// Made from proto/ by `npm run generate`. Do not edit.'
+export const generatedNotice = '// Generated from proto/ by `npm run generate`. Do not edit.'
 
-/** Lines moved one step to the right; empty ones stay empty. */
+/** Indents non-empty lines by one level. */
 export function indented(lines: readonly string[]): string[] {
   return lines.map((line) => (line === '' ? '' : `  ${line}`))
 }
 
 /**
- * `before`, the parts with commas, `after`: on one line where that fits, else one part a line, as
- * the formatter would have it.
+ * Formats a comma-separated list as the formatter would: on one line if it fits, otherwise one part
+ * per line.
  */
 export function fitted(
   before: string,
@@ -22,14 +22,14 @@ export function fitted(
   return [before, ...parts.map((part) => `  ${part},`), after]
 }
 
-/** Named imports, sorted; none at all when there are no names. */
+/** Generates a sorted named import, or nothing if `names` is empty. */
 export function importLines(names: readonly string[], from: string, keyword = 'import'): string[] {
   if (names.length === 0) return []
   const sorted = [...names].sort((left, right) => compareNames(bare(left), bare(right)))
   return fitted(`${keyword} {`, sorted, `} from '${from}'`, ' ')
 }
 
-/** As the formatter sorts: letter by letter, `A` before `a` before `B`. */
+/** Matches the formatter's sort order: `A` before `a` before `B`. */
 function compareNames(left: string, right: string): number {
   const length = Math.min(left.length, right.length)
   for (let index = 0; index < length; index++) {

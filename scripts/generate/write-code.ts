@@ -22,7 +22,9 @@ const addedFields = new Set([
   'PublishMember.version',
 ])
 
-/** The function that writes a message's fields, last one first; nothing for a message without. */
+/**
+ * Generates the function that writes a message's fields in reverse order. Empty messages need none.
+ */
 export function writeFunction(type: protobuf.Type, locations: TypeLocations): string[] {
   const { name } = type
   if (type.fieldsArray.length === 0) return []
@@ -61,7 +63,7 @@ function writeCondition(field: protobuf.Field, value: string): string {
   return fieldKind(field).isSet(value)
 }
 
-/** On one line where it fits, as the formatter would have it. */
+/** Generates an `if` statement, on one line if it fits, as the formatter would. */
 function guarded(condition: string, statement: string): string[] {
   const line = `if (${condition}) ${statement}`
   return line.length <= 98 ? [line] : [`if (${condition})`, `  ${statement}`]

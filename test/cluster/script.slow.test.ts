@@ -44,57 +44,59 @@ test('the cluster goes on without a killed leader, and says who leads', {
   timeout: 120_000,
 }, async () => {
   await using started = await startScript()
-  const said = new Said(started)
-  const [, first = ''] = await said.next(/^(\w) leads in term/m)
+  const reader = new OutputReader(started)
+  const [, first = ''] = await reader.next(/^leader: (\w) \(term/m)
   started.write('k\n')
-  const [, second = ''] = await said.next(/^(\w) leads in term \d+, after [\d.]+ s without/m)
+  const [, second = ''] = await reader.next(/^leader: (\w) \(term \d+\), after [\d.]+ s without/m)
   // Which of them comes first is open: the script asks who leads, and hears of the end of the process.
-  expect(started.output).toMatch(new RegExp(`^${first} \\| ended: SIGKILL`, 'm'))
-  expect(started.output).toMatch(/^there is no leader/m)
+  expect(started.output).toMatch(new RegExp(`^${first} \\| exited: SIGKILL`, 'm'))
+  expect(started.output).toMatch(/^no leader/m)
   expect(second).not.toBe(first)
 
   started.write(`start ${first}\nr ${first}\nm ${first}\np\n`)
-  await said.next(/^no command: start/m)
-  await said.next(new RegExp(`^${first} serves again on 127.0.0.1:`, 'm'))
-  await said.next(new RegExp(`^${first} leads in term`, 'm'))
-  await said.next(new RegExp(`^${first} +leader +127.0.0.1:`, 'm'))
+  await reader.next(/^unknown command: start/m)
+  await reader.next(new RegExp(`^${first} restarted on 127.0.0.1:`, 'm'))
+  await reader.next(new RegExp(`^leader: ${first} \\(term`, 'm'))
+  await reader.next(new RegExp(`^${first} +leader +127.0.0.1:`, 'm'))
 
   started.write(`s ${second}\nk ${first}\n`)
-  await said.next(new RegExp(`^${second} \\| stopped`, 'm'))
-  await said.next(/^1 of 3 members run, 2 are needed/m)
+  await reader.next(new RegExp(`^${second} \\| stopped`, 'm'))
+  await reader.next(/^quorum lost: 1 of 3 members running, 2 required/m)
   started.write('q\n')
   expect(await started.ended).toEqual({ code: 0, signal: null })
 })
 
 test('a move ends when the new leader is known, though another member does not answer', async () => {
   await using started = await startScript('--engine', 'memory', ...longElectionTimeoutFlags)
-  const said = new Said(started)
+  const reader = new OutputReader(started)
   started.write('p\n')
-  const [, successor = ''] = await said.next(/^(\w) +follower /m)
-  const [, frozen = '', pid = ''] = await said.next(/^(\w) +follower +\S+ +(\d+)/m)
+  const [, successor = ''] = await reader.next(/^(\w) +follower /m)
+  const [, frozen = '', pid = ''] = await reader.next(/^(\w) +follower +\S+ +(\d+)/m)
   process.kill(Number(pid), 'SIGSTOP')
 
   started.write(`m ${successor}\np\nk ${frozen}\nq\n`)
   expect(await started.ended).toEqual({ code: 0, signal: null })
-  const announcedThenListed = `^${successor} leads in term.*^${successor} +leader `
+  const announcedThenListed = `^leader: ${successor} \\(term.*^${successor} +leader `
   expect(started.output).toMatch(new RegExp(announcedThenListed, 'ms'))
 })
 
 test('letters add a member, remove one, and let one lose its data', async () => {
   await using started = await startScript()
-  const said = new Said(started)
+  const reader = new OutputReader(started)
   const { folder, endpoints } = describe(started.output)
   const seatOfC = seatAt(endpoints[2] ?? '')
   using clients = new ClusterClients([seatOfC])
   expect(await clients.put(seatOfC, 'key', 'value')).toHaveProperty('response')
   started.write('a\nx b\nl c\n')
-  await said.next(/^d has caught up and votes/m)
-  await said.next(/^b is no member any more/m)
-  await said.next(/^a new c has all data and votes/m)
+  await reader.next(/^d joined as a voting member/m)
+  await reader.next(/^b removed from the cluster/m)
+  await reader.next(/^c rejoined as a new voting member/m)
   expect((await readdir(folder)).sort()).toEqual(['a', 'c', 'd'])
-  using anew = new ClusterClients([seatOfC])
-  expect(await anew.read(seatOfC, 'key')).toBe('value')
-  const { members } = await anew.of(seatOfC).call(ClusterService.memberList, { linearizable: true })
+  using reconnected = new ClusterClients([seatOfC])
+  expect(await reconnected.read(seatOfC, 'key')).toBe('value')
+  const { members } = await reconnected
+    .of(seatOfC)
+    .call(ClusterService.memberList, { linearizable: true })
   expect(members.map(({ name }) => name).sort()).toEqual(['a', 'c', 'd'])
   started.write('q\n')
   expect(await started.ended).toEqual({ code: 0, signal: null })
@@ -127,7 +129,7 @@ test('members and their data do not outlive a killed script', { timeout: 60_000 
 test('the cluster ends with the process that started it', { timeout: 60_000 }, async () => {
   const command = `${process.execPath} --import tsx ${script}; true`
   await using shell = await StartedProcess.start({
-    ...{ command: '/bin/sh', args: ['-c', command], readyText: 'Ctrl-C ends it' },
+    ...{ command: '/bin/sh', args: ['-c', command], readyText: 'Ctrl-C to stop' },
   })
   const { folder } = describe(shell.output)
   await access(folder)
@@ -137,7 +139,7 @@ test('the cluster ends with the process that started it', { timeout: 60_000 }, a
 })
 
 /** What a process prints, read from the beginning to the end. */
-class Said {
+class OutputReader {
   readonly #process: StartedProcess
   #read = 0
 
@@ -168,7 +170,7 @@ function startScript(...flags: readonly string[]): Promise<StartedProcess> {
     command: process.execPath,
     args: ['--import', 'tsx', script, '--', '--grpc-server', testHost, ...flags],
     stdin: 'pipe',
-    readyText: 'Ctrl-C ends it',
+    readyText: 'Ctrl-C to stop',
   })
 }
 
@@ -184,7 +186,7 @@ async function isServed(endpoint: string): Promise<boolean> {
 
 function describe(output: string): Described {
   return {
-    folder: /its data is in (\S+)/.exec(output)?.[1] ?? '',
+    folder: /data directory: (\S+)/.exec(output)?.[1] ?? '',
     endpoints: /--endpoints=(\S+)/.exec(output)?.[1]?.split(',') ?? [],
   }
 }

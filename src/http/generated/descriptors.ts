@@ -1,4 +1,4 @@
-// Made from proto/ by `npm run generate`. Do not edit.
+// Generated from proto/ by `npm run generate`. Do not edit.
 /** A google.protobuf.FileDescriptorSet, in base64. */
 export const descriptors = `
 CsYDCgxhdXRocGIucHJvdG8SBmF1dGhwYiIxCg5Vc2VyQWRkT3B0aW9ucxIfCgtub19wYXNzd29yZBgBIAEoCFIKbm9QYXNz

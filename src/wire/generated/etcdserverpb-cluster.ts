@@ -1,4 +1,4 @@
-// Made from proto/ by `npm run generate`. Do not edit.
+// Generated from proto/ by `npm run generate`. Do not edit.
 import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'

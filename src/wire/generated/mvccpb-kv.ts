@@ -1,4 +1,4 @@
-// Made from proto/ by `npm run generate`. Do not edit.
+// Generated from proto/ by `npm run generate`. Do not edit.
 export const EventType = {
   PUT: 0,
   DELETE: 1,

@@ -1,4 +1,4 @@
-// Made from proto/ by `npm run generate`. Do not edit.
+// Generated from proto/ by `npm run generate`. Do not edit.
 import type { MessageFields } from '../message-fields.js'
 import {
   CompactionRequest,

@@ -6,8 +6,8 @@ import { renderComponent } from './markup.js'
 const source = join(root, 'src', 'ui')
 const built = join(output, 'ui')
 
-/** Writes the page for people to `dist/ui`, unless nothing that goes into it has changed since it was written. */
-export async function buildPage(): Promise<void> {
+/** Builds the web UI into `dist/ui`, unless it is up to date. */
+export async function buildWebUi(): Promise<void> {
   const stamp = join(built, 'index.html')
   if (existsSync(stamp) && newestChangeMs() < statSync(stamp).mtimeMs) return
   const { build } = await import('vite')
@@ -15,11 +15,11 @@ export async function buildPage(): Promise<void> {
   await build({
     configFile: false,
     root: source,
-    // The page may stand behind a proxy, under a path of its own.
+    // Relative URLs let a proxy serve the UI under a path prefix.
     base: './',
     logLevel: 'warn',
     plugins: [
-      // Painted before any script has come.
+      // Prerender the header so that it appears before any script loads.
       { name: 'head', transformIndexHtml: (html) => html.replace('<body>', `<body>${head}`) },
     ],
     build: {
@@ -29,15 +29,15 @@ export async function buildPage(): Promise<void> {
       target: 'es2022',
       modulePreload: { polyfill: false },
       license: { fileName: 'licenses.md' },
-      // The editor is large, and comes when a key is opened.
+      // The editor chunk is large, but loads only when a key is opened.
       chunkSizeWarningLimit: 1000,
-      // How long it takes is no fault where the machine is busy.
+      // A slow build on a busy machine is not worth a warning.
       rolldownOptions: { checks: { bundlerTimings: false } },
     },
   })
 }
 
-/** Folders count too: one changes when a file in it is added or removed. */
+/** Includes folders, whose mtime changes when a file is added or removed. */
 function newestChangeMs(): number {
   const entries = readdirSync(source, { recursive: true, encoding: 'utf8' })
   const paths = [source, ...entries.map((entry) => join(source, entry))]

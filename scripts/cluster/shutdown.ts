@@ -1,39 +1,39 @@
-const parentLookIntervalMs = 500
+const parentPollIntervalMs = 500
 
-/** When and with which exit code the script has to end. */
-export class Ending {
+/** Decides when the script exits, and with which code. */
+export class Shutdown {
   readonly reached: Promise<number>
-  /** Aborts when somebody asks a second time. */
+  /** Aborted by a second request to quit. */
   readonly hurried: AbortSignal
   readonly #hurry = new AbortController()
   #reach: (exitCode: number) => void = () => {}
   #isReached = false
 
-  /** Listens to signals, and for the end of the process that started this one. */
+  /** Listens for signals and for the exit of the parent process. */
   constructor() {
     this.hurried = this.#hurry.signal
     this.reached = new Promise((resolve) => {
       this.#reach = resolve
     })
-    // npm passes on a signal that the terminal has sent here too: one signal may come twice.
+    // A signal may arrive twice: once from the terminal and once forwarded by npm.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK']) {
       process.on(signal, () => this.#end(0))
     }
     const parent = process.ppid
-    const look = () => {
+    const poll = () => {
       // Windows does not reparent orphans, so `ppid` never changes there.
       if (process.ppid !== parent || !isRunning(parent)) this.#end(0)
     }
-    setInterval(look, parentLookIntervalMs).unref()
+    setInterval(poll, parentPollIntervalMs).unref()
   }
 
-  /** Somebody at the keyboard wants it. The second time they do not want to wait. */
+  /** Handles a quit from the keyboard. A second call skips the graceful shutdown. */
   quit(): void {
     if (this.#isReached) this.#hurry.abort()
     this.#end(0)
   }
 
-  /** It could not even start. */
+  /** Reports that the cluster failed to start. */
   fail(): void {
     this.#end(1)
   }

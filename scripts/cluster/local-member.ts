@@ -18,48 +18,48 @@ const statusTimeoutMs = 1000
 const moveTimeoutMs = 10_000
 const changeTimeoutMs = 10_000
 
-/** Where one member is, whether or not it runs. */
+/** A member's name and addresses. */
 export interface Seat {
   readonly name: string
   readonly client: Address
   readonly peer: Address
 }
 
-export interface MemberOptions {
+export interface LocalMemberOptions {
   readonly seat: Seat
   /** The value of `--initial-cluster`. */
   readonly initialCluster: string
-  /** Holds the data of each member in a folder of its own. */
+  /** The parent of the members' data directories. */
   readonly folder: string
   readonly flags: readonly string[]
-  /** Whether it was added to a cluster that runs. */
+  /** Whether the member joins an existing cluster. */
   readonly isAdded?: boolean
   readonly guard: Guard
   readonly onLine: (line: string) => void
   readonly onEnd: (end: ProcessEnd) => void
 }
 
-/** What one process of a member said of itself. */
-interface StatusAnswer {
+/** A status response and the process that sent it. */
+interface StatusReport {
   readonly process: MemberProcess | undefined
-  /** Undefined: it did not answer. */
+  /** Undefined if the member did not respond. */
   readonly status: StatusResponse | undefined
 }
 
-/** One member of the cluster, which can end and be started again. */
-export class Member {
+/** A local cluster member that can be stopped and restarted. */
+export class LocalMember {
   readonly name: string
-  /** Where clients reach it, such as `127.0.0.1:2379`. */
+  /** The client address, such as `127.0.0.1:2379`. */
   readonly endpoint: string
-  readonly #options: MemberOptions
+  readonly #options: LocalMemberOptions
   readonly #client: MemberClient
-  /** Says how it joins the cluster when it has no data. */
+  /** Flags that control how the member joins when it has no data. */
   #joining: readonly string[]
   #id: bigint | undefined
   #process: MemberProcess | undefined
   #status: StatusResponse | undefined
 
-  constructor(options: MemberOptions) {
+  constructor(options: LocalMemberOptions) {
     this.#options = options
     this.#joining = options.isAdded === true ? ['--initial-cluster-state', 'existing'] : []
     this.name = options.seat.name
@@ -67,23 +67,23 @@ export class Member {
     this.#client = new MemberClient(options.seat.client)
   }
 
-  /** Undefined while it does not run. */
+  /** Undefined while the member is not running. */
   get pid(): number | undefined {
     return this.#process?.pid
   }
 
-  /** What it last said of itself; undefined while it does not answer. */
+  /** The latest status. Undefined while the member is not responding. */
   get status(): StatusResponse | undefined {
     return this.#status
   }
 
-  /** Whether it says so itself. */
-  get leads(): boolean {
+  /** Whether the member reports itself as the leader. */
+  get isLeader(): boolean {
     const { leader, header } = this.#status ?? {}
     return leader !== undefined && leader !== 0n && leader === header?.memberId
   }
 
-  /** Starts it where it does not run. */
+  /** Starts the member unless it is already running. */
   start(): void {
     if (this.#process !== undefined) return
     const { guard, onLine, onEnd } = this.#options
@@ -97,36 +97,39 @@ export class Member {
     })
   }
 
-  /** SIGKILL. */
+  /** Sends SIGKILL and waits for the exit. */
   async kill(): Promise<void> {
     this.#process?.kill()
     await this.#process?.ended
   }
 
-  /** SIGTERM. */
+  /** Sends SIGTERM and waits for the exit. */
   async stop(): Promise<void> {
     await this.#process?.stop()
   }
 
-  /** Asks the member for its status. {@link status} changes only when the answer is given to {@link noteStatus}. */
-  async askStatus(): Promise<StatusAnswer> {
+  /**
+   * Requests the member's status. {@link status} changes only when the result is passed to
+   * {@link noteStatus}.
+   */
+  async fetchStatus(): Promise<StatusReport> {
     const process = this.#process
     if (process === undefined) return { process, status: undefined }
     const status = await this.#client
       .call(MaintenanceService.status, StatusRequest.create(), statusTimeoutMs)
-      // It does not serve yet, or no longer.
+      // The member is starting or shutting down.
       .catch(() => undefined)
     return { process, status }
   }
 
-  /** Stores the answer, unless the process that gave it has ended. */
-  noteStatus({ process, status }: StatusAnswer): void {
+  /** Stores the status, unless the process that sent it has since exited. */
+  noteStatus({ process, status }: StatusReport): void {
     if (this.#process !== process) return
     this.#status = status
     this.#id = status?.header?.memberId ?? this.#id
   }
 
-  /** Lets it lose its data, and take its own place again as a new member. */
+  /** Deletes the member's data and restarts it as its own replacement. */
   async replace(): Promise<void> {
     await this.kill()
     await this.deleteData()
@@ -138,23 +141,26 @@ export class Member {
     await rm(join(this.#options.folder, this.name), { recursive: true, force: true, maxRetries: 5 })
   }
 
-  /** Asks it to make room for a member that is to join. */
+  /** Adds a learner to the cluster through this member. */
   async add({ peer }: Seat): Promise<void> {
     const peerUrls = [`http://${endpointOf(peer)}`]
     const request = MemberAddRequest.create({ peerUrls, isLearner: true })
     await this.#client.call(ClusterService.memberAdd, request, changeTimeoutMs)
   }
 
-  /** Asks it to remove a member, which may have ended. */
-  async remove(member: Member): Promise<void> {
-    if (member.#id === undefined) throw new Error(`${member.name} has never answered`)
+  /** Removes `member`, which need not be running, through this member. */
+  async remove(member: LocalMember): Promise<void> {
+    if (member.#id === undefined)
+      throw new Error(
+        `cannot remove ${member.name}: its ID is unknown because it has never responded`,
+      )
     await this.#client.call(ClusterService.memberRemove, { id: member.#id }, changeTimeoutMs)
   }
 
-  /** Asks it, the leader, to let `successor` lead. */
-  async moveLeader(successor: Member): Promise<void> {
+  /** Transfers leadership from this member to `successor`. */
+  async moveLeader(successor: LocalMember): Promise<void> {
     const targetId = successor.status?.header?.memberId
-    if (targetId === undefined) throw new Error(`${successor.name} does not answer`)
+    if (targetId === undefined) throw new Error(`${successor.name} is not responding`)
     const request = MoveLeaderRequest.create({ targetId })
     await this.#client.call(MaintenanceService.moveLeader, request, moveTimeoutMs)
   }
