@@ -6,7 +6,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
-test('a follower writes the backups, another member when it is killed, and the leader tells their age', async () => {
+test('a follower writes the backups, another member takes over when it is killed, and the leader reports their age', async () => {
   await using folder = await temporaryFolder('backups')
   const directory = `${folder.path}/backups`
   const flags = ['--backup-directory', directory, '--backup-every', '1s']
@@ -25,7 +25,7 @@ test('a follower writes the backups, another member when it is killed, and the l
     return writer() as Seat
   }
   await cluster.kill(await nextWriter(cluster.running.filter((seat) => seat !== leader)))
-  // On a busy machine the two that are left may have changed their roles.
+  // On a busy machine, the two remaining members may have swapped roles.
   await nextWriter(cluster.running)
   expect((await readdir(directory)).length).toBeGreaterThan(1)
   await waitFor('both members that run know an age', async () => {

@@ -10,14 +10,14 @@ import type { Seat } from '../support/cluster-processes.js'
 import { type Answer, RawClient } from '../support/raw-client.js'
 import { waitFor } from '../support/wait-for.js'
 
-/** What a member says of leadership, as text: role, term and leader. */
+/** A member's view of the leadership: its role, the term and the leader. */
 interface Leadership {
   readonly state: string
   readonly term: number
   readonly leaderId: bigint
 }
 
-/** One client per member of a cluster, and what tests ask all of them. */
+/** One client per member, with helpers that query the whole cluster. */
 export class ClusterClients implements Disposable {
   readonly #clients: ReadonlyMap<Seat, RawClient>
 
@@ -36,7 +36,7 @@ export class ClusterClients implements Disposable {
     return this.of(seat).unary(KvService.put, request, timeoutMs)
   }
 
-  /** The value of a key, or what the call failed with. */
+  /** Returns the value of a key, or the error if the request fails. */
   async read(
     seat: Seat,
     key: string,
@@ -60,8 +60,8 @@ export class ClusterClients implements Disposable {
   }
 
   /**
-   * Waits until exactly one of `seats` says it leads, and all say the same of term and leader.
-   * Answers the leader.
+   * Waits until exactly one of `seats` is the leader and all agree on the term and leader. Returns
+   * the leader.
    */
   async agreedLeader(seats: readonly Seat[], timeoutMs?: number): Promise<Seat> {
     let leader: Seat | undefined
@@ -80,7 +80,7 @@ export class ClusterClients implements Disposable {
     return leader
   }
 
-  /** Waits until all of `seats` have the same HashKV at the same revision, and answers that. */
+  /** Waits until all `seats` report the same HashKV at the same revision, and returns the hash. */
   async agreedHash(seats: readonly Seat[]): Promise<number> {
     let hash = 0
     let views: readonly string[] = []

@@ -5,7 +5,7 @@ import { ClusterClients } from './cluster-clients.js'
 
 const electionTimeoutMs = 1000
 
-test('exactly one of three leads, all agree on it, and another when it is gone', {
+test('three members agree on one leader, and elect another when it is lost', {
   timeout: 60_000,
 }, async () => {
   await using folder = await temporaryFolder('election')
@@ -22,6 +22,7 @@ test('exactly one of three leads, all agree on it, and another when it is gone',
   expect(successor).not.toBe(leader)
   const elections = (await clients.leadership(successor)).term - term
   expect(elections).toBeGreaterThan(0)
-  // Votes may be split. Each election begins within two election timeouts, and the last ends within one more.
+  // Votes may be split. Each election starts within two election timeouts, and the last one
+  // completes within one more.
   expect(tookMs).toBeLessThan((2 * elections + 1) * electionTimeoutMs)
 })

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { runFaults } from './faults/run.js'
 
 test.each([3, 5])(
-  '%i members under load keep their promises while they are harmed, replaced and restarted',
+  '%i members under load stay consistent through faults, replacements and restarts',
   {
     timeout: 300_000,
   },

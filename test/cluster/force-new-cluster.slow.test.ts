@@ -7,7 +7,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
 
 test.each(engineNames)(
-  'of three members, one goes on alone with its data: %s',
+  'one of three members continues alone with its data: %s',
   {
     timeout: 90_000,
   },

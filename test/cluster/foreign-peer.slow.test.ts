@@ -4,7 +4,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
-test('a member of another cluster is refused, and disturbs nobody', {
+test('a member of another cluster is rejected without disrupting the cluster', {
   timeout: 60_000,
 }, async () => {
   await using folder = await temporaryFolder('foreign')

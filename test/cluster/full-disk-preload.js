@@ -1,5 +1,5 @@
-// Loaded into a member before its own code: while a marker file exists, new files are refused as on
-// a disk without room. What is written into files that exist goes through.
+// Preloaded into a member: while a marker file exists, creating a file fails with ENOSPC. Writes to
+// existing files succeed.
 import { existsSync, promises } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 

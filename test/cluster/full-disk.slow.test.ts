@@ -7,11 +7,11 @@ import { type SmallDisk, smallDisk } from './small-disk.js'
 
 const diskMebibytes = 48
 const valueBytes = 128 * 1024
-/** More than fits on the disk, so that the writes must fail before. */
+/** More than the disk can hold, so writes must fail before this count. */
 const mostPuts = (diskMebibytes * 1024 * 1024) / valueBytes
 
 describe.each(engineNames)('a member with engine %s on a full disk', (engine) => {
-  test('refuses writes, goes on reading, and has lost nothing when there is room again', {
+  test('rejects writes, serves reads, and has lost nothing once space is freed', {
     timeout: 120_000,
   }, async () => {
     await using disk = await smallDisk(diskMebibytes)
@@ -41,7 +41,7 @@ function placeOn(disk: SmallDisk, engine: (typeof engineNames)[number]) {
   return { engine, dataDirectory: `${disk.path}/data`, environment: disk.environment }
 }
 
-/** Puts numbered keys from `first` on, one after the other. */
+/** Puts numbered keys in sequence, starting at `first`. */
 async function putUntilRefused(
   client: RawClient,
   count: number,
@@ -58,7 +58,7 @@ async function putUntilRefused(
   return { acknowledged: count, refusal: undefined }
 }
 
-/** A write that was refused may be there all the same; one that was acknowledged must be. */
+/** A rejected write may still be present; an acknowledged write must be. */
 async function expectAll(client: RawClient, acknowledged: number): Promise<void> {
   for (let index = 0; index < acknowledged; index++) {
     const answer = await client.call(KvService.range, RangeRequest.create({ key: keyOf(index) }))

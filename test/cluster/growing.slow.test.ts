@@ -9,7 +9,7 @@ import { waitFor } from '../support/wait-for.js'
 
 const key = Buffer.from('k')
 
-/** Starts a member in its seat. `seats`: those that it is told of. */
+/** Starts a member with `seats` as its initial cluster. */
 function start(seat: Seat, seats: readonly Seat[], state: 'new' | 'existing') {
   return startMember({
     ...{ engine: 'level', name: seat.name, dataDirectory: seat.dataDirectory },
@@ -23,7 +23,7 @@ function add(client: RawClient, { peerUrl }: Seat, isLearner: boolean) {
   return client.call(ClusterService.memberAdd, request)
 }
 
-test('one member becomes three, and goes on when the first is removed', async () => {
+test('a cluster grows from one member to three, and survives removal of the first', async () => {
   await using folder = await temporaryFolder('growing')
   const seats = await takeSeats(folder.path)
   const [one, two, three] = seats as [Seat, Seat, Seat]

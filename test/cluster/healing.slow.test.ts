@@ -13,7 +13,7 @@ import { ClusterClients } from './cluster-clients.js'
 const wanted = 'the value that all have'
 const other = 'the value that one has!'
 
-/** Three members with a key, of which one follower was stopped. */
+/** Starts three members, writes a key and stops one follower. */
 async function startWithStopped(folder: string, flags: readonly string[]) {
   const cluster = await ClusterProcesses.start({ engine: 'level', folder, flags })
   const clients = new ClusterClients(cluster.seats)
@@ -26,7 +26,7 @@ async function startWithStopped(folder: string, flags: readonly string[]) {
   return { cluster, clients, leader, stopped }
 }
 
-/** Gives the key another value, which looks as if the member had written it. */
+/** Changes the key's stored value as if the member had written it. */
 async function changeStoredValue({ dataDirectory }: Seat): Promise<void> {
   const engine = await ReplaceableLevelEngine.open({ folder: join(dataDirectory, 'level') })
   const view = engine.view()
@@ -40,10 +40,10 @@ async function changeStoredValue({ dataDirectory }: Seat): Promise<void> {
   await engine.close()
 }
 
-/** Changes one bit of the value in LevelDB's tables. */
+/** Flips one bit of the value in LevelDB's tables. */
 async function flipBit({ dataDirectory }: Seat): Promise<void> {
   const folder = join(dataDirectory, 'level')
-  // LevelDB moves what is in its log to a table when it opens.
+  // LevelDB flushes its log to a table on open.
   await (await ReplaceableLevelEngine.open({ folder })).close()
   const names = await readdir(folder, { recursive: true })
   for (const name of names.filter((each) => each.endsWith('.ldb'))) {
@@ -62,7 +62,7 @@ async function membersInAlarm(clients: ClusterClients, seat: Seat): Promise<read
   return alarms.filter(({ alarm }) => alarm === AlarmType.CORRUPT).map(({ memberId }) => memberId)
 }
 
-test('a member with other data than the rest is found at its start, named and stopped, and the rest goes on', {
+test('a member with diverged data is detected at startup, reported and stopped, while the others keep serving', {
   timeout: 90_000,
 }, async () => {
   await using folder = await temporaryFolder('healing')
@@ -121,7 +121,7 @@ test.each(harm)(
   },
 )
 
-/** Undefined while it has no vote, or two ids. */
+/** Undefined while the member is a learner or is listed under two IDs. */
 async function memberIdOf(clients: ClusterClients, asked: Seat, { name }: Seat) {
   const { members } = await clients.of(asked).call(ClusterService.memberList, {
     linearizable: false,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { readKeys } from '../../scripts/cluster/keyboard.js'
 import { waitFor } from '../support/wait-for.js'
 
-test('letters are obeyed without Enter, and a letter alone after a moment', async () => {
+test('keys take effect without Enter, and a command without a member name runs after a delay', async () => {
   const typed: string[] = []
   const modes: boolean[] = []
   const terminal = Object.assign(new PassThrough(), {

@@ -13,7 +13,7 @@ const putsBeforeTheKill = 400
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
 
 describe.each(engineNames)('a member with engine %s, killed under load', (engine) => {
-  test('has every acknowledged write when it is back', { timeout: 60_000 }, async () => {
+  test('has every acknowledged write after a restart', { timeout: 60_000 }, async () => {
     await using folder = await temporaryFolder('kill')
     const dataDirectory = `${folder.path}/data`
     const acknowledged: AcknowledgedPut[] = []
@@ -37,7 +37,7 @@ describe.each(engineNames)('a member with engine %s, killed under load', (engine
   })
 })
 
-/** Every acknowledged put is in the history, and the last of each key is what is read now. */
+/** Every acknowledged put is in the history, and each key has its latest value. */
 async function expectAll(
   endpoint: string,
   acknowledged: readonly AcknowledgedPut[],

@@ -14,8 +14,8 @@ import { ClusterClients } from './cluster-clients.js'
 import { type AnsweredPut, UniquePuts } from './unique-puts.js'
 
 /**
- * How often the leader is killed; the long form is METASTORE_LEADER_KILLS=10. With fewer than three, one split vote
- * would decide the median.
+ * The number of leader kills; use METASTORE_LEADER_KILLS=10 for a long run. With fewer than three,
+ * a single split vote would determine the median.
  */
 const kills = Number(process.env.METASTORE_LEADER_KILLS ?? '3')
 const longestMedianMs = 3000
@@ -23,7 +23,7 @@ const electionTimeoutMs = 1000
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
 
 describe.each(engineNames)('a cluster with engine %s', (engine) => {
-  test(`goes on after kill -9 of its leader under load, ${kills} times`, {
+  test(`survives ${kills} SIGKILLs of its leader under load`, {
     timeout: 60_000 + kills * 30_000,
   }, async () => {
     await using folder = await temporaryFolder('leader')
@@ -57,7 +57,7 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     )
   })
 
-  test('is handed over by a leader that is told to end, without waiting for an election', {
+  test('transfers leadership on graceful shutdown, without waiting for an election', {
     timeout: 60_000,
   }, async () => {
     await using folder = await temporaryFolder('handover')
@@ -86,7 +86,7 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
   })
 })
 
-/** Tries at every survivor, again and again, and answers when the first write was answered. */
+/** Keeps writing to every survivor, and returns the time of the first acknowledgement. */
 async function firstWrite(
   clients: ClusterClients,
   seats: readonly Seat[],
@@ -96,7 +96,7 @@ async function firstWrite(
   let count = 0
   await waitFor('a write after the kill', () => {
     for (const seat of seats) {
-      // Not waited for: what reaches a member that still believes in the dead leader is lost with it.
+      // Not awaited: a request forwarded to the dead leader is lost.
       void clients.put(seat, `first write ${kill}/${seat.name}/${count++}`, '').then((answer) => {
         if ('response' in answer) endedMs ??= performance.now()
       })
@@ -106,7 +106,7 @@ async function firstWrite(
   return endedMs ?? Number.POSITIVE_INFINITY
 }
 
-/** Those of `puts` that are not what the member has now. */
+/** Returns the puts that do not match the member's current data. */
 async function missing(
   clients: ClusterClients,
   seat: Seat,

@@ -18,7 +18,7 @@ import { waitFor } from '../support/wait-for.js'
 const key = Buffer.from('k')
 const allowance = 512 * 1024
 
-describe.each(hostKinds)('the limits of a member with --grpc-server %s', (server) => {
+describe.each(hostKinds)('request limits with --grpc-server %s', (server) => {
   async function withMember(
     flags: readonly string[],
     work: (client: RawClient, endpoint: string) => Promise<void>,
@@ -60,13 +60,13 @@ describe.each(hostKinds)('the limits of a member with --grpc-server %s', (server
     expect(stored.kvs[0]?.version).toBe(1)
   }
 
-  test('are 1.5 MiB for a write and 512 KiB more for a message, unless told otherwise', () =>
+  test('the default is 1.5 MiB per write, plus 512 KiB per message', () =>
     withMember([], (client) => expectBytesBounded(client, 1_572_864)))
 
-  test('of bytes are those of --max-request-bytes', () =>
+  test('--max-request-bytes limits the request size', () =>
     withMember(['--max-request-bytes', '10000'], (client) => expectBytesBounded(client, 10_000)))
 
-  test('of operations are those of --max-txn-ops', () =>
+  test('--max-txn-ops limits the operations per transaction', () =>
     withMember(['--max-txn-ops', '3'], async (client) => {
       const requestRange = RangeRequest.create({ key })
       const txnOf = (count: number) =>
@@ -82,7 +82,7 @@ describe.each(hostKinds)('the limits of a member with --grpc-server %s', (server
       })
     }))
 
-  test('of streams on one connection are those of --max-concurrent-streams', () =>
+  test('--max-concurrent-streams limits the streams per connection', () =>
     withMember(['--max-concurrent-streams', '3'], async (client, endpoint) => {
       const session = connect(`http://${endpoint}`)
       const settings = await new Promise<{ maxConcurrentStreams?: number }>((resolve, reject) => {

@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
 const defaultCatchUpEntries = 10_000
-/** What the member misses; the long form is METASTORE_MISSED_ENTRIES=100000. */
+/** Use METASTORE_MISSED_ENTRIES=100000 for a long run. */
 const missedEntries = Number(process.env.METASTORE_MISSED_ENTRIES ?? '10000')
 const catchUpEntries = Math.min(missedEntries / 20, defaultCatchUpEntries)
 const valueBytes = 256
@@ -19,7 +19,7 @@ const putsUnderWay = 500
 const longestReturnMs = 10_000
 
 describe.each(engineNames)('a member with engine %s', (engine) => {
-  test(`that missed ${missedEntries} entries comes back by a snapshot within 10 s`, {
+  test(`that missed ${missedEntries} entries catches up from a snapshot within 10 s`, {
     timeout: 60_000 + missedEntries * 3,
   }, async () => {
     await using folder = await temporaryFolder('absence')
@@ -67,7 +67,7 @@ async function putAll(seat: Seat): Promise<void> {
   for (const client of clients) client.close()
 }
 
-/** What a member's directory holds only once a snapshot of another member was put into it. */
+/** Lists the files that exist only after a member has installed a snapshot from a peer. */
 async function snapshotsTakenIn(
   { dataDirectory }: Seat,
   engine: EngineName,

@@ -16,7 +16,7 @@ async function loseData(cluster: ClusterProcesses, seat: Seat): Promise<void> {
   await rm(seat.dataDirectory, { recursive: true })
 }
 
-/** What the member ends with; fails when it starts. */
+/** Returns the member's startup error. Fails if it starts. */
 async function refusalOf(cluster: ClusterProcesses, seat: Seat): Promise<string> {
   const outcome = await cluster.start(seat).catch((error: unknown) => error)
   const output = outcome instanceof Error ? outcome.message : 'it started'
@@ -28,7 +28,7 @@ function idOf({ peerUrl }: Seat): string {
 }
 
 describe.each(engineNames)('a member with engine %s that has lost its data', (engine) => {
-  test('is not started again, however often, and the others go on', {
+  test('fails to start on every attempt, while the others keep serving', {
     timeout: 60_000,
   }, async () => {
     await using folder = await temporaryFolder('lost-data')
@@ -57,7 +57,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     expect(await clients.read(one, 'key')).toBe('value')
   })
 
-  test('is remembered by one that has come back itself and has no quorum', {
+  test('is still known to a restarted peer that has no quorum', {
     timeout: 60_000,
   }, async () => {
     await using folder = await temporaryFolder('lost-data')
@@ -81,7 +81,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     expect(await refusalOf(cluster, lost)).toContain(`according to member ${idOf(informed)};`)
   })
 
-  test('stops when it started all the same, because nobody could be asked', {
+  test('stops later if it started while no peer was reachable', {
     timeout: 60_000,
   }, async () => {
     await using folder = await temporaryFolder('lost-data')
@@ -91,7 +91,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     expect(await clients.put(leader, 'key', 'value')).toHaveProperty('response')
     const [lost, other] = cluster.seats.filter((seat) => seat !== leader) as [Seat, Seat]
     await cluster.kill(lost)
-    // Data from before it has taken part.
+    // Simulates data from before the member participated.
     await writeFile(join(lost.dataDirectory, 'discarded'), '')
     const pids = [leader, other].map((seat) => cluster.member(seat).process.pid)
     for (const pid of pids) process.kill(pid, 'SIGSTOP')

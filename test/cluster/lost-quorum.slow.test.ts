@@ -4,16 +4,18 @@ import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
 
-/** What etcd waits for a request: 5 s and two election timeouts. */
+/** etcd's request timeout: 5 s plus two election timeouts. */
 const requestTimeoutMs = 7000
-/** What a busy machine may add to a call. A call that waits for a quorum takes longer than this. */
+/** Extra latency allowed on a busy machine. Waiting for a quorum takes longer than this. */
 const slackMs = 4000
 
-/** What etcd answers; the last where the leader died between taking the request and passing it on. */
+/**
+ * etcd's errors. The last occurs if the leader dies between accepting a request and replicating it.
+ */
 const unavailable =
   /^UNAVAILABLE: etcdserver: (no leader|request timed out(, possibly due to previous leader failure)?)$/
 
-test('without a quorum writes fail in time, and what needs none goes on', {
+test('without a quorum, writes time out and requests that need no quorum succeed', {
   timeout: 90_000,
 }, async () => {
   await using folder = await temporaryFolder('quorum')
@@ -57,7 +59,7 @@ test('without a quorum writes fail in time, and what needs none goes on', {
   expect(await clients.read(leader, 'key')).toBe('after')
 })
 
-test('a member that is alone of three serves after the time it was given to wait', {
+test('a member without a quorum starts serving after the cluster-ready timeout', {
   timeout: 60_000,
 }, async () => {
   await using folder = await temporaryFolder('quorum')
@@ -69,7 +71,8 @@ test('a member that is alone of three serves after the time it was given to wait
   const [alone] = cluster.seats
   if (alone === undefined) throw new Error('no member')
   expect(await clients.put(alone, 'key', 'value')).toHaveProperty('response')
-  // Told to end, it leaves all it has applied on its disk; what was committed later only a leader could say.
+  // A graceful stop persists all applied entries. Only a leader could tell the member about later
+  // commits.
   await cluster.stop(alone)
   for (const seat of cluster.running) await cluster.kill(seat)
 
@@ -79,7 +82,7 @@ test('a member that is alone of three serves after the time it was given to wait
   expect(await clients.read(alone, 'key', { serializable: true })).toBe('value')
 })
 
-test('the wait for the cluster also ends when garbage is collected meanwhile', async () => {
+test('the cluster-ready timeout survives garbage collection', async () => {
   await using folder = await temporaryFolder('quorum')
   const seats = await takeSeats(folder.path)
   const [alone] = seats

@@ -2,7 +2,7 @@ import { KvService } from '../../src/api/generated/services.js'
 import { PutRequest, RequestOp, TxnRequest } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 
-/** A pair that the server has acknowledged, and the revision it gave it. */
+/** An acknowledged put and its revision. */
 export interface AcknowledgedPut {
   readonly key: string
   readonly value: string
@@ -10,33 +10,33 @@ export interface AcknowledgedPut {
 }
 
 /**
- * Writers that put without a break, each on a connection of its own: single pairs, and now and then
- * two in one transaction. They stop at the first failure each.
+ * Writers that put continuously, each on its own connection: mostly single keys, sometimes two in a
+ * transaction. Each writer stops at its first failure.
  */
 export class PutLoad {
   readonly acknowledged: AcknowledgedPut[] = []
-  /** What the writers were told when they stopped. */
+  /** The errors that stopped the writers. */
   readonly failures: string[] = []
   readonly #clients: RawClient[]
   readonly #writers: Promise<void>[]
   readonly #round: string
   #stopped = false
 
-  /** `round` marks the values, so that no two loads write the same pair. */
+  /** `round` tags the values, so that no two loads write the same pair. */
   constructor(endpoint: string, round: string, writerCount: number) {
     this.#round = round
     this.#clients = Array.from({ length: writerCount }, () => new RawClient(endpoint))
     this.#writers = this.#clients.map((client, index) => this.#write(client, index))
   }
 
-  /** Lets each writer finish what it has under way. Idempotent. */
+  /** Stops the writers after their in-flight requests. Idempotent. */
   async stop(): Promise<void> {
     this.#stopped = true
     await Promise.all(this.#writers)
     for (const client of this.#clients) client.close()
   }
 
-  /** Resolves when every writer has met a failure. */
+  /** Resolves once every writer has failed. */
   async broken(): Promise<void> {
     await Promise.all(this.#writers)
   }

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
-test('a member whose disk was emptied takes its own place again', { timeout: 90_000 }, async () => {
+test('a member with a wiped disk rejoins as its own replacement', { timeout: 90_000 }, async () => {
   await using folder = await temporaryFolder('replacing')
   await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
   using clients = new ClusterClients(cluster.seats)
@@ -21,12 +21,12 @@ test('a member whose disk was emptied takes its own place again', { timeout: 90_
   const client = new RawClient(leader.endpoint)
   try {
     await waitFor('it votes, and its old id is gone', async () => {
-      // A learner does not answer this.
+      // A learner does not serve this request.
       const answer = await client.unary(ClusterService.memberList, { linearizable: false })
       return 'response' in answer && answer.response.members.length === 3
     })
     expect(await clients.read(leader, 'k')).toBe('v')
-    // The data is there now, so the flag has no effect.
+    // The member has data now, so the flag has no effect.
     await cluster.kill(leader)
     await cluster.start(leader, { flags })
     expect(await clients.read(leader, 'k')).toBe('v')

@@ -14,13 +14,13 @@ import { ClusterClients } from './cluster-clients.js'
 
 const script = fileURLToPath(new URL('../../scripts/cluster.ts', import.meta.url))
 
-/** What the script says of the cluster it started. */
+/** The cluster details that the script prints. */
 interface Described {
   readonly folder: string
   readonly endpoints: readonly string[]
 }
 
-test('one command starts three members, and one signal ends them and deletes their data', {
+test('one command starts three members, and a signal stops them and deletes their data', {
   timeout: 60_000,
 }, async () => {
   await using started = await startScript('--engine', 'memory')
@@ -40,7 +40,7 @@ test('one command starts three members, and one signal ends them and deletes the
   for (const seat of seats) expect(await clients.read(seat, 'key', {}, 500)).not.toBe('value')
 })
 
-test('the cluster goes on without a killed leader, and says who leads', {
+test('the cluster survives a killed leader and reports the new one', {
   timeout: 120_000,
 }, async () => {
   await using started = await startScript()
@@ -48,7 +48,7 @@ test('the cluster goes on without a killed leader, and says who leads', {
   const [, first = ''] = await reader.next(/^leader: (\w) \(term/m)
   started.write('k\n')
   const [, second = ''] = await reader.next(/^leader: (\w) \(term \d+\), after [\d.]+ s without/m)
-  // Which of them comes first is open: the script asks who leads, and hears of the end of the process.
+  // The order is unspecified, because status polling races with the exit event.
   expect(started.output).toMatch(new RegExp(`^${first} \\| exited: SIGKILL`, 'm'))
   expect(started.output).toMatch(/^no leader/m)
   expect(second).not.toBe(first)
@@ -66,7 +66,7 @@ test('the cluster goes on without a killed leader, and says who leads', {
   expect(await started.ended).toEqual({ code: 0, signal: null })
 })
 
-test('a move ends when the new leader is known, though another member does not answer', async () => {
+test('a transfer completes once the new leader is known, even if another member is unresponsive', async () => {
   await using started = await startScript('--engine', 'memory', ...longElectionTimeoutFlags)
   const reader = new OutputReader(started)
   started.write('p\n')
@@ -80,7 +80,7 @@ test('a move ends when the new leader is known, though another member does not a
   expect(started.output).toMatch(new RegExp(announcedThenListed, 'ms'))
 })
 
-test('letters add a member, remove one, and let one lose its data', async () => {
+test('commands add a member, remove one, and wipe the data of one', async () => {
   await using started = await startScript()
   const reader = new OutputReader(started)
   const { folder, endpoints } = describe(started.output)
@@ -102,12 +102,12 @@ test('letters add a member, remove one, and let one lose its data', async () => 
   expect(await started.ended).toEqual({ code: 0, signal: null })
 })
 
-test('a cluster that cannot start ends with the reason', { timeout: 60_000 }, async () => {
+test('a cluster that cannot start exits with the reason', { timeout: 60_000 }, async () => {
   await using folder = await temporaryFolder('script')
   const ended = await StartedProcess.run({
     command: process.execPath,
     args: ['--import', 'tsx', script, '--', '--no-such-flag'],
-    // Where the cluster makes the folder for its data. tsx keeps what it compiled there too.
+    // The cluster creates its data folder here. tsx also keeps its cache here.
     env: { TMPDIR: folder.path },
   })
   expect(ended).toMatchObject({ code: 1, output: expect.stringContaining('--no-such-flag') })
@@ -126,7 +126,7 @@ test('members and their data do not outlive a killed script', { timeout: 60_000 
   })
 })
 
-test('the cluster ends with the process that started it', { timeout: 60_000 }, async () => {
+test('the cluster stops when its parent process exits', { timeout: 60_000 }, async () => {
   const command = `${process.execPath} --import tsx ${script}; true`
   await using shell = await StartedProcess.start({
     ...{ command: '/bin/sh', args: ['-c', command], readyText: 'Ctrl-C to stop' },
@@ -138,7 +138,7 @@ test('the cluster ends with the process that started it', { timeout: 60_000 }, a
   expect(existsSync(folder)).toBe(false)
 })
 
-/** What a process prints, read from the beginning to the end. */
+/** Reads a process's output sequentially. */
 class OutputReader {
   readonly #process: StartedProcess
   #read = 0
@@ -147,7 +147,7 @@ class OutputReader {
     this.#process = process
   }
 
-  /** Waits for `pattern` after what was found before. */
+  /** Waits for `pattern` to appear after the previous match. */
   async next(pattern: RegExp): Promise<RegExpExecArray> {
     let found: RegExpExecArray | null = null
     await waitFor(

@@ -2,10 +2,10 @@ import { mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-/** A place for a data directory that can be made to have no room left, and to have room again. */
+/** A location for a data directory that can be filled up and freed again. */
 export interface SmallDisk extends AsyncDisposable {
   readonly path: string
-  /** What a member that runs on it needs in its environment. */
+  /** Environment variables for a member that runs on this disk. */
   readonly environment: Readonly<Record<string, string>>
   fill(): Promise<void>
   makeRoom(): Promise<void>
@@ -15,9 +15,9 @@ const preload = new URL('./full-disk-preload.js', import.meta.url).href
 const ballastPieceBytes = 1024 * 1024
 
 /**
- * A file system of its own in memory, where this machine lets us mount one: inside a user's own
- * namespaces, which takes no privileges and ends with this process, or as root. Elsewhere an ordinary
- * folder and a preloaded module that refuses the member's new files.
+ * Mounts an in-memory file system if possible: either in a user namespace, which needs no
+ * privileges and disappears with this process, or as root. Falls back to an ordinary folder and a
+ * preloaded module that makes file creation fail.
  */
 export async function smallDisk(sizeMebibytes: number): Promise<SmallDisk> {
   return (

@@ -23,7 +23,7 @@ describe('three members, with either engine', () => {
     await folder.remove()
   })
 
-  test('serve, and what one takes all can read', async () => {
+  test('serve a write to one member from all members', async () => {
     await clients.agreedLeader(cluster.seats)
     for (const writer of cluster.seats) {
       expect(await clients.put(writer, writer.name, 'written')).toHaveProperty('response')
@@ -34,7 +34,7 @@ describe('three members, with either engine', () => {
     await clients.agreedHash(cluster.seats)
   })
 
-  test('are who etcd would say they are, also when they come back without being told', async () => {
+  test('get the same IDs as in etcd, and keep them when restarted without cluster flags', async () => {
     const idsOfEtcd = cluster.seats.map(({ peerUrl }) => foundingMemberId([peerUrl], 'the token'))
     const ids = () => Promise.all(cluster.seats.map((seat) => clients.memberId(seat)))
     expect(await ids()).toEqual(idsOfEtcd)

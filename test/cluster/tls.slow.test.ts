@@ -18,7 +18,7 @@ async function expectToShareData(cluster: ClusterProcesses): Promise<void> {
   expect(await reader.get('greeting')).toBe('hello')
 }
 
-test('members that show each other certificates form a cluster, which nobody else reaches', async () => {
+test('members with mutual TLS form a cluster that rejects other peers', async () => {
   await using folder = await temporaryFolder('tls-cluster')
   const authority = new Authority()
   const files = writeIdentity(folder.path, 'member', authority.issue({ commonName: 'member' }))
@@ -43,7 +43,7 @@ test('members that show each other certificates form a cluster, which nobody els
   expect(await connectTls(port, { ca })).toBe('closed')
 })
 
-test('members with --peer-auto-tls form a cluster without any files', async () => {
+test('members with --peer-auto-tls form a cluster without certificate files', async () => {
   await using folder = await temporaryFolder('auto-tls-cluster')
   const seats = await takeSecureSeats(folder.path)
   await using cluster = await ClusterProcesses.start({

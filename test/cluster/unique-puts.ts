@@ -3,7 +3,7 @@ import { KvService } from '../../src/api/generated/services.js'
 import { PutRequest } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 
-/** A put that was answered; every one has a key of its own. */
+/** An acknowledged put. Each has a unique key. */
 export interface AnsweredPut {
   readonly key: string
   readonly revision: number
@@ -11,14 +11,14 @@ export interface AnsweredPut {
   readonly endedMs: number
 }
 
-/** What one put may take before its writer goes on to the next. */
+/** How long a writer waits for a put before moving on. */
 const putTimeoutMs = 10_000
-/** Between two tries while nobody answers. */
+/** The delay between attempts while no member responds. */
 const pauseMs = 5
 
 /**
- * Writers that put one key after the other, each under a name never used again, and go on after a
- * failure: what was acknowledged can be looked for one by one.
+ * Writers that put unique keys in sequence and continue after failures, so that each acknowledged
+ * put can be verified individually.
  */
 export class UniquePuts {
   readonly acknowledged: AnsweredPut[] = []
@@ -26,7 +26,7 @@ export class UniquePuts {
   readonly #writers: Promise<void>[]
   #stopped = false
 
-  /** `mark` keeps the keys of several loads apart. */
+  /** `mark` separates the keys of different loads. */
   constructor(endpoints: readonly string[], mark: string, writersEach: number) {
     this.#writers = endpoints.flatMap((endpoint, place) =>
       Array.from({ length: writersEach }, (_, writer) =>
@@ -35,7 +35,7 @@ export class UniquePuts {
     )
   }
 
-  /** Lets each writer finish what it has under way. Idempotent. */
+  /** Stops the writers after their in-flight requests. Idempotent. */
   async stop(): Promise<void> {
     this.#stopped = true
     await Promise.all(this.#writers)

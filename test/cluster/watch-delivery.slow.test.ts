@@ -49,7 +49,7 @@ async function openWatches(client: RawClient, count: number): Promise<WatchStrea
   return stream
 }
 
-/** Puts distinct keys, some of them side by side, and answers the revisions they got. */
+/** Puts distinct keys, some concurrently, and returns their revisions. */
 async function putAll(clients: readonly RawClient[], count: number): Promise<number[]> {
   const revisions: number[] = []
   let next = 0

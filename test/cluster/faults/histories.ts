@@ -11,21 +11,23 @@ import { assert } from '../../sim/check/violation.js'
 import type { Member } from './roster.js'
 
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
-/** How long a watch stays at one member at most. */
+/** The maximum time a watch stays connected to one member. */
 const stayMs = 5000
 
-/** What all watchers have seen of each revision, and what clients were told that they wrote. */
+/**
+ * Records the events that watchers saw at each revision, and the writes acknowledged to clients.
+ */
 export class Histories {
-  /** By revision. */
+  /** Indexed by revision. */
   readonly #seen: string[] = []
   readonly #acknowledged: { readonly revision: number; readonly text: string }[] = []
-  /** When each key may disappear, for keys that no client deletes. */
+  /** The earliest time each key may expire. Covers only keys that no client deletes. */
   readonly #aliveUntilMs = new Map<string, number>()
-  /** The last call that was answered, by when it began. */
+  /** The start time of the last request that got a response. */
   lastAnsweredCallMs = 0
   operations = 0
 
-  /** A client was told that it wrote a value at a revision. */
+  /** Records an acknowledged write. */
   acknowledged(revision: number, key: string, value: string): void {
     this.#acknowledged.push({ revision, text: `${key}=${value}` })
   }
@@ -35,7 +37,7 @@ export class Histories {
     this.lastAnsweredCallMs = Math.max(this.lastAnsweredCallMs, calledAtMs)
   }
 
-  /** A key with a lease does not disappear before this time. */
+  /** Records that a leased key must not expire before `aliveUntilMs`. */
   promised(key: string, aliveUntilMs: number): void {
     this.#aliveUntilMs.set(key, Math.max(aliveUntilMs, this.#aliveUntilMs.get(key) ?? 0))
   }
@@ -44,7 +46,7 @@ export class Histories {
     return this.#seen.length - 1
   }
 
-  /** A watcher has seen all events of a revision. */
+  /** Records the complete events of one revision, as seen by a watcher. */
   saw(revision: number, events: readonly Event[]): void {
     const text = events.map(describe).join(' ')
     const known = this.#seen[revision]
@@ -57,7 +59,7 @@ export class Histories {
     for (const { type, kv } of events) if (type === EventType.DELETE) this.#deleted(String(kv.key))
   }
 
-  /** Everything that was acknowledged is in the history. */
+  /** Checks that every acknowledged write is in the history. */
   check(): void {
     for (const { revision, text } of this.#acknowledged) {
       const seen = this.#seen[revision]
@@ -77,8 +79,8 @@ function describe({ type, kv }: Event): string {
 }
 
 /**
- * Watches all keys, now at one member and now at another, and goes on each time where it was. Every revision has to come
- * once, in order, and with the same events as for all other watchers.
+ * Watches all keys, moving between members and resuming where it left off. Every revision must
+ * arrive exactly once, in order, and with the same events for all watchers.
  */
 export class Watcher {
   revision = 1
@@ -88,7 +90,7 @@ export class Watcher {
     private readonly random: Random,
   ) {}
 
-  /** Watches at a member for a while, or until `isOver`. */
+  /** Watches one member for a while, or until `isOver` returns true. */
   async watch({ client }: Member, isOver: () => boolean): Promise<void> {
     const stream = client.open(WatchService.watch)
     const createRequest = WatchCreateRequest.create({

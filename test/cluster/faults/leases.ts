@@ -7,7 +7,7 @@ import type { Member } from './roster.js'
 const ttlSeconds = 3
 const timeoutMs = 4000
 
-/** Clients that give a key a lease, renew it for a while, and let it run out. */
+/** Clients that attach a key to a lease, renew it for a while, and let it expire. */
 export class Leases {
   #count = 0
 
@@ -16,7 +16,7 @@ export class Leases {
     private readonly histories: Histories,
   ) {}
 
-  /** `any`: a member for the next call. Answers whether the last one answered. */
+  /** `any` picks the member for each request. Returns whether the last one responded. */
   async act(any: () => Member): Promise<boolean> {
     const key = `lease/${++this.#count}`
     const grantedAt = performance.now()

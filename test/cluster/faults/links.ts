@@ -1,23 +1,23 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
-/** A connection from one member to another. While its link is cut, nothing passes, and neither side hears of it. */
+/** A connection between two members. A cut link passes no data, and neither side is notified. */
 interface Connection {
   readonly link: string
   readonly sockets: readonly [Socket, Socket]
 }
 
-/** What member `number` connects from. */
+/** Returns the source address of member `number`. */
 export function addressOf(number: number): string {
   return `127.0.1.${number}`
 }
 
-/** The way between members. What one sends to another can be held back, one way or both. */
+/** Proxies peer traffic, and can block it in one or both directions. */
 export class Links implements AsyncDisposable {
   readonly #servers: Server[] = []
   readonly #connections = new Set<Connection>()
   readonly #cut = new Set<string>()
 
-  /** Answers the port at which the others reach member `to`, which listens on `port`. */
+  /** Opens a proxy for member `to`, which listens on `port`. Returns the proxy's port. */
   async open(to: number, port: number): Promise<number> {
     const server = createServer((socket) => {
       const from = Number(socket.remoteAddress?.split('.').at(-1))
@@ -38,7 +38,7 @@ export class Links implements AsyncDisposable {
     }
   }
 
-  /** What was held back arrives now, or never. */
+  /** Restores the links. Buffered data is delivered if `isLate`, and dropped otherwise. */
   restore(isLate: boolean): void {
     for (const connection of this.#connections) {
       if (!this.#cut.has(connection.link)) continue

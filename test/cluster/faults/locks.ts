@@ -7,12 +7,12 @@ import { Violation } from '../../sim/check/violation.js'
 import type { Member } from './roster.js'
 
 interface LockOperation {
-  /** `expire`: the lease of the holder runs out, which it may do, but not before its time. */
+  /** `expire` means that the holder's lease expires, which is allowed only after its TTL. */
   readonly kind: 'lock' | 'unlock' | 'expire'
   readonly lease: string
 }
 
-/** A lock, by the lease of its holder; empty: it is free. */
+/** The state is the holder's lease, or empty if the lock is free. */
 const lock: SequentialModel<string, LockOperation> = {
   initial: '',
   step(holder, { kind, lease }) {
@@ -26,13 +26,16 @@ const ttlSeconds = 3
 const timeoutMs = 4000
 const mostHeldMs = 40
 
-/** Clients that lock and unlock. A holder that does not unlock loses the lock when its lease ends. */
+/**
+ * Clients that acquire and release locks. A lock that is not released is lost when its lease
+ * expires.
+ */
 export class Locks {
   readonly #calls = new Map<string, Call<LockOperation>[]>()
 
   constructor(private readonly random: Random) {}
 
-  /** Answers whether the member answered. */
+  /** Returns whether the member responded. */
   async act({ client }: Member, key: string): Promise<boolean> {
     const name = Buffer.from(key)
     const grantedAt = performance.now()
@@ -49,7 +52,7 @@ export class Locks {
     }
     const calledAt = performance.now()
     const locked = await client.unary(LockService.lock, { name, lease: id }, timeoutMs)
-    // A holder that does not know that it holds the lock does nothing that others could notice.
+    // A client that does not know that it holds the lock has no observable effect.
     if ('failure' in locked) return false
     note('lock', calledAt, performance.now())
     note('expire', grantedAt + ttlSeconds * 1000, never)
@@ -62,7 +65,7 @@ export class Locks {
     return 'response' in unlocked
   }
 
-  /** Judges a lock that nobody uses any more. */
+  /** Checks the history of a lock that is no longer in use. */
   judge(key: string): void {
     const calls = this.#calls.get(key) ?? []
     this.#calls.delete(key)

@@ -23,7 +23,7 @@ const { values } = parseArgs({
   },
 })
 
-/** After so long, new members take their places. */
+/** The cluster is replaced with a fresh one after this time. */
 const mostMinutesEach = 5
 
 if (values.help) process.stdout.write(usage)

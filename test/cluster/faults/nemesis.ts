@@ -10,15 +10,18 @@ const mostFaultMs = 3000
 const failoverTimeoutMs = 60_000
 
 export interface NemesisOptions {
-  /** Parts of the names of faults: there are no others. An empty text is part of all. */
+  /**
+   * Restricts faults to those whose name contains one of these strings. An empty string matches
+   * all.
+   */
   readonly only: readonly string[]
   readonly log: (text: string) => void
 }
 
-/** Does harm to the members, one fault after another, and undoes each. */
+/** Injects faults one at a time, and heals each before the next. */
 export class Nemesis {
   readonly counts = new Map<string, number>()
-  /** From the death of each leader to the first write that began after it and was answered. */
+  /** The time from each leader kill to the first acknowledged write that started after it. */
   readonly failoversMs: number[] = []
 
   constructor(

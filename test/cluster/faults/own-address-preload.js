@@ -1,5 +1,5 @@
-// Loaded into a member before its own code: it connects from an address of its own, so that the links between the
-// members can tell who sends.
+// Preloaded into a member: gives it a distinct source address, so that the peer proxies can
+// identify the sender.
 import { Socket } from 'node:net'
 
 const localAddress = process.env.METASTORE_TEST_ADDRESS

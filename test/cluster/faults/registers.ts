@@ -18,7 +18,9 @@ import type { Member } from './roster.js'
 type RegisterOperation =
   | { readonly kind: 'put'; readonly value: string }
   | { readonly kind: 'read'; readonly value: string }
-  /** A transaction that puts `value` where it finds `from`; `seen`: what it found, if it was answered. */
+  /**
+   * A compare-and-swap from `from` to `value`. `seen` is the value it found, if it got a response.
+   */
   | {
       readonly kind: 'swap'
       readonly from: string
@@ -26,7 +28,7 @@ type RegisterOperation =
       readonly seen: string | undefined
     }
 
-/** A key, by its value; empty: it does not exist. */
+/** The state is the key's value, or empty if the key does not exist. */
 const register: SequentialModel<string, RegisterOperation> = {
   initial: '',
   step(state, operation) {
@@ -41,7 +43,7 @@ const register: SequentialModel<string, RegisterOperation> = {
 
 const timeoutMs = 4000
 
-/** What clients do with one key at a time: puts, reads, and transactions that compare. */
+/** Single-key client operations: puts, reads and compare-and-swap transactions. */
 export class Registers {
   readonly #calls = new Map<string, Call<RegisterOperation>[]>()
   #count = 0
@@ -79,7 +81,7 @@ export class Registers {
     })
   }
 
-  /** Judges what was done with a key that nobody uses any more. */
+  /** Checks the history of a key that is no longer in use. */
   judge(key: string): void {
     const calls = withoutUnseenWrites(this.#calls.get(key) ?? [])
     this.#calls.delete(key)
@@ -90,7 +92,10 @@ export class Registers {
     )
   }
 
-  /** `unheard`: what may take place without an answer. Answers whether there was one. */
+  /**
+   * `unheard` is the operation that may take effect without a response. Returns whether there was a
+   * response.
+   */
   async #ask<Response>(
     key: string,
     unheard: RegisterOperation | undefined,
@@ -114,8 +119,9 @@ export class Registers {
 }
 
 /**
- * Leaves out the writes that were not answered and whose value nobody found: to the others it is as if they had not taken
- * place. Each of them would double the time that the search takes, and a member that closes refuses many calls.
+ * Drops unacknowledged writes whose value was never observed, since they are indistinguishable from
+ * failed ones. Each would double the search time, and a member that is shutting down rejects many
+ * requests.
  */
 function withoutUnseenWrites(
   calls: readonly Call<RegisterOperation>[],
@@ -127,7 +133,7 @@ function withoutUnseenWrites(
   }
   const isSeen = ({ operation, returnedAt }: Call<RegisterOperation>) =>
     returnedAt !== Number.POSITIVE_INFINITY || found.has(operation.value)
-  // A transaction may have replaced what nobody found otherwise.
+  // A transaction may have replaced a value that was not otherwise observed.
   for (let before = -1; before !== found.size; ) {
     before = found.size
     for (const call of calls) {

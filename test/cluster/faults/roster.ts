@@ -13,23 +13,23 @@ const preloads = ['own-address', 'version'].flatMap((name) => [
   new URL(`./${name}-preload.js`, import.meta.url).href,
 ])
 
-/** Much more than the members write in a run. */
+/** Far more than the members write in one run. */
 const diskMebibytes = 192
 
 /** The file descriptor limit of each member: low enough for idle connections to reach it. */
 export const descriptorLimit = 256
 
-/** How long a member may take to start while the machine is busy. */
+/** The startup timeout, with slack for a busy machine. */
 const readyTimeoutMs = 60_000
 
-/** What is shown of the output of a member when something went wrong. */
+/** How much of a member's output is shown on failure. */
 const keptCharacters = 5000
 
-/** A member of the cluster, whether or not it runs. */
+/** A cluster member, running or stopped. */
 export interface Member {
   readonly number: number
   readonly name: string
-  /** For clients. */
+  /** The client address. */
   readonly endpoint: string
   readonly client: RawClient
   readonly listenPort: number
@@ -38,16 +38,16 @@ export interface Member {
   readonly dataDirectory: string
 }
 
-/** The members of a cluster that changes, as processes. */
+/** The member processes of a cluster with changing membership. */
 export class Roster implements AsyncDisposable {
   readonly links = new Links()
-  /** In the order in which they came. */
+  /** In the order they joined. */
   readonly members: Member[] = []
-  /** Processes that were ended by {@link kill}. */
+  /** The number of processes terminated by {@link kill}. */
   kills = 0
   readonly #running = new Map<Member, ServerProcess>()
   readonly #disks: SmallDisk[] = []
-  /** How often each member was upgraded. */
+  /** The number of upgrades of each member. */
   readonly #upgrades = new Map<Member, number>()
   #count = 0
 
@@ -90,14 +90,14 @@ export class Roster implements AsyncDisposable {
     this.#running.set(member, started)
   }
 
-  /** What each member has printed last, since its last start. */
+  /** The tail of each member's output since its last start. */
   get lastLines(): string {
     return [...this.#running]
       .map(([{ name }, { process }]) => `--- ${name}\n${process.output.slice(-keptCharacters)}`)
       .join('\n')
   }
 
-  /** kill -9. */
+  /** Sends SIGKILL. */
   async kill(member: Member): Promise<void> {
     if (this.isRunning(member)) this.kills++
     await this.#running.get(member)?.process.kill()
@@ -127,20 +127,20 @@ export class Roster implements AsyncDisposable {
     throw new Error(`${member.name} ran out of file descriptors:\n${output.slice(-keptCharacters)}`)
   }
 
-  /** Starts it again as the next version. */
+  /** Restarts the member as the next version. */
   async upgrade(member: Member): Promise<void> {
     this.#upgrades.set(member, (this.#upgrades.get(member) ?? 0) + 1)
     await this.stop(member)
     await this.start(member)
   }
 
-  /** Lets the process stand still, and go on. */
+  /** Suspends or resumes the process. */
   signal(member: Member, signal: 'SIGSTOP' | 'SIGCONT'): void {
     const { pid, running } = this.#running.get(member)?.process ?? { pid: 0, running: false }
     if (running) process.kill(pid, signal)
   }
 
-  /** Adds a member, which gets its vote when it has caught up. */
+  /** Adds a learner, which is promoted once it has caught up. */
   async add(): Promise<Member> {
     const added = await this.#newMember()
     const request = MemberAddRequest.create({ peerUrls: [added.peerUrl], isLearner: true })
@@ -151,7 +151,7 @@ export class Roster implements AsyncDisposable {
       `${added.name} is promoted`,
       async () => {
         const answer = await this.#anyClient().unary(ClusterService.memberPromote, { id })
-        // An earlier attempt may have been carried out and not answered.
+        // An earlier attempt may have succeeded without a response.
         return (
           'response' in answer ||
           answer.failure.message === 'etcdserver: can only promote a learner member'
@@ -162,7 +162,7 @@ export class Roster implements AsyncDisposable {
     return added
   }
 
-  /** Removes a member, whose process then ends by itself. */
+  /** Removes a member, whose process then exits. */
   async remove(member: Member): Promise<void> {
     const at = this.members.indexOf(member)
     const { members } = await this.#anyClient().call(ClusterService.memberList, {
@@ -173,7 +173,7 @@ export class Roster implements AsyncDisposable {
       `${member.name} is removed`,
       async () => {
         const answer = await this.#anyClient().unary(ClusterService.memberRemove, { id })
-        // An earlier attempt may have been carried out and not answered.
+        // An earlier attempt may have succeeded without a response.
         return 'response' in answer || answer.failure.message.includes('member not found')
       },
       readyTimeoutMs,
@@ -183,7 +183,7 @@ export class Roster implements AsyncDisposable {
     await this.#mustHaveEndedItself(member)
   }
 
-  /** Empties the disk of a member that does not run, which then gets its data from the others. */
+  /** Wipes the disk of a stopped member, which then gets its data from the others. */
   async replace(member: Member): Promise<void> {
     await rm(member.dataDirectory, { recursive: true })
     const flags = ['--auto-replace', '--auto-replace-after', '1s']
@@ -197,7 +197,10 @@ export class Roster implements AsyncDisposable {
     for (const disk of this.#disks) await disk[Symbol.asyncDispose]()
   }
 
-  /** Returns the id of the new member. Asks again while the leader refuses, as it does until a replacement is complete. */
+  /**
+   * Returns the new member's ID. Retries while the leader rejects the request, as it does during a
+   * replacement.
+   */
   async #addToCluster(request: MemberAddRequest): Promise<bigint> {
     let id: bigint | undefined
     const isAdded = async () => {
@@ -212,7 +215,7 @@ export class Roster implements AsyncDisposable {
     return id ?? 0n
   }
 
-  /** A signal ended it if it took too long to close, or if native code crashed. */
+  /** An exit by signal means that shutdown took too long or that native code crashed. */
   async #mustHaveEndedItself(member: Member): Promise<void> {
     const process = this.#running.get(member)?.process
     const signal = (await process?.ended)?.signal ?? null

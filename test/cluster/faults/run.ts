@@ -17,7 +17,7 @@ export interface FaultRunOptions extends NemesisOptions {
 }
 
 export interface FaultRunResult {
-  /** How often each fault was caused. */
+  /** The number of times each fault was injected. */
   readonly faults: ReadonlyMap<string, number>
   readonly kills: number
   readonly failoversMs: readonly number[]
@@ -29,16 +29,16 @@ const registerClients = 6
 const lockClients = 3
 const leaseClients = 2
 const watchers = 3
-/** Keys are used for so long and then judged: a search in a long history takes too long. */
+/** Keys are retired and checked after this time, because checking a long history is too slow. */
 const generationMs = 2000
 const keys = 4
-/** Between two calls of a client at most. */
+/** The maximum pause between a client's requests. */
 const thinkMs = 20
-/** How soon each member serves again after a fault, on a busy machine. */
+/** The time allowed for all members to recover from a fault, with slack for a busy machine. */
 const recoveryMs = 60_000
 const probeTimeoutMs = 5000
 
-/** Real members that suffer under load. Throws what they did wrong. */
+/** Injects faults into real member processes under load. Throws on any violation. */
 export async function runFaults(options: FaultRunOptions): Promise<FaultRunResult> {
   await using roster = await Roster.start(options.members)
   const run = new FaultRun(roster, options)
@@ -89,7 +89,7 @@ class FaultRun {
     return { faults, kills: this.#roster.kills, failoversMs, operations, revisions }
   }
 
-  /** Clients and watchers would otherwise go on after a fault that has failed. */
+  /** Stops the clients and watchers, which would otherwise keep running after a failed fault. */
   end(): void {
     this.#clientsOver = true
     this.#watchersOver = true
@@ -99,7 +99,7 @@ class FaultRun {
     const endMs = performance.now() + this.#options.durationMs
     while (performance.now() < endMs && this.#failure === undefined) {
       await this.#nemesis.harm().catch((error: unknown) => {
-        // Clients that have found something stop calling, and a fault may have waited for them.
+        // Clients stop when they find a violation, which may have caused the fault to time out.
         throw this.#failure ?? error
       })
       await this.#recovered()
@@ -107,7 +107,7 @@ class FaultRun {
     this.#throwFailure()
   }
 
-  /** Every member takes writes. */
+  /** Waits until every member accepts writes. */
   async #recovered(): Promise<void> {
     for (const { client, name } of this.#roster.members) {
       const put = PutRequest.create({ key: Buffer.from('probe'), value: Buffer.from(name) })
@@ -136,7 +136,10 @@ class FaultRun {
     ]
   }
 
-  /** The clients go on to new keys together. The old ones are judged when the last client has left them. */
+  /**
+   * Moves all clients to new keys together. The old keys are checked once the last client has left
+   * them.
+   */
   #inGenerations(
     prefix: string,
     count: number,
@@ -183,7 +186,7 @@ class FaultRun {
     }
   }
 
-  /** All members hold the same, and watchers have seen all of it. */
+  /** Checks that all members have the same data and that the watchers have seen all of it. */
   async #sameEverywhere(watching: readonly Watcher[]): Promise<void> {
     let seen = ''
     const look = async () => {
