@@ -5,7 +5,7 @@ const packages = 'etcd-server etcd-client nghttp2-client curl python3-etcd3gw'
 /** Debian's packages are installed for this interpreter, which may not be the first on the PATH. */
 export const systemPython = '/usr/bin/python3'
 
-/** Runs before all suites: they compare with a real etcd and use other programs, all of which must be there. */
+/** Checks, before any suite runs, that etcd and the other required programs are installed. */
 export function setup(): void {
   for (const [program, ...args] of [
     ['etcd', '--version'],

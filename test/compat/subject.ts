@@ -6,8 +6,8 @@ import {
 } from '../support/member-process.js'
 
 /**
- * Starts what the suites examine. With METASTORE_COMPAT_SUBJECT=etcd that is a second real etcd,
- * which must pass everything: so the suites themselves are checked.
+ * Starts the server under test. With METASTORE_COMPAT_SUBJECT=etcd, this is a second etcd, which
+ * must pass every test and so validates the suites themselves.
  */
 export function startSubject(engine: EngineName, dataDirectory: string): Promise<ServerProcess> {
   return process.env.METASTORE_COMPAT_SUBJECT === 'etcd'

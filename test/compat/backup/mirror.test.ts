@@ -43,7 +43,7 @@ function start(source: ServerProcess, destination: ServerProcess): StartedMirror
   return new StartedMirror('--from', source.endpoint, '--to', destination.endpoint)
 }
 
-/** By a hundred: each transaction waits for the disk. */
+/** Writes in batches of 100, because each transaction waits for the disk. */
 async function put(client: RawClient, prefix: string, count: number): Promise<void> {
   for (let done = 0; done < count; done += 100) {
     const success = Array.from({ length: 100 }, (_, index) =>

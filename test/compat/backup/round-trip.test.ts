@@ -98,7 +98,7 @@ function restoreMember(file: string, engine: EngineName): Promise<ServerProcess>
   return startMember({ engine, dataDirectory })
 }
 
-/** Without a user: before authentication is on. */
+/** Omit the user before authentication is enabled. */
 async function callAs<T>(
   name: string | undefined,
   { endpoint }: Server,
@@ -116,7 +116,10 @@ async function callAs<T>(
   }
 }
 
-/** The server has these contents, and a user writes what her role allows and nothing else. Answers what it has then. */
+/**
+ * Checks the server's contents, and that a user can write only what their role permits. Returns the
+ * resulting contents.
+ */
 async function expectAndChange(server: Server, expected: Contents): Promise<Contents> {
   expect(await callAs('root', server, contentsOf)).toEqual(expected)
   await callAs('ann', server, async (client) => {
@@ -131,7 +134,10 @@ async function expectAndChange(server: Server, expected: Contents): Promise<Cont
   return callAs('root', server, contentsOf)
 }
 
-/** Enough for branches of branches. Some keys are changed or deleted again, before and after a compaction. */
+/**
+ * Writes enough keys for a multi-level B+tree. Some are updated or deleted, before and after a
+ * compaction.
+ */
 async function fill(client: RawClient): Promise<void> {
   await client.call(LeaseService.leaseGrant, LeaseGrantRequest.create({ id: 77n, ttl: 5000 }))
   for (let from = 0; from < keyCount; from += 100) {
@@ -169,7 +175,7 @@ function putOf(index: number): RequestOp {
   })
 }
 
-/** What clients can see of all that was stored. */
+/** Reads all stored data that is visible to clients. */
 async function contentsOf(client: RawClient) {
   const everything = RangeRequest.create({ key: Buffer.alloc(1), rangeEnd: Buffer.alloc(1) })
   const { header, kvs, count } = await client.call(KvService.range, everything)
@@ -182,7 +188,7 @@ async function contentsOf(client: RawClient) {
   }
   const lease = LeaseTimeToLiveRequest.create({ id: 77n, keys: true })
   const { grantedTtl, keys } = await client.call(LeaseService.leaseTimeToLive, lease)
-  // etcd lists them in any order.
+  // etcd lists the keys in no particular order.
   const leased = keys.map(String).sort()
   const { users } = await client.call(AuthService.userList, {})
   const { roles } = await client.call(AuthService.roleList, {})

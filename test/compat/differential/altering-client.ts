@@ -1,16 +1,16 @@
 import type { MethodDescriptor } from '../../../src/rpc/method.js'
 import { type Answer, RawClient, type RawStream } from '../../support/raw-client.js'
 
-/** Changes what a server answered to calls of one method. */
+/** Alters the responses of one method. */
 export interface Alteration<Response> {
   readonly method: MethodDescriptor<unknown, Response>
-  /** The same object where there is nothing to change. */
+  /** Returns the same object if there is nothing to change. */
   readonly change: (response: Response) => Response
-  /** Replaces the text of a failure. */
+  /** Replaces the error message. */
   readonly failure?: string
 }
 
-/** A client that changes answers on their way, to see whether a comparison notices. */
+/** A client that alters responses, to test that the comparison detects it. */
 export class AlteringClient extends RawClient {
   readonly #alteration: Alteration<unknown>
 

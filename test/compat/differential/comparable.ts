@@ -1,7 +1,7 @@
 import { toByteString } from '../../../src/base/bytes.js'
 import { Event, KeyValue } from '../../../src/wire/index.js'
 
-/** A message as a plain tree: what is printed and what is compared. */
+/** A message as a plain tree, for printing and comparison. */
 export type Comparable =
   | string
   | number
@@ -9,11 +9,11 @@ export type Comparable =
   | readonly Comparable[]
   | { readonly [field: string]: Comparable }
 
-/** Header fields that name a server; only whether they are set is compared. */
+/** Header fields that identify a server. Only their presence is compared. */
 const identities = new Set(['clusterId', 'memberId', 'raftTerm'])
 const longestPrinted = 64
 
-/** Bytes become text with escapes, ids become text, absent messages are left out. */
+/** Converts bytes to escaped strings and IDs to strings, and omits absent messages. */
 export function comparable(value: unknown): Comparable {
   if (Buffer.isBuffer(value)) return printable(value)
   if (typeof value === 'bigint') return String(value)

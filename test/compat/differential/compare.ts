@@ -1,15 +1,18 @@
 import type { Comparable } from './comparable.js'
 
-/** Seconds by which two servers that began at the same time may differ in how long a lease still lives. */
+/**
+ * The allowed difference in a lease's remaining TTL, in seconds, between servers that started
+ * together.
+ */
 export const usualTtlTolerance = 1
 
-/** Texts are told whole up to this length. */
+/** Strings up to this length are printed in full. */
 const longestWhole = 200
 const partContext = 16
 
 /**
- * Every place where two trees differ, as a line: path, what was expected, what came. `ttlTolerance`: seconds by which
- * leases may live longer or shorter.
+ * Returns one line per difference between two trees, with the path and the expected and actual
+ * values. `ttlTolerance` is the allowed TTL difference in seconds.
  */
 export function differences(
   expected: Comparable,
@@ -59,7 +62,10 @@ class Comparison {
     return this.differences(expected, actual, path)
   }
 
-  /** Only what is left of a lease runs down: 0 and -1 say something else and must agree. */
+  /**
+   * The tolerance applies only to a remaining TTL. 0 and -1 have special meanings and must match
+   * exactly.
+   */
   private bothClose(path: string, expected: Comparable, actual: Comparable): boolean {
     if (!path.endsWith('.ttl')) return false
     if (typeof expected !== 'number' || typeof actual !== 'number') return false
@@ -67,7 +73,7 @@ class Comparison {
   }
 }
 
-/** Of two long texts what differs, with a little of what stands around it. */
+/** Returns the differing parts of two long strings, with some context. */
 function unequalParts(expected: Comparable, actual: Comparable): readonly Comparable[] {
   if (typeof expected !== 'string' || typeof actual !== 'string') return [expected, actual]
   const shorter = Math.min(expected.length, actual.length)
@@ -80,7 +86,7 @@ function unequalParts(expected: Comparable, actual: Comparable): readonly Compar
   return [expected, actual].map((text) => `…${text.slice(from, text.length - left)}…`)
 }
 
-/** The keys of a lease have no order. */
+/** A lease's keys are unordered. */
 function orderless(path: string, list: readonly Comparable[]): readonly Comparable[] {
   return path.endsWith('.keys') ? [...list].sort() : list
 }

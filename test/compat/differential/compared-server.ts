@@ -18,13 +18,13 @@ import { WatchLog } from './watch-log.js'
 
 const everything = Buffer.from([0])
 
-/** An answer to a call: as it is compared, and as it came where the call did not fail. */
+/** A response in comparable form, plus the original if the request succeeded. */
 export interface Answered {
   readonly tree: Comparable
   readonly response: unknown
 }
 
-/** One server in a run: a client of it, its watch streams, and all its events from the beginning. */
+/** One server in a run, with its client, its watch streams and its full event history. */
 export class ComparedServer {
   readonly name: string
   readonly #server: Restartable
@@ -39,17 +39,17 @@ export class ComparedServer {
     this.#watchAll(1)
   }
 
-  /** Every event since revision 1 that has arrived so far. */
+  /** All events received so far, from revision 1. */
   get history(): readonly Event[] {
     return this.#history.events(0n)
   }
 
-  /** Waits until the history reaches a revision; says whether it does. */
+  /** Waits for the history to reach `revision`. Returns false on timeout. */
   historyReaches(revision: number): Promise<boolean> {
     return this.#history.until(() => this.last >= revision)
   }
 
-  /** The revision of the last event that has arrived. */
+  /** The revision of the last event received. */
   get last(): number {
     return this.history.at(-1)?.kv.modRevision ?? 0
   }
@@ -60,7 +60,10 @@ export class ComparedServer {
     return { tree: comparable(answer), response }
   }
 
-  /** All pieces of a streamed range as one answer; only the last has a header and counts. */
+  /**
+   * Merges the chunks of a streamed range into one response. Only the last chunk has a header and
+   * counts.
+   */
   async rangeStream(request: RangeRequest): Promise<Answered> {
     const stream = this.#server.client.open(KvService.rangeStream)
     stream.send(request)
@@ -87,7 +90,7 @@ export class ComparedServer {
     return { failure: comparable(stream.ended ?? { code: 'none', message: 'no answer' }) }
   }
 
-  /** The id is the server's choice, so only its being positive is compared. */
+  /** The server picks the ID, so the comparison only checks that it is positive. */
   async unnamedLease(ttl: number): Promise<Comparable> {
     const { leaseGrant, leaseTimeToLive, leaseRevoke } = LeaseService
     const granted = await this.#server.client.unary(leaseGrant, LeaseGrantRequest.create({ ttl }))
@@ -104,7 +107,7 @@ export class ComparedServer {
     }
   }
 
-  /** The watch stream of that number, opened on first use. */
+  /** Returns the numbered watch stream, opening it on first use. */
   stream(number: number): WatchLog {
     const open = this.#streams.get(number) ?? this.#openWatchStream()
     this.#streams.set(number, open)
@@ -116,7 +119,10 @@ export class ComparedServer {
     this.#streams.delete(number)
   }
 
-  /** Starts the server anew on what it left: all streams end, but for the history, which goes on. */
+  /**
+   * Restarts the server on its existing data. All streams close, and only the history stream
+   * resumes.
+   */
   async restart(hard: boolean): Promise<void> {
     const { last } = this
     this.close()
@@ -127,14 +133,14 @@ export class ComparedServer {
     this.#watchAll(last + 1)
   }
 
-  /** Ends all streams. Idempotent. */
+  /** Closes all streams. Idempotent. */
   close(): void {
     for (const stream of this.#streams.values()) stream.close()
     this.#history.close()
     this.#keepAlives?.cancel()
   }
 
-  /** What went wrong on the streams without anybody having asked. */
+  /** Returns unexpected stream failures and protocol violations. */
   complaints(): string[] {
     return [...this.#streams].flatMap(([number, stream]) => [
       ...(stream.failure === undefined ? [] : [`stream ${number}: ${stream.failure}`]),

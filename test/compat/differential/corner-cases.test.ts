@@ -10,7 +10,7 @@ import { readSettings } from './settings.js'
 const { engines } = readSettings(process.env)
 const sparePrivateStream = 9
 
-describe(`rare requests, on ${engines.join(' and ')} as on a real etcd`, () => {
+describe(`corner cases behave on ${engines.join(' and ')} as on etcd`, () => {
   let servers: ComparedServers
   let lockstep: Lockstep
 
@@ -25,12 +25,17 @@ describe(`rare requests, on ${engines.join(' and ')} as on a real etcd`, () => {
     for (const operation of operations) await lockstep.perform(operation)
   })
 
-  test.each([-1, -5])('a watch from revision %i is refused, as 3.7 does', async (startRevision) => {
-    const key = Buffer.from('k')
-    for (const side of servers.sameVersion ? [] : servers.subjects) {
-      const stream = side.stream(sparePrivateStream)
-      stream.create(WatchCreateRequest.create({ key, startRevision }))
-      expect(comparable(await stream.takeControl()), side.name).toMatchObject(negativeStart.answer)
-    }
-  })
+  test.each([-1, -5])(
+    'a watch from revision %i is rejected, as in etcd 3.7',
+    async (startRevision) => {
+      const key = Buffer.from('k')
+      for (const side of servers.sameVersion ? [] : servers.subjects) {
+        const stream = side.stream(sparePrivateStream)
+        stream.create(WatchCreateRequest.create({ key, startRevision }))
+        expect(comparable(await stream.takeControl()), side.name).toMatchObject(
+          negativeStart.answer,
+        )
+      }
+    },
+  )
 })

@@ -28,7 +28,7 @@ const raw: Codec<Buffer> = {
   decode: (bytes) => Buffer.from(bytes),
 }
 
-/** What random operations hit too seldom, in the order in which it is done to a fresh server. */
+/** Cases that random operations rarely hit. They run in order against a fresh server. */
 export const cornerCases: readonly CornerCase[] = [
   {
     name: 'revision 0 of a fresh store can be compacted once',
@@ -205,7 +205,7 @@ function watchFrom(key: string, startRevision: number): WatchCreateRequest {
   return WatchCreateRequest.create({ key: Buffer.from(key), startRevision })
 }
 
-/** Asks once while the watches are there, and once more when the first has been cancelled. */
+/** Requests progress with all watches active, and again after cancelling the first. */
 function progressOn(stream: number, requests: readonly WatchCreateRequest[]): Operation[] {
   return [
     ...requests.map((request): Operation => ({ kind: 'watch-create', stream, request })),
@@ -222,7 +222,7 @@ function prefix(start: string): { key: Buffer; rangeEnd: Buffer } {
   return { key: Buffer.from(start), rangeEnd }
 }
 
-/** Names of keys, 120 to a transaction. */
+/** Key names in batches of 120, one batch per transaction. */
 function batches(count: number): string[][] {
   return Array.from({ length: count / 120 }, (_, batch) =>
     Array.from({ length: 120 }, (_, index) => `many/${batch * 120 + index}`),

@@ -1,9 +1,9 @@
 import { type Comparable, comparable } from './comparable.js'
 import type { Operation } from './operation.js'
 
-/** Where in which run something was found. */
+/** The run and position at which a difference was found. */
 export interface Place {
-  /** Undefined: the operations were not drawn but written down, in the corner cases. */
+  /** Undefined for the fixed corner cases. */
   readonly seed: number | undefined
   readonly operationNumber: number
   readonly operation: Operation

@@ -6,7 +6,7 @@ import { readSettings } from './settings.js'
 const { seeds, operations, engines } = readSettings(process.env)
 const timeoutMs = 30_000 + operations * 200
 
-describe(`${operations} random operations, on ${engines.join(' and ')} as on a real etcd`, () => {
+describe(`${operations} random operations behave on ${engines.join(' and ')} as on etcd`, () => {
   let next: Promise<ComparedServers> | undefined
 
   afterAll(async () => (await next)?.close())

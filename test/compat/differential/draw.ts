@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/base/random.js'
 
-/** Draws that read like sentences, over a seeded source. */
+/** Helpers for drawing values from a seeded random source. */
 export class Draw {
   readonly #random: Random
 
@@ -8,12 +8,12 @@ export class Draw {
     this.#random = random
   }
 
-  /** A whole number from `lowest` to `highest`, both included. */
+  /** Returns an integer from `lowest` to `highest`, inclusive. */
   between(lowest: number, highest: number): number {
     return lowest + this.#random.below(highest - lowest + 1)
   }
 
-  /** True in `percent` of 100 cases. */
+  /** Returns true `percent` percent of the time. */
   chance(percent: number): boolean {
     return this.#random.below(1000) < percent * 10
   }
@@ -22,7 +22,7 @@ export class Draw {
     return choices[this.#random.below(choices.length)] as T
   }
 
-  /** One of the choices, each as often as its weight says. */
+  /** Picks a choice with probability proportional to its weight. */
   weighted<T>(choices: readonly (readonly [weight: number, choice: T])[]): T {
     const total = choices.reduce((sum, [weight]) => sum + weight, 0)
     let left = this.#random.below(total)

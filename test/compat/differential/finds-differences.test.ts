@@ -21,7 +21,7 @@ const { watch } = WatchService
 const { hashKv } = MaintenanceService
 const none = alter(range, (response) => response)
 
-/** Each is small, and each must be found. */
+/** Subtle changes that the comparison must detect. */
 const alterations: readonly [name: string, alteration: Alteration<unknown>][] = [
   ['a pair is missing', alter(range, (r) => ({ ...r, kvs: r.kvs.slice(1) }))],
   ['the count is one too high', alter(range, (r) => ({ ...r, count: r.count + 1 }))],
@@ -41,11 +41,11 @@ const alterations: readonly [name: string, alteration: Alteration<unknown>][] = 
 ]
 
 describe('the comparison with a real etcd', () => {
-  test('finds nothing where there is nothing', { timeout: 60_000 }, async () => {
+  test('finds no difference between identical servers', { timeout: 60_000 }, async () => {
     await expect(run(none)).resolves.toBeUndefined()
   })
 
-  test('finds that a restart loses what was written', { timeout: 60_000 }, async () => {
+  test('detects writes lost in a restart', { timeout: 60_000 }, async () => {
     let launches = 0
     const forgetful = (folder: string) => ({
       launch: () => startEtcd({ dataDirectory: `${folder}/${launches++}` }),
@@ -57,7 +57,7 @@ describe('the comparison with a real etcd', () => {
     await expect(found).rejects.toThrow('response.hash: ')
   })
 
-  test.each(alterations)('finds that %s', { timeout: 60_000 }, async (_, alteration) => {
+  test.each(alterations)('detects that %s', { timeout: 60_000 }, async (_, alteration) => {
     const found = await run(alteration).catch((error: unknown) => error)
     expect(found).toBeInstanceOf(DifferenceError)
     expect(String(found)).toMatch(
@@ -66,7 +66,7 @@ describe('the comparison with a real etcd', () => {
   })
 })
 
-/** A run of one etcd against another whose answers are changed. */
+/** Compares one etcd with another whose responses are altered. */
 function run(alteration: Alteration<unknown>): Promise<void> {
   const altered = (folder: string) => ({
     launch: () => startEtcd({ dataDirectory: `${folder}/altered` }),
@@ -75,7 +75,7 @@ function run(alteration: Alteration<unknown>): Promise<void> {
   return against(altered, (lockstep) => lockstep.run(400))
 }
 
-/** One etcd against another that is launched otherwise, in lockstep. */
+/** Compares one etcd, in lockstep, with another that is launched differently. */
 async function against(
   other: (folder: string) => RestartableOptions,
   work: (lockstep: Lockstep) => Promise<void>,
@@ -124,7 +124,7 @@ function later(pair: KeyValue): KeyValue {
   })
 }
 
-/** Watch 1 alone, so that the watch of all keys, which has id 0, is not changed. */
+/** Alters only watch 1, leaving the all-keys watch (ID 0) unchanged. */
 function ofOneWatch<Response extends { watchId: bigint; events: readonly Event[] }>(
   response: Response,
   events: readonly Event[],

@@ -18,14 +18,14 @@ export function drawHash(draw: Draw, { revision, compactedRevision }: KnownState
   )
 }
 
-/** The hash of all pairs at a revision; 0: the current one. */
+/** Hashes all key-values at `revision`, or at the current revision if it is 0. */
 export function hashKv(revision: number): Operation & { kind: 'call' } {
   return call('hash kv', MaintenanceService.hashKv, HashKVRequest.create({ revision }))
 }
 
 const finalHashCount = 20
 
-/** Hashes of the current revision, the compacted one, and some between. */
+/** Hashes the current revision, the compacted revision and a few in between. */
 export function finalHashes(compactedRevision: number, revision: number): Operation[] {
   const oldest = Math.max(1, compactedRevision)
   const step = Math.max(1, Math.floor((revision - oldest) / finalHashCount))

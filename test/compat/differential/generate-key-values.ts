@@ -18,7 +18,7 @@ export function drawRangeCall(draw: Draw, known: KnownState): Operation {
   return call('range', KvService.range, request)
 }
 
-/** Without revision filters, which RangeStream refuses. */
+/** Omits revision filters, which RangeStream rejects. */
 export function drawRangeStream(draw: Draw, known: KnownState): Operation {
   const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision']
   const plain = Object.fromEntries(filters.map((name) => [name, 0]))
@@ -33,7 +33,7 @@ export function drawDeleteCall(draw: Draw): Operation {
   return call('delete range', KvService.deleteRange, drawDeleteRequest(draw))
 }
 
-/** The oracle dies of an unknown sort target, so there is none. */
+/** Never draws an unknown sort target, which would crash the oracle. */
 export function drawRangeRequest(draw: Draw, known: KnownState): RangeRequest {
   const someRevision = () => (draw.chance(5) ? draw.between(-1, known.revision + 1) : 0)
   return RangeRequest.create({
@@ -68,7 +68,7 @@ function drawReadRevision(draw: Draw, known: KnownState): number {
   ])()
 }
 
-/** `key` given: a put that has nothing wrong with its key. */
+/** If `key` is given, the put uses that valid key. */
 export function drawPutRequest(draw: Draw, known: KnownState, key?: Buffer): PutRequest {
   const ignoreValue = draw.chance(5)
   const ignoreLease = draw.chance(5)
@@ -88,7 +88,10 @@ function drawLeaseId(draw: Draw, known: KnownState): bigint {
   return draw.chance(4) || known.leases.size === 0 ? 99n : draw.pick([...known.leases])
 }
 
-/** `key` given: a delete of exactly that key. Mostly of one key, so that some are left to read. */
+/**
+ * If `key` is given, deletes exactly that key. Most deletes cover a single key, so that some remain
+ * to be read.
+ */
 export function drawDeleteRequest(draw: Draw, key?: Buffer): DeleteRangeRequest {
   const oneKey = key ?? (draw.chance(60) ? drawKey(draw) : undefined)
   const range = oneKey === undefined ? drawRange(draw) : { key: oneKey }

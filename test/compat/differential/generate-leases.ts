@@ -21,12 +21,12 @@ export function drawLeaseOperations(draw: Draw, known: KnownState): Operation[] 
     [16, () => [{ kind: 'keep-alive', leaseId: drawId(draw, known) }]],
     [14, () => [call('leases', LeaseService.leaseLeases, LeaseLeasesRequest.create())]],
     [6, () => [{ kind: 'unnamed-lease', ttl: 1000 }]],
-    // A lease this short would expire at a time of its own choosing, so it goes at once.
+    // Revoke immediately, because such a short lease would expire at an unpredictable time.
     [6, () => [grant(briefId, draw.pick([1, 0, -5])), revoke(briefId)]],
   ])()
 }
 
-/** Each id has a time to live of its own, far from the others: the list sorts by expiry. */
+/** The TTLs of different IDs are far apart, because the lease list is sorted by expiry. */
 function drawGrant(draw: Draw): Operation {
   const index = draw.between(0, ids.length - 1)
   const ttl = draw.weighted([

@@ -9,12 +9,15 @@ import { call, type Operation } from './operation.js'
 const deepestLevel = 3
 const tooManyOperations = 129
 
-/** How one transaction draws its keys: from a pool without repeats, or anyhow. */
+/** Controls whether a transaction may use a key more than once. */
 interface Plan {
   readonly known: KnownState
-  /** Keys not yet written; undefined: repeats are welcome. */
+  /** Keys not yet written. Undefined if duplicates are allowed. */
   readonly unusedKeys: Buffer[] | undefined
-  /** Otherwise its puts may keep the value or lease of a key; together they kill the oracle. */
+  /**
+   * If false, puts may use `ignore_value` or `ignore_lease` instead. Combining those with deletes
+   * crashes the oracle.
+   */
   readonly deletes: boolean
 }
 
@@ -60,7 +63,7 @@ function drawDelete(draw: Draw, plan: Plan): RequestOp {
   return RequestOp.create({ requestDeleteRange })
 }
 
-/** All targets, also unknown ones, and now and then a value that does not fit its target. */
+/** Covers all targets, including unknown ones, and occasionally a value of the wrong type. */
 function drawCompare(draw: Draw, known: KnownState): Compare {
   const target = draw.chance(1) ? 9 : draw.between(0, 4)
   const fitting = draw.chance(8) ? draw.between(0, 4) : target

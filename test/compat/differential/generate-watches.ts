@@ -17,7 +17,7 @@ export function drawWatchCreate(draw: Draw, known: KnownState): Operation {
   ])
   const request = WatchCreateRequest.create({
     ...drawRange(draw),
-    // A watch that delivers nothing never proves that it has caught up with the past.
+    // A watch that filters out all events can never prove that it has caught up.
     startRevision: filters.length === 2 ? 0 : drawStartRevision(draw, known),
     filters,
     prevKv: draw.chance(50),
@@ -28,7 +28,7 @@ export function drawWatchCreate(draw: Draw, known: KnownState): Operation {
   return { kind: 'watch-create', stream: draw.between(0, streamCount - 1), request }
 }
 
-/** Never negative: the oracle would give such a watch an id, and all later ids would differ. */
+/** Never negative: the oracle would assign such a watch an ID, and all later IDs would differ. */
 function drawStartRevision(draw: Draw, known: KnownState): number {
   const oldest = Math.max(1, known.compactedRevision)
   return draw.weighted<() => number>([
@@ -40,7 +40,7 @@ function drawStartRevision(draw: Draw, known: KnownState): number {
   ])()
 }
 
-/** Ends all servers and starts them again; then every watch there was goes on from somewhere before. */
+/** Restarts all servers, then resumes every watch from an earlier revision. */
 export function drawRestart(draw: Draw, known: KnownState): Operation[] {
   const { revision, compactedRevision, watches } = known
   const oldest = Math.max(1, compactedRevision)

@@ -19,7 +19,7 @@ import {
 import type { KnownState } from './known-state.js'
 import type { Operation } from './operation.js'
 
-/** The next operations of a run; mostly one, or a few that belong together. */
+/** Draws the next operation, or a short sequence of related ones. */
 export function drawOperations(draw: Draw, known: KnownState): Operation[] {
   return draw.weighted<() => Operation[]>([
     [250, () => [drawPutCall(draw, known)]],

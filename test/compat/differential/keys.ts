@@ -1,7 +1,7 @@
 import { fromByteString, prefixEnd, toByteString } from '../../../src/base/bytes.js'
 import type { Draw } from './draw.js'
 
-/** Twelve, no more: etcd's sort is stable only up to twelve rows. */
+/** At most twelve, because etcd's sort is stable only up to twelve rows. */
 export const keys: readonly Buffer[] = [
   'a',
   'a\x00',
@@ -17,7 +17,7 @@ export const keys: readonly Buffer[] = [
   '\xff\xff',
 ].map(fromByteString)
 
-/** The key that a quiet point puts. */
+/** The key written at each quiescent point. */
 export const markerKey = fromByteString('m')
 
 const values: readonly Buffer[] = ['', '1', '2', '9', '10', '\x00\xff', 'x'.repeat(300)].map(
@@ -40,7 +40,7 @@ export function drawValue(draw: Draw): Buffer {
   return draw.chance(2) ? largeValue : draw.pick(values)
 }
 
-/** One key, a prefix, everything from a key on, all keys, or from one key to another. */
+/** Draws a single key, a prefix, an open-ended range, all keys or a bounded range. */
 export function drawRange(draw: Draw): KeyRange {
   const key = drawKey(draw)
   const rangeEnd = draw.weighted<() => Buffer>([
@@ -53,7 +53,7 @@ export function drawRange(draw: Draw): KeyRange {
   return draw.chance(15) ? { key: zeroByte, rangeEnd: zeroByte } : { key, rangeEnd }
 }
 
-/** Whether a watch over the range sees the key, by etcd's reading of the range's end. */
+/** Whether a watch on `range` sees `key`, using etcd's range-end semantics. */
 export function covers(range: KeyRange, key: Buffer): boolean {
   const start = range.key.length === 0 ? zeroByte : range.key
   if (range.rangeEnd.length === 0) return key.equals(start)

@@ -12,21 +12,26 @@ import type { Call } from './operation.js'
 type Tree = { readonly [field: string]: Comparable }
 
 /**
- * This file names every place where the oracle may differ from ours, and why. What kills the oracle is
- * never sent: an unknown sort target, or a transaction that deletes a key and then puts it with
- * `ignore_value` or `ignore_lease`. What it does not have is RangeStream:
- * ours is compared with its Range. Nor is it killed where ours is: after kill -9, 3.4.23 was seen to
- * apply a put a second time, with a revision of its own, whose entry it had in its log and its database
- * (seed 26 of 400 operations, with a hard restart of the oracle). It is restarted with a goodbye instead.
+ * Lists every way in which the oracle may differ from metastore, and why.
+ * - Requests that crash the oracle are never sent: an unknown sort target, or a transaction that
+ * deletes a key and then puts it with `ignore_value` or `ignore_lease`.
+ * - The oracle has no RangeStream, so ours is compared with its Range.
+ * - The oracle is always restarted gracefully. After SIGKILL, 3.4.23 was seen to reapply, at a new
+ * revision, a put that was in both its log and its database (seed 26, 400 operations).
  */
 
-/** A place where etcd 3.4.23, the oracle, answers otherwise on purpose than 3.7.1, the level served. */
+/**
+ * A deliberate change in behaviour between etcd 3.4.23 (the oracle) and 3.7.1 (the version
+ * metastore implements).
+ */
 interface KnownDifference {
   readonly name: string
   readonly reason: string
-  /** The answer 3.7.1 gives where the oracle gave `answer`; the same object: it is not affected. */
+  /**
+   * Converts the oracle's response to that of 3.7.1. Returns the same object if it is unaffected.
+   */
   readonly corrected?: (call: Call, answer: Comparable) => Comparable
-  /** Whether this pair of different answers is this difference. */
+  /** Whether this difference explains the mismatch between two responses. */
   readonly accepts?: (call: Call, oracle: Comparable, subject: Comparable) => boolean
 }
 
@@ -39,7 +44,7 @@ const refusalsInOrderOfChecking: readonly string[] = [
 
 const malformedPrefix = 'grpc: error unmarshalling request: '
 
-/** The differences in answers to calls. */
+/** Known differences in unary responses. */
 export const knownDifferences: readonly KnownDifference[] = [
   {
     name: 'keys-only-drops-lease',
@@ -106,7 +111,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
 ]
 
-/** Of what etcd answers, that which a moment later may be something else, with nothing done to it. */
+/** An etcd response that may change a moment later without any further request. */
 export const hashBeforeRemoval = {
   name: 'hash-before-removal',
   reason:
@@ -115,7 +120,7 @@ export const hashBeforeRemoval = {
   concerns: (call: Call): boolean => call.name === 'hash kv',
 }
 
-/** Of the events of the compacted revision itself, those that may be missing. */
+/** Events at the compacted revision that may be missing. */
 export const lostAtCompaction = {
   name: 'lost-at-compaction',
   reason:
@@ -132,7 +137,7 @@ export const lostAtCompaction = {
   },
 }
 
-/** Whether a progress request is answered when all events have been delivered. */
+/** Whether a progress request gets a response once all events have been delivered. */
 export const progressAnswered = {
   name: 'progress-always-answered',
   reason:
@@ -147,7 +152,7 @@ export const progressAnswered = {
   },
 }
 
-/** What a watch from a negative revision is answered; random runs have none. */
+/** The response to a watch from a negative revision. Random runs never create one. */
 export const negativeStart = {
   name: 'negative-start',
   reason:

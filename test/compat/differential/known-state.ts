@@ -1,21 +1,21 @@
 import type { WatchCreateRequest } from '../../../src/wire/index.js'
 
-/** A watch that a run has created, as the oracle numbered it. */
+/** A watch created during the run, with the ID assigned by the oracle. */
 export interface KnownWatch {
   readonly stream: number
   readonly watchId: bigint
   readonly request: WatchCreateRequest
   /** The first revision whose events it delivers. */
   readonly firstRevision: number
-  /** The compacted revision when it was created. */
+  /** The compacted revision at the time the watch was created. */
   readonly compactedRevision: number
-  /** True: it asked for compacted history and was cancelled; its id stays taken. */
+  /** Whether the watch was cancelled for requesting compacted history. Its ID stays in use. */
   readonly compacted: boolean
-  /** How many of its events have been compared. */
+  /** The number of events compared so far. */
   compared: number
 }
 
-/** What the oracle's answers have told so far; the next operation is drawn from it. */
+/** The state learned from the oracle's responses, used to draw the next operation. */
 export interface KnownState {
   revision: number
   compactedRevision: number

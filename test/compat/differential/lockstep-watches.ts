@@ -28,7 +28,7 @@ interface Sides {
   readonly sameVersion: boolean
 }
 
-/** The watches of a run: the same on every side, compared answer by answer and event by event. */
+/** Keeps identical watches on every server and compares their responses and events. */
 export class LockstepWatches {
   readonly #sides: Sides
   readonly #known: KnownState
@@ -64,7 +64,7 @@ export class LockstepWatches {
     if (startRevision > 0 && startRevision <= revision) this.#catchingUp.add(watch)
   }
 
-  /** An unknown id is answered by silence, on every side. */
+  /** No server responds to the cancellation of an unknown ID. */
   async cancel(stream: number, watchId: bigint): Promise<void> {
     if (!this.#known.openStreams.has(stream)) return
     for (const side of this.#all) side.stream(stream).cancel(watchId)
@@ -96,8 +96,8 @@ export class LockstepWatches {
   }
 
   /**
-   * Calls that give every new watch of old revisions an event to deliver. Only when that has
-   * arrived has it surely caught up, and a compaction can no longer overtake it.
+   * Returns requests that generate an event for each new historical watch. Its arrival proves that
+   * the watch has caught up, so a compaction can no longer overtake it.
    */
   takeProofsOfCatchingUp(): Call[] {
     const calls: Call[] = []
@@ -113,7 +113,9 @@ export class LockstepWatches {
     return calls
   }
 
-  /** Waits until every watch of every side has delivered all it must, and compares the events. */
+  /**
+   * Waits until every watch on every server has delivered its expected events, and compares them.
+   */
   async settle(): Promise<void> {
     for (const side of this.#all) {
       if (!(await side.historyReaches(this.#known.revision))) {
@@ -137,7 +139,7 @@ export class LockstepWatches {
     return side === this.#sides.oracle || this.#sides.sameVersion
   }
 
-  /** Takes the next answer of each of the sides and compares them; answers the oracle's. */
+  /** Compares the next response from each server and returns the oracle's. */
   async #compareControls(
     stream: number,
     sides: readonly ComparedServer[],
@@ -186,7 +188,10 @@ export class LockstepWatches {
     watch.compared += expected.length
   }
 
-  /** What a watch must have delivered by now, by the side's own watch of all keys. */
+  /**
+   * Returns the events that a watch must have delivered by now, according to the server's own
+   * all-keys watch.
+   */
   #due(side: ComparedServer, watch: KnownWatch): Event[] {
     if (watch.compacted) return []
     const { request, firstRevision } = watch
@@ -196,7 +201,7 @@ export class LockstepWatches {
     )
   }
 
-  /** The events without those that may be lost by the rules of a side. */
+  /** Drops the events that this server is allowed to lose. */
   #certain(watch: KnownWatch, events: readonly Event[], side: ComparedServer): Event[] {
     const oldRules = this.#hasOldRules(side)
     return events.filter((_, index) => !lostAtCompaction.concerns(events, index, watch, oldRules))

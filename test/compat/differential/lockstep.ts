@@ -18,15 +18,15 @@ import { type Call, call, type Operation } from './operation.js'
 const patienceMs = 5_000
 
 export interface LockstepOptions {
-  /** Undefined: nothing will be drawn, only performed. */
+  /** Undefined if the operations are given rather than drawn. */
   readonly seed: number | undefined
   readonly oracle: ComparedServer
   readonly subjects: readonly ComparedServer[]
-  /** True: the subjects are of the oracle's version too, and nothing may differ. */
+  /** Whether the subjects run the oracle's version, in which case no differences are allowed. */
   readonly sameVersion: boolean
 }
 
-/** Does the same to all sides, one operation after the other, and compares what comes back. */
+/** Applies each operation to all servers in turn and compares the results. */
 export class Lockstep {
   readonly known: KnownState = newKnownState()
   readonly #options: LockstepOptions
@@ -44,7 +44,7 @@ export class Lockstep {
 
   /**
    * Draws and performs `count` operations, then waits for all events.
-   * @throws DifferenceError at the first difference that is not a known one
+   * @throws DifferenceError at the first unknown difference
    */
   async run(count: number): Promise<void> {
     const draw = new Draw(seededRandom(this.#options.seed ?? 0))
@@ -78,7 +78,7 @@ export class Lockstep {
       case 'restart':
         return this.#restart(operation.hard)
     }
-    // What these do depends on which events have been delivered, so all must have been.
+    // These operations depend on which events have been delivered, so wait for all of them first.
     await this.#quiet()
     if (operation.kind === 'watch-cancel') {
       return this.#watches.cancel(operation.stream, operation.watchId)
@@ -137,7 +137,7 @@ export class Lockstep {
     return undefined
   }
 
-  /** All watches end. What the servers have after it must be what they had before. */
+  /** Closes all watches. Each server must have the same data after the restart. */
   async #restart(hard: boolean): Promise<void> {
     await this.#quiet()
     this.#watches.closeAll()
@@ -147,7 +147,7 @@ export class Lockstep {
       await side.restart(killed(side))
       return performance.now()
     })
-    // A leader that is new gives all leases their whole time, from its own beginning on.
+    // A new leader resets every lease to its full TTL, starting when it takes over.
     const spreadSeconds = Math.ceil((Math.max(...endedMs) - Math.min(...endedMs)) / 1000)
     this.#ttlTolerance = usualTtlTolerance + spreadSeconds
     await this.#performCall(hashKv(0))

@@ -1,7 +1,7 @@
 import type { MethodDescriptor } from '../../../src/rpc/method.js'
 import type { RangeRequest, WatchCreateRequest } from '../../../src/wire/index.js'
 
-/** One unary call. */
+/** A unary request. */
 export interface Call {
   readonly kind: 'call'
   readonly name: string
@@ -9,13 +9,13 @@ export interface Call {
   readonly request: unknown
 }
 
-/** What a run does, one after the other, to every side at once. */
+/** One step of a run, applied to every server. */
 export type Operation =
   | Call
   | { readonly kind: 'keep-alive'; readonly leaseId: bigint }
-  /** What RangeStream answers in pieces must be what etcd's Range answers whole. */
+  /** The merged RangeStream chunks must equal etcd's Range response. */
   | { readonly kind: 'range-stream'; readonly request: RangeRequest }
-  /** Grants a lease without naming an id, looks at it and revokes it. */
+  /** Grants a lease with a server-assigned ID, inspects it and revokes it. */
   | { readonly kind: 'unnamed-lease'; readonly ttl: number }
   | {
       readonly kind: 'watch-create'
@@ -24,11 +24,11 @@ export type Operation =
     }
   | { readonly kind: 'watch-cancel'; readonly stream: number; readonly watchId: bigint }
   | { readonly kind: 'watch-progress'; readonly stream: number }
-  /** Ends a watch stream; the next watch created on it opens a new one. */
+  /** Closes a watch stream. The next watch created on it opens a new one. */
   | { readonly kind: 'watch-close'; readonly stream: number }
-  /** Ends every server, `hard` without a goodbye, and starts it on what it left. */
+  /** Restarts every server on its existing data. `hard` skips the graceful shutdown. */
   | { readonly kind: 'restart'; readonly hard: boolean }
-  /** Waits until every watch has delivered all there is, and compares the events. */
+  /** Waits until every watch has delivered all its events, and compares them. */
   | { readonly kind: 'quiet' }
 
 export function call<Request, Response>(

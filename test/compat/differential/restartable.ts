@@ -2,13 +2,13 @@ import type { ServerProcess } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 
 export interface RestartableOptions {
-  /** Starts the server, at any address, always on the same data. */
+  /** Starts the server on the same data each time. The address may change. */
   readonly launch: () => Promise<ServerProcess>
-  /** Default: a client that tells what it hears. */
+  /** Defaults to a client that returns responses unaltered. */
   readonly connect?: (endpoint: string) => RawClient
 }
 
-/** A server and a client of it; both are others after a restart. */
+/** A server and its client, both replaced on restart. */
 export class Restartable implements AsyncDisposable {
   readonly #options: RestartableOptions
   #server: ServerProcess
@@ -28,7 +28,7 @@ export class Restartable implements AsyncDisposable {
     return this.#client
   }
 
-  /** `hard`: without a goodbye. */
+  /** `hard` skips the graceful shutdown. */
   async restart(hard: boolean): Promise<void> {
     this.#client.close()
     const { process } = this.#server

@@ -4,13 +4,13 @@ import { startSubject } from '../subject.js'
 import { ComparedServer } from './compared-server.js'
 import { Restartable } from './restartable.js'
 
-/** A fresh etcd, a fresh member of ours for each engine, and a client of each. */
+/** A fresh etcd and a fresh metastore member per engine, each with a client. */
 export interface ComparedServers {
   readonly oracle: ComparedServer
   readonly subjects: readonly ComparedServer[]
-  /** True: the subjects are real etcds as well, to check the comparison itself. */
+  /** Whether the subjects are etcd too, which validates the comparison itself. */
   readonly sameVersion: boolean
-  /** Ends all processes and deletes their data. */
+  /** Stops all processes and deletes their data. */
   close(): Promise<void>
 }
 

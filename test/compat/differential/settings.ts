@@ -1,6 +1,6 @@
 import { type EngineName, engineNames } from '../../support/member-process.js'
 
-/** How much is compared; the defaults are the short form, 5,000 operations on each engine. */
+/** The size of the run. The default is a short run of 5,000 operations per engine. */
 export interface DifferentialSettings {
   readonly seeds: readonly number[]
   readonly operations: number
@@ -8,8 +8,11 @@ export interface DifferentialSettings {
 }
 
 /**
- * METASTORE_DIFFERENTIAL_SEEDS: how many seeds, from 1; METASTORE_DIFFERENTIAL_SEED: only this one;
- * METASTORE_DIFFERENTIAL_OPERATIONS: operations a seed; METASTORE_DIFFERENTIAL_ENGINE: only this one.
+ * Reads these variables:
+ * - METASTORE_DIFFERENTIAL_SEEDS: the number of seeds, starting at 1
+ * - METASTORE_DIFFERENTIAL_SEED: run only this seed
+ * - METASTORE_DIFFERENTIAL_OPERATIONS: operations per seed
+ * - METASTORE_DIFFERENTIAL_ENGINE: run only this engine
  */
 export function readSettings(environment: NodeJS.ProcessEnv): DifferentialSettings {
   const read = (name: string) => environment[`METASTORE_DIFFERENTIAL_${name}`]

@@ -4,13 +4,13 @@ import type { RawStream } from '../../support/raw-client.js'
 
 const patienceMs = 5_000
 
-/** One watch stream of one side, sorted into the answers to requests and each watch's events. */
+/** Splits one watch stream into control responses and per-watch events. */
 export class WatchLog {
-  /** Answers without events, in order: created, canceled, progress. */
+  /** Responses without events (created, canceled, progress), in order. */
   readonly controls: WatchResponse[] = []
-  /** What breaks a promise that every watch stream gives, whoever serves it. */
+  /** Violations of the guarantees that every watch stream must provide. */
   readonly violations: string[] = []
-  /** How many of the controls have been looked at. */
+  /** The number of control responses consumed. */
   taken = 0
   #stream: RawStream<WatchRequest, WatchResponse>
   readonly #events = new Map<bigint, Event[]>()
@@ -37,14 +37,14 @@ export class WatchLog {
     this.#stream.cancel()
   }
 
-  /** Takes what comes on another stream for the continuation of this one. */
+  /** Continues this log from another stream. */
   goOn(stream: RawStream<WatchRequest, WatchResponse>): void {
     this.#sort()
     this.#stream = stream
     this.#read = 0
   }
 
-  /** Why nothing more will come; undefined while the stream is open. */
+  /** Why the stream closed. Undefined while it is open. */
   get failure(): string | undefined {
     const ended = this.#stream.ended
     return ended && `the stream ended: ${ended.code}: ${ended.message}`
@@ -55,12 +55,12 @@ export class WatchLog {
     return this.#events.get(watchId) ?? []
   }
 
-  /** Drops the events of a watch that has ended: its id may come again. */
+  /** Drops the events of a cancelled watch, because its ID may be reused. */
   forget(watchId: bigint): void {
     this.#events.delete(watchId)
   }
 
-  /** The next answer to a request; undefined: none came in time. */
+  /** Returns the next control response, or undefined on timeout. */
   async takeControl(): Promise<WatchResponse | undefined> {
     await this.until(() => this.controls.length > this.taken)
     const control = this.controls[this.taken]
@@ -68,7 +68,7 @@ export class WatchLog {
     return control
   }
 
-  /** Waits until the condition holds, 5 s at most; says whether it does. */
+  /** Waits up to 5 s for the condition, and returns whether it holds. */
   until(condition: () => boolean): Promise<boolean> {
     const look = () => {
       this.#sort()

@@ -6,7 +6,7 @@ import { engineNames, type ServerProcess, startMember } from '../../support/memb
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 import { startSubject } from '../subject.js'
 
-describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
+describe.each(engineNames)('the etcd3 npm client with engine %s', (engine) => {
   let folder: TemporaryFolder
   let server: ServerProcess
   let client: Etcd3
@@ -40,7 +40,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       expect(await client.get('nothing').string()).toBeNull()
     })
 
-    test('a put answers the previous pair, and can keep the value', async () => {
+    test('a put returns the previous key-value, and can keep the value', async () => {
       await client.put('key').value('1')
       const answer = await client.put('key').value('2').getPrevious()
       expect(String(answer.value)).toBe('1')
@@ -73,7 +73,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       )
     })
 
-    test('a delete removes a key, a prefix or everything, and says how many', async () => {
+    test('a delete removes a key, a prefix or everything, and returns the count', async () => {
       for (const key of ['a', 'b/1', 'b/2', 'c']) await client.put(key).value('')
       expect((await client.delete().key('a').exec()).deleted).toBe('1')
       const previous = await client.delete().prefix('b/').getPrevious()
@@ -91,7 +91,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
   })
 
   describe('transactions', () => {
-    test('the branch taken follows from the comparison', async () => {
+    test('the comparison selects the branch', async () => {
       await client.put('key').value('1')
       const compareAndSet = (expected: string, value: string) =>
         client
@@ -106,7 +106,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       expect(String(refused.responses[0]?.response_range?.kvs[0]?.value)).toBe('2')
     })
 
-    test('software transactional memory retries until nobody interfered', async () => {
+    test('software transactional memory retries until there is no conflict', async () => {
       await client.put('counter').value(0)
       const increment = () =>
         client.stm({ retries: 100 }).transact(async (transaction) => {
@@ -119,7 +119,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
   })
 
   describe('watches', () => {
-    test('puts and deletes under a prefix arrive in order, with the pair before', async () => {
+    test('puts and deletes under a prefix arrive in order, with the previous key-value', async () => {
       const watcher = await client.watch().prefix('watched/').withPreviousKV().create()
       const events = collect(watcher, 3)
       await client.put('watched/a').value('1')
@@ -134,7 +134,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       await watcher.cancel()
     })
 
-    test('a watch from an old revision reads history and goes on with what is new', async () => {
+    test('a watch from an old revision replays history, then delivers new events', async () => {
       const { header } = await client.put('key').value('1').exec()
       await client.put('key').value('2')
       const watcher = await client.watch().key('key').startRevision(header.revision).create()
@@ -148,7 +148,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       await watcher.cancel()
     })
 
-    test('many watches share a stream, and a cancelled one ends', async () => {
+    test('many watches share a stream, and a cancelled one stops', async () => {
       const first = await client.watch().key('key').only('put').create()
       const second = await client.watch().key('key').only('delete').create()
       const [puts, deletes] = [collect(first, 1), collect(second, 1)]
@@ -166,7 +166,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
   })
 
   describe('leases', () => {
-    test('keepalives hold a key beyond its time to live; without them it goes', async () => {
+    test('keep-alives hold a key beyond its TTL, and it expires without them', async () => {
       const lease = client.lease(2)
       await lease.put('leased').value('1')
       const watcher = await client.watch().key('leased').create()
@@ -178,7 +178,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       await watcher.cancel()
     })
 
-    test('a revoked lease takes its keys along, and its holder learns of it', async () => {
+    test('revoking a lease deletes its keys and notifies its holder', async () => {
       const lease = client.lease(60)
       const id = await lease.grant()
       await lease.put('leased').value('1')
@@ -196,7 +196,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
       expect(await client.lock('mutex').do(() => 'held')).toBe('held')
     })
 
-    test('an election has one leader, and the next candidate follows', async () => {
+    test('an election has one leader, and the next candidate takes over', async () => {
       const [first, second] = [client.election('post', 60), client.election('post', 60)]
       const campaign = first.campaign('one')
       await once(campaign, 'elected')
@@ -210,7 +210,7 @@ describe.each(engineNames)('the npm client etcd3 with engine %s', (engine) => {
     })
   })
 
-  test('the maintenance service answers the status of the member', async () => {
+  test('the maintenance service returns the member status', async () => {
     const status = await client.maintenance.status()
     expect(status.version).toMatch(/^3\.\d+\.\d+$/)
     expect(status.leader).toBe(status.header.member_id)
@@ -231,7 +231,7 @@ function collect(watcher: Watcher, count: number): Promise<string[]> {
   })
 }
 
-test('etcd3 speaks TLS with a member, as a user with a password', async () => {
+test('etcd3 connects over TLS and authenticates with a password', async () => {
   await using folder = await temporaryFolder('etcd3-tls')
   const authority = new Authority()
   const { cert, key } = writeIdentity(folder.path, 'server', authority.issue())

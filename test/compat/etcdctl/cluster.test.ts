@@ -19,12 +19,12 @@ type Pages = ReadonlyMap<string, string>
 
 interface Page {
   readonly name: string
-  /** Whether etcdctl says `http://host:port` where gRPC means host and port. */
+  /** Whether etcdctl passes `http://host:port` where gRPC expects `host:port`. */
   readonly dialsUrls?: boolean
   run(one: Etcdctl, all: Etcdctl, endpoints: readonly string[]): Promise<void>
 }
 
-/** The first page leaves the lead with the first member, so that the others can be compared. */
+/** The first page makes the first member the leader, so that the later pages are comparable. */
 const pages: readonly Page[] = [
   { name: 'move-leader', run: moveLeader },
   {
@@ -38,7 +38,8 @@ const pages: readonly Page[] = [
     dialsUrls: true,
     run: async (one, _all, endpoints) => {
       await one.run(['put', 'key', 'value'])
-      // Status and hash are each member's own. After a linearizable read it has the put.
+      // Status and hash are local to each member. A linearizable read ensures that it has applied
+      // the put.
       for (const endpoint of endpoints) await new Etcdctl(endpoint).run(['get', 'key'])
       for (const format of formats) {
         await one.run(['endpoint', 'status', '--cluster', '-w', format])
@@ -61,14 +62,14 @@ const pages: readonly Page[] = [
 ]
 
 describe.each(engineNames)(
-  'etcdctl sees three members with engine %s as it sees etcd’s',
+  'etcdctl prints the same for three members with engine %s as for etcd',
   (engine) => {
     let expected: Pages
     let actual: Pages
 
     beforeAll(async () => {
       await using folder = await temporaryFolder('etcdctl')
-      // On the same addresses, so that the ids, and with them the order of the members, are the same.
+      // Reuse the addresses, so that the member IDs and their order are the same.
       const seats = await takeSeats(folder.path)
       expected = await session(() => startEtcdCluster(elsewhere(seats)))
       actual = await session(() => startSubjectCluster(engine, folder.path, seats))
@@ -82,7 +83,7 @@ describe.each(engineNames)(
   },
 )
 
-/** Each command that asks the members one after another is refused by every one of them. */
+/** Expects every member to reject each command that queries the members in turn. */
 function expectRefused(page: string, refusal: string): void {
   const commands = page.split(/^\$ /m).filter((text) => text.includes('"--cluster"'))
   expect(commands.length).toBeGreaterThan(0)
@@ -92,7 +93,7 @@ function expectRefused(page: string, refusal: string): void {
   }
 }
 
-/** Plays all pages on a fresh cluster and answers what was printed, normalised. */
+/** Runs all pages against a fresh cluster and returns the normalised output. */
 async function session(start: () => Promise<StartedCluster>): Promise<Pages> {
   await using cluster = await start()
   const [first = ''] = cluster.endpoints
@@ -107,7 +108,10 @@ async function session(start: () => Promise<StartedCluster>): Promise<Pages> {
   return texts
 }
 
-/** Moves the lead to the second member and then to the first, and tries to in vain. */
+/**
+ * Transfers leadership to the second member and back to the first, and attempts transfers that must
+ * fail.
+ */
 async function moveLeader(
   _one: Etcdctl,
   all: Etcdctl,

@@ -8,7 +8,7 @@ import { script } from './script.js'
 
 type Pages = ReadonlyMap<string, string>
 
-describe.each(engineNames)('etcdctl prints with engine %s what it prints with etcd', (engine) => {
+describe.each(engineNames)('etcdctl prints the same for engine %s as for etcd', (engine) => {
   let expected: Pages
   let actual: Pages
 
@@ -24,7 +24,7 @@ describe.each(engineNames)('etcdctl prints with engine %s what it prints with et
   })
 })
 
-/** Plays the script on a fresh server and answers its pages, normalised. */
+/** Runs the script against a fresh server and returns the normalised pages. */
 async function session(start: (dataDirectory: string) => Promise<ServerProcess>): Promise<Pages> {
   await using folder = await temporaryFolder('etcdctl')
   await using server = await start(`${folder.path}/data`)

@@ -3,28 +3,28 @@ import { StartedProcess } from '../../support/started-process.js'
 
 const commandTimeoutMs = 20_000
 
-/** One command as a reader would see it: what was typed, what came out. */
+/** One command and its output. */
 export interface TranscriptEntry {
   readonly command: string
   readonly exitCode: number
   readonly stdout: string
-  /** What etcdctl says of a failure, without the lines its client library logs. */
+  /** etcdctl's error output, without the log lines of its client library. */
   readonly errors: string
 }
 
-/** Runs etcdctl against one server and writes down what it prints. */
+/** Runs etcdctl against one server and records its output. */
 export class Etcdctl {
   readonly transcript: TranscriptEntry[] = []
   readonly #endpoint: string
   readonly #flags: readonly string[]
 
-  /** `flags`: for every command. */
+  /** `flags` are passed to every command. */
   constructor(endpoint: string, flags: readonly string[] = []) {
     this.#endpoint = endpoint
     this.#flags = flags
   }
 
-  /** Runs a command to its end and answers what it printed on stdout. */
+  /** Runs a command to completion and returns its stdout. */
   async run(args: readonly string[], input = ''): Promise<string> {
     const entry = await new Promise<TranscriptEntry>((resolve) => {
       const child = execFile(
@@ -36,14 +36,14 @@ export class Etcdctl {
           resolve({ command: commandLine(args), exitCode, stdout, errors: withoutLogs(stderr) })
         },
       )
-      // A command that does not read its input may have ended before it is written.
+      // A command that ignores its input may exit before it is written.
       child.stdin?.on('error', () => undefined).end(input)
     })
     this.transcript.push(entry)
     return entry.stdout
   }
 
-  /** Runs a command that has no end, until it has printed `lastText`. */
+  /** Runs a long-lived command until it prints `lastText`. */
   async runUntil(args: readonly string[], lastText: string): Promise<void> {
     await using started = await StartedProcess.start({
       command: 'etcdctl',

@@ -6,7 +6,7 @@ interface Replacement {
   readonly by: string
 }
 
-/** What may differ between two servers that behave alike, and what stands in its place. */
+/** Values that may differ between equivalent servers, and their placeholders. */
 const replacements: readonly Replacement[] = [
   { what: 'address', pattern: /(http:\/\/)?127\.0\.0\.1:\d+/g, by: '<endpoint>' },
   {
@@ -34,7 +34,7 @@ const replacements: readonly Replacement[] = [
   { what: 'duration', pattern: /took = [\d.]+(µs|ms|s)/g, by: 'took = <duration>' },
 ]
 
-/** The entry with everything that names a particular server, moment or lease replaced. */
+/** Replaces everything specific to a server, time or lease with a placeholder. */
 export function normalised(entry: TranscriptEntry): string {
   const stdout = withStatusRow(replaced(entry.stdout))
   const lines = [`$ ${replaced(entry.command)}`, `exit ${entry.exitCode}`, stdout]
@@ -45,7 +45,10 @@ function replaced(text: string): string {
   return replacements.reduce((rest, { pattern, by }) => rest.replace(pattern, by), text)
 }
 
-/** `endpoint status` as a table or simple: columns 2, 3, 4, 7, 8 and 9 are the server's own. */
+/**
+ * Masks the server-specific columns (2, 3, 4, 7, 8 and 9) of `endpoint status`, in table or simple
+ * format.
+ */
 function withStatusRow(text: string): string {
   return text
     .split('\n')

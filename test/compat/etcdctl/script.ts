@@ -1,12 +1,12 @@
 import type { Etcdctl } from './etcdctl.js'
 
-/** One page of the session; a page leaves the store in a state the next one builds on. */
+/** A group of commands. Each page builds on the state left by the previous one. */
 export interface ScriptPage {
   readonly name: string
   run(etcdctl: Etcdctl): Promise<void>
 }
 
-/** A whole session with a fresh server. The same commands for everybody. */
+/** The session that is run against each fresh server. */
 export const script: readonly ScriptPage[] = [
   { name: 'put and get', run: putAndGet },
   { name: 'get with options', run: getWithOptions },

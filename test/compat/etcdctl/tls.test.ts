@@ -4,7 +4,7 @@ import { startMember } from '../../support/member-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { Etcdctl } from './etcdctl.js'
 
-test('etcdctl speaks TLS with a member, as the user whom its certificate names', async () => {
+test('etcdctl connects over TLS as the user named in its certificate', async () => {
   await using folder = await temporaryFolder('etcdctl-tls')
   const authority = new Authority()
   const write = (name: string) =>

@@ -9,14 +9,14 @@ import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-f
 
 const run = promisify(execFile)
 const grpcHeaders = ['-H', 'content-type: application/grpc', '-H', 'te: trailers']
-/** A range of the key `foo`, and a put of 100,000 bytes to it, as they stand in the body of a call. */
+/** Request bodies for a range of the key `foo` and a 100,000-byte put to it. */
 const range = Buffer.from('00000000050a03666f6f', 'hex')
 const put = Buffer.concat([
   Buffer.from('00000186a90a03666f6f12a08d06', 'hex'),
   Buffer.alloc(100_000),
 ])
 
-describe('HTTP/2 clients that are no gRPC clients', () => {
+describe('plain HTTP/2 clients', () => {
   let folder: TemporaryFolder
   let server: ServerProcess
   let rangeFile: string
@@ -50,7 +50,7 @@ describe('HTTP/2 clients that are no gRPC clients', () => {
     expect(read.stdout).toContain('grpc-status: 0')
   })
 
-  test('curl hears in words of HTTP that this is no call', async () => {
+  test('curl gets an HTTP error for a request that is not gRPC', async () => {
     const { stdout } = await run('curl', [
       '-sS',
       '--http2-prior-knowledge',

@@ -14,28 +14,28 @@ const exceptions = new Exceptions(scenario, [listed], [notBuilt])
 const expectedStep = { line: 4, asked: 'a range', differences: [countsTwice] }
 const lackingStep = { line: 6, asked: 'a lock', differences: ['ok: {} expected, nothing came'] }
 
-test('a scenario that differs as listed is right', () => {
+test('a scenario with only listed differences passes', () => {
   expect(exceptions.judge([expectedStep, lackingStep])).toBe('')
 })
 
-test('any other difference is told with its step', () => {
+test('any other difference is reported with its step', () => {
   const differences = [countsTwice, 'ok.more: nothing expected, true came']
   const told = exceptions.judge([{ ...expectedStep, differences }, lackingStep])
   expect(told).toBe('kv.jsonl:4 a range\n  ok.more: nothing expected, true came')
 })
 
-test('a listed difference that is gone has to leave the list', () => {
+test('a listed difference that no longer occurs fails', () => {
   expect(exceptions.judge([lackingStep])).toBe(
     `kv.jsonl:4 no longer differs as listed: ${countsTwice}`,
   )
 })
 
-test('so does what was not built, once its first step answers as etcd', () => {
+test('a feature listed as unimplemented fails once its first step matches etcd', () => {
   expect(exceptions.judge([expectedStep])).toBe(
     'kv.jsonl:6 answers as etcd, though it is listed to lack Lock',
   )
 })
 
-test('steps after the first that lacks something are not looked at', () => {
+test('steps after the first unimplemented one are ignored', () => {
   expect([5, 6, 7, 8, 9].filter((line) => exceptions.compares(line))).toEqual([5, 6, 9])
 })

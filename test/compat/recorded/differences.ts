@@ -1,20 +1,23 @@
 import type { Scenario } from './scenario.js'
 
-/** An answer that is another one than etcd's on purpose. */
+/** A response that deliberately differs from etcd's. */
 export interface DeliberateDifference {
-  /** The steps, by their lines in the files of scenarios. */
+  /** The affected steps, as line numbers per scenario. */
   readonly steps: Readonly<Record<string, readonly number[]>>
-  /** All that differs there for this reason, as the failed test prints it. */
+  /** The expected differences, as a failing test prints them. */
   readonly differences: readonly string[]
   readonly reason: string
 }
 
-/** Steps that need what metastore cannot do yet. They are played, but only the first is looked at: it has to differ. */
+/**
+ * Steps that need an unimplemented feature. All are run, but only the first is compared, and it
+ * must differ.
+ */
 export interface NotBuiltYet {
   readonly scenario: string
-  /** The first of them, by its line in the scenario's file; 1: the member does not even take the flags. */
+  /** The line number of the first step. 1 means that the member rejects the scenario's flags. */
   readonly from: number
-  /** The last of them. Default: the scenario ends here. */
+  /** The line number of the last step. By default, the scenario stops after the first. */
   readonly to?: number
   readonly lacks: string
 }
@@ -204,15 +207,15 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
 
 export const notBuiltYet: readonly NotBuiltYet[] = []
 
-/** A step whose answer was not the recorded one. */
+/** A step whose response differs from the recording. */
 export interface DifferentStep {
   readonly line: number
-  /** What was asked, for people. */
+  /** A human-readable description of the request. */
   readonly asked: string
   readonly differences: readonly string[]
 }
 
-/** What is known of how a scenario will differ. */
+/** The expected differences of one scenario. */
 export class Exceptions {
   readonly #scenario: string
   readonly #deliberate: readonly { readonly line: number; readonly difference: string }[]
@@ -232,14 +235,14 @@ export class Exceptions {
     )
   }
 
-  /** Whether the answer of a step is looked at. */
+  /** Whether the step's response is compared. */
   compares(line: number): boolean {
     return !this.#notBuilt.some(
       ({ from, to = Number.POSITIVE_INFINITY }) => from < line && line <= to,
     )
   }
 
-  /** What is wrong with how the scenario went: a text for people, empty where all is well. */
+  /** Returns a description of all unexpected results, or an empty string if there are none. */
   judge(steps: readonly DifferentStep[]): string {
     const place = (line: number) => `${this.#scenario}.jsonl:${line}`
     const isFirst = (line: number) => this.#notBuilt.some(({ from }) => from === line)

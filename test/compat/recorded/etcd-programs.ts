@@ -2,11 +2,14 @@ import { execFile, execFileSync } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import type { Step } from './scenario.js'
 
-/** The level of the recordings; other levels print other things. */
+/** The version used for the recordings. Other versions print different output. */
 const neededVersion = 'etcdctl version: 3.7.'
 const patienceMs = 20_000
 
-/** METASTORE_ETCDCTL, or the one on the PATH; undefined where that is of another level, or not there. */
+/**
+ * Returns METASTORE_ETCDCTL or the etcdctl on the PATH. Undefined if it is missing or has the wrong
+ * version.
+ */
 export function findEtcdctl(): string | undefined {
   const path = process.env.METASTORE_ETCDCTL ?? 'etcdctl'
   try {
@@ -20,14 +23,14 @@ export function findEtcdctl(): string | undefined {
   }
 }
 
-/** How a program ended, and what it printed without its logs and help texts. */
+/** A program's exit status and output, without logs and help text. */
 export interface ProgramEnd {
   readonly code: number | string
   readonly stdout: string
   readonly stderr: string
 }
 
-/** Runs etcdctl, or a program that lies beside it, on one server. */
+/** Runs etcdctl, or another program from its directory, against one server. */
 export class EtcdPrograms {
   readonly #etcdctl: string
   readonly #endpoint: string
@@ -61,7 +64,7 @@ export class EtcdPrograms {
           stderr: withoutLogs(withoutHelp(stderr)),
         }),
       )
-      // A program that does not read its input may have ended before it is written.
+      // A program that ignores its input may exit before it is written.
       child.stdin?.on('error', () => undefined).end(stdin ?? '')
     })
   }
@@ -71,7 +74,7 @@ function withoutHelp(text: string): string {
   return text.replace(/^Usage:\n[\s\S]*/m, 'Usage: <help>\n')
 }
 
-/** Without lines of the log, and without the stacks after a panic. */
+/** Removes log lines and panic stack traces. */
 function withoutLogs(text: string): string {
   return text
     .replace(/^(\{"level":|\S+\t(debug|info|warn|error)\t).*\n?/gm, '')

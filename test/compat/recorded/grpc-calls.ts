@@ -12,15 +12,15 @@ import {
 import { loadSync } from '@grpc/proto-loader'
 import type { JsonObject } from './scenario.js'
 
-/** What a call says beside its request. */
+/** Options sent along with a request. */
 export interface CallDetails {
   readonly metadata: Readonly<Record<string, string>>
   readonly deadlineMs?: number
 }
 
-/** A call that may stay open, with what it has received. */
+/** A call that may stay open, and the messages it has received. */
 export interface OpenCall {
-  /** Messages in their order, and how it ended: `{"end":"OK"}` or an error. */
+  /** The messages in order, followed by the final status: `{"end":"OK"}` or an error. */
   readonly received: JsonObject[]
   readonly isOpen: boolean
   send(message: JsonObject): void
@@ -51,7 +51,7 @@ const packages = loadSync(
   },
 )
 
-/** Calls the methods of etcd's services by name, such as `KV.Put`, with JSON for requests and answers. */
+/** Calls etcd methods by name, such as `KV.Put`, with JSON requests and responses. */
 export class GrpcCalls {
   readonly #client: Client
 
@@ -110,7 +110,8 @@ export class GrpcCalls {
     const { path, requestSerialize, responseDeserialize } = methodNamed(name)
     const deadline = Date.now() + (details.deadlineMs ?? patienceMs)
     const failure = (error: ServiceError) =>
-      // The server may notice first, and then its end of the call arrives before our own.
+      // The server may notice the deadline first, in which case its status arrives before the
+      // client's own.
       Date.now() < deadline ? failureOf(error) : clientGaveUp
     return this.#client.makeUnaryRequest(
       path,
@@ -124,7 +125,7 @@ export class GrpcCalls {
   }
 }
 
-/** What a call can do beside receiving. */
+/** The sending side of a call. */
 interface Sending {
   write?(message: JsonObject): void
   end?(): void

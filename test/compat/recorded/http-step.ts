@@ -4,7 +4,7 @@ import type { Placeholders } from './placeholders.js'
 import type { Json, JsonObject, Step } from './scenario.js'
 
 const patienceMs = 8000
-/** After what was recorded of an answer that stays open. */
+/** How long to wait for extra data after the recorded part of an open response. */
 const quietMs = 40
 const headersLeftOut = new Set([
   'date',
@@ -17,11 +17,11 @@ const headersLeftOut = new Set([
 interface Received {
   readonly response: IncomingMessage
   readonly text: string
-  /** Whether the server has not ended the answer. */
+  /** Whether the response is still open. */
   readonly isOpen: boolean
 }
 
-/** Sends the request of a step, and gives the answer the form of the recorded one. */
+/** Sends a step's request and converts the response to the recorded format. */
 export async function playHttp(
   endpoint: string,
   step: Step,
@@ -43,7 +43,7 @@ export async function playHttp(
   }
 }
 
-/** Resolves with why there was no answer, or with as much of it as is to be had. */
+/** Resolves with as much of the response as is available, or with the reason there was none. */
 async function exchange(
   endpoint: string,
   step: Step,
@@ -95,7 +95,10 @@ function receive(response: IncomingMessage, awaitedLines: number | undefined): P
   })
 }
 
-/** `json` for one message, `lines` for a stream of them, `metrics`, or `text` for anything else. */
+/**
+ * Returns `json` for one message, `lines` for a message stream, `metrics`, or `text` for anything
+ * else.
+ */
 function content(
   step: Step,
   text: string,
@@ -133,14 +136,17 @@ function isNew(message: Json, index: number, all: readonly Json[]): boolean {
   return JSON.stringify(message) !== JSON.stringify(all[index - 1])
 }
 
-/** The health pages of etcd list their checks in any order. */
+/** etcd's health endpoints list their checks in no particular order. */
 function withChecksSorted(text: string): string {
   return text.replace(/^(\[[+-]\].*\n)+/, (checks) =>
     checks.split('\n').filter(Boolean).sort().concat('').join('\n'),
   )
 }
 
-/** `names`: each family with its type and the names of its labels; `used`: those with a value above zero. */
+/**
+ * `names` lists each family with its type and label names. `used` lists the families with a value
+ * above zero.
+ */
 function metricFamilies(text: string, what: 'names' | 'used'): string[] {
   const families = new Map<string, { type: string; labels: Set<string>; isUsed: boolean }>()
   for (const line of text.split('\n')) {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Json, JsonObject, Scenario, Step } from './scenario.js'
 
-/** Fields that no two servers need to share, and what stands in their place. */
+/** Server-specific fields and their placeholders. */
 const incomparable: Readonly<Record<string, string>> = {
   raft_term: '<term>',
   raftTerm: '<term>',
@@ -13,9 +13,9 @@ const incomparable: Readonly<Record<string, string>> = {
 }
 const bytesFields = new Set(['key', 'range_end', 'value', 'keys', 'blob'])
 const unorderedFields = new Set(['members', 'alarms', 'keys', 'errors'])
-/** In base64; longer ones are told by length and digest. */
+/** The maximum base64 length. Longer values are represented by their length and digest. */
 const longestBytes = 400
-/** A lease that was granted so many seconds ago at most may have any time left. */
+/** The remaining TTL is not compared for a lease granted within this time. */
 const runningDownSeconds = 60
 
 const duration = /\b(\d+\.\d+(m|µ|u|n)?s|\d+(m|µ|u|n)s)(?!\w)/g
@@ -25,7 +25,7 @@ const jsonNumbers =
 const fieldNumbers =
   /"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Took|Size|Size in use)"\s*:\s*.+/g
 
-/** The names that a scenario has for what each server chooses itself, such as `<member>`. */
+/** Maps a scenario's placeholders, such as `<member>`, to the values chosen by the server. */
 export class Placeholders {
   readonly #values = new Map<string, string>()
   readonly #hasHashes: boolean
@@ -38,7 +38,7 @@ export class Placeholders {
     this.#values.set(name, value)
   }
 
-  /** Remembers the fields that a step names. */
+  /** Captures the fields listed in the step's `save`. */
   save({ save = {} }: Step, answer: Json): void {
     for (const [name, path] of Object.entries(save)) {
       const value = path.split('.').reduce<Json | undefined>(fieldOf, answer)
@@ -46,7 +46,7 @@ export class Placeholders {
     }
   }
 
-  /** A request as it is sent. */
+  /** Substitutes the placeholders in a request. */
   filled(value: Json): Json {
     if (isList(value)) return value.map((each) => this.filled(each))
     if (typeof value === 'object') {
@@ -58,7 +58,7 @@ export class Placeholders {
     return (name === undefined ? undefined : this.#values.get(name)) ?? value
   }
 
-  /** An answer as it is compared. */
+  /** Normalises a response for comparison. */
   cleaned(value: Json, { any = [] }: Step, field = ''): Json {
     const clean = (each: Json, name: string) => this.cleaned(each, { any }, name)
     if (isList(value)) {
@@ -74,21 +74,21 @@ export class Placeholders {
     if (fixed !== undefined) return fixed
     if (field === 'hash' && !this.#hasHashes) return '<hash>'
     if (typeof value !== 'string') return value
-    if (field === 'message') return value.replaceAll('\u00a0', ' ') // Go's protobuf picks one of the two when it is built.
+    if (field === 'message') return value.replaceAll('\u00a0', ' ') // Go's protobuf picks one of two space characters at build time.
     if (field === 'errors') return this.cleanedText(value).replace(/\s+/g, ' ')
     for (const [name, known] of this.#values) if (value === known) return `<${name}>`
     if (field === 'token') return '<token>'
     return bytesFields.has(field) ? readableBytes(value) : value
   }
 
-  /** What a program printed, as it is compared. */
+  /** Normalises a program's output for comparison. */
   cleanedText(text: string, masks: Step['mask'] = []): string {
     let known = text
     for (const [name, value] of this.#values) {
       if (value.length < 6) continue
       known = known.replaceAll(value, `<${name}>`)
       if (!/^\d{6,20}$/.test(value)) continue
-      // etcdctl prints leases with leading zeros, and members without.
+      // etcdctl pads lease IDs with leading zeros, but not member IDs.
       const hex = toHex(value)
       for (const printed of [hex.padStart(16, '0'), hex]) {
         known = known.replaceAll(printed, `<${name}-hex>`)
@@ -109,7 +109,10 @@ export class Placeholders {
       .replace(/^[+|┌├└│].*$/gm, withoutWidths)
   }
 
-  /** A word of a command line, in which `<name-hex>` is a number as etcdctl prints it. */
+  /**
+   * Substitutes the placeholders in a command-line argument. `<name-hex>` is formatted as etcdctl
+   * prints it.
+   */
   filledWord(word: string): string {
     return word.replace(/<([\w-]+?)(-hex)?>/g, (all, name: string, hex?: string) => {
       const value = this.#values.get(name)
@@ -154,7 +157,7 @@ function toHex(decimal: string): string {
   return BigInt(decimal).toString(16)
 }
 
-/** A row of a table whose columns are as wide as what they hold. */
+/** Removes the content-dependent column padding from a table row. */
 function withoutWidths(row: string): string {
   return row.replace(/([-─])[-─]+/g, '$1').replace(/ {2,}/g, ' ')
 }

@@ -6,9 +6,9 @@ import { playHttp } from './http-step.js'
 import type { Placeholders } from './placeholders.js'
 import type { Json, JsonObject, Scenario, Step } from './scenario.js'
 
-/** How long messages that were recorded may take to come. */
+/** How long to wait for the recorded messages. */
 const patienceMs = 5000
-/** That nothing comes can only be seen by waiting for it. */
+/** How long to wait to confirm that no message arrives. */
 const quietMs = 40
 const pollMs = 2
 
@@ -17,16 +17,16 @@ interface Opened {
   readonly call: OpenCall
 }
 
-/** What a scenario is played with. */
+/** The environment that a scenario runs in. */
 export interface Stage {
   readonly endpoint: string
   readonly calls: GrpcCalls
   readonly placeholders: Placeholders
-  /** undefined: there are none, and no step may run one. */
+  /** Undefined if etcd's tools are unavailable, in which case no step may run them. */
   readonly programs: EtcdPrograms | undefined
 }
 
-/** Plays the steps of one scenario, and gives their answers the form of the recorded ones. */
+/** Runs the steps of one scenario and converts the responses to the recorded format. */
 export class Player {
   readonly #stage: Stage
   readonly #form: Scenario['streams']
@@ -44,7 +44,10 @@ export class Player {
     return Object.keys(streams).length === 0 ? answer : { ...answer, streams }
   }
 
-  /** What came on streams since the last step, but for repetitions where those do not count. */
+  /**
+   * Returns the stream messages received since the last step, without repeats if the scenario
+   * ignores them.
+   */
   async rest(): Promise<JsonObject> {
     if (this.#opened.size === 0 || this.#form === 'repetitions dropped') return {}
     await pause(quietMs)
@@ -115,7 +118,7 @@ export class Player {
     }
   }
 
-  /** Waits for as many messages as were recorded; more of them are found at a later step. */
+  /** Waits for the recorded number of messages. Any extra ones show up in a later step. */
   async #receive(step: Step, recorded: Json = {}): Promise<JsonObject> {
     if (this.#opened.size === 0) return {}
     const awaited = Object.entries(recorded) as [string, JsonObject[]][]
@@ -124,7 +127,7 @@ export class Player {
         const opened = this.#opened.get(name)
         if (!opened?.call.isOpen) return true
         const last = messages.at(-1)
-        // What ends differently here may send more before its end.
+        // A stream that finishes differently from the recording may send more messages first.
         if (last?.end !== undefined || last?.error !== undefined) return false
         const { received } = opened.call
         return !isSnapshot(opened.step) && this.#count(received) >= this.#count(messages)
@@ -137,8 +140,8 @@ export class Player {
   }
 
   /**
-   * Lets a call without an answer, such as one that waits for a lock, take its place before the next step: a write
-   * that changes nothing comes after it.
+   * Sends a no-op write, so that a blocked request, such as a lock, is ordered before the next
+   * step.
    */
   async #settle(): Promise<void> {
     await pause(quietMs)
@@ -162,7 +165,7 @@ export class Player {
     return messages.reduce((sum, message) => sum + (eventsOf(message)?.length ?? 1), 0)
   }
 
-  /** Ordered by watch, for etcd has no order between watches of one stream. */
+  /** Sorts by watch, because etcd does not order messages across the watches of a stream. */
   #arranged(messages: readonly JsonObject[], step: Step): JsonObject[] {
     if (isSnapshot(step) && messages[0]?.blob !== undefined) return [snapshotSummary(messages)]
     const { placeholders } = this.#stage
@@ -177,12 +180,15 @@ function fromHex(text: string): string {
   return BigInt(`0x${text}`).toString()
 }
 
-/** It comes in many messages, and is compared as a whole. */
+/** A snapshot arrives in many messages but is compared as a whole. */
 function isSnapshot(step: Step): boolean {
   return step.call === 'Maintenance.Snapshot'
 }
 
-/** What can be compared of the stream of a file: its fields, the digest in its last message, and how it counts down. */
+/**
+ * Extracts the comparable parts of a snapshot stream: its fields, the final digest and the
+ * remaining-bytes countdown.
+ */
 function snapshotSummary(received: readonly JsonObject[]): JsonObject {
   const [parts, end] = [received.slice(0, -1), received.at(-1)]
   const blobs = parts.map(({ blob }) => Buffer.from(String(blob ?? ''), 'base64'))

@@ -5,7 +5,7 @@ import { replay } from './replay.js'
 import { readScenarios } from './scenario.js'
 
 const etcdctl = findEtcdctl()
-/** A real etcd has to answer as it did. */
+/** A real etcd must match the recordings exactly. */
 const isEtcd = process.env.METASTORE_COMPAT_SUBJECT === 'etcd'
 const lists = isEtcd ? ([[], []] as const) : ([deliberateDifferences, notBuiltYet] as const)
 const all = readScenarios()
@@ -17,7 +17,7 @@ if (scenarios.length < all.length) {
   console.warn(`left out, for want of etcdctl 3.7 (METASTORE_ETCDCTL=path): ${left.join(', ')}`)
 }
 
-describe.concurrent('answers are those that etcd 3.7.1 gave', () => {
+describe.concurrent('responses match those recorded from etcd 3.7.1', () => {
   test.each(scenarios)('$name: $about', async (scenario) => {
     const exceptions = new Exceptions(scenario, ...lists)
     const different = await replay(scenario, etcdctl, (line) => exceptions.compares(line))

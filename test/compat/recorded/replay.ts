@@ -17,8 +17,8 @@ import type { Json, JsonObject, Scenario, Step } from './scenario.js'
 const bytesFields = new Set(['key', 'range_end', 'value', 'keys'])
 
 /**
- * Plays a scenario on a member of its own, in this process, and says which answers were others than etcd's.
- * `compares`: whether to look at the answer of the step in this line.
+ * Replays a scenario against a fresh in-process member and returns the steps that differ from etcd.
+ * `compares` selects the steps to compare, by line number.
  */
 export async function replay(
   scenario: Scenario,
@@ -36,7 +36,7 @@ export async function replay(
   const placeholders = new Placeholders(scenario)
   placeholders.set('folder', folder.path)
   await nameServer(calls, endpoint, placeholders)
-  // So the recordings began, which metrics count.
+  // The recordings started with this request, and it shows in the metrics.
   await calls.unary('KV.DeleteRange', { key: 'AA==', range_end: 'AA==' }, { metadata: {} })
   await calls.unary('KV.Range', { key: 'eA==' }, { metadata: {} })
   const programs =
@@ -65,7 +65,7 @@ interface RecordedMember extends AsyncDisposable {
   readonly endpoint: string
 }
 
-/** With METASTORE_COMPAT_SUBJECT=etcd a real etcd, which has to be of the recorded level. */
+/** With METASTORE_COMPAT_SUBJECT=etcd, starts a real etcd, which must be the recorded version. */
 async function startRecorded(
   flags: readonly string[],
   dataDirectory: string,
@@ -85,7 +85,7 @@ async function startRecorded(
     ...['--listen-client-urls', anyPort, '--listen-peer-urls', anyPort],
   ]
   const invocation = readInvocation({
-    // The page for people is ours alone, and stands where etcd has nothing.
+    // Disable the web UI, which serves paths that etcd does not.
     words: [...words, '--ui=false', '--grpc-server', testHost, ...flags],
     environment: {},
     readFile: () => '',
@@ -106,7 +106,7 @@ async function startRecorded(
   }
 }
 
-/** Learns by which ids and URLs the server goes. */
+/** Looks up the server's IDs and URLs. */
 async function nameServer(
   calls: GrpcCalls,
   endpoint: string,
@@ -135,7 +135,7 @@ function asked({ about, save, find, mask, ...step }: Step): string {
   return JSON.stringify(readable(step as JsonObject))
 }
 
-/** With bytes as text, and long texts as their lines, so that a difference is one of a word or a line. */
+/** Decodes bytes and splits long strings into lines, so that differences are easy to read. */
 function readable(value: Json, field = ''): Json {
   if (Array.isArray(value)) return value.map((each: Json) => readable(each, field))
   if (typeof value === 'object') {

@@ -3,22 +3,25 @@ import { readdirSync, readFileSync } from 'node:fs'
 export type Json = string | number | boolean | readonly Json[] | JsonObject
 export type JsonObject = { readonly [name: string]: Json }
 
-/** What etcd was asked, in which order, and what it answered; README.md beside this file has the format. */
+/** A recorded sequence of requests to etcd and its responses. README.md describes the format. */
 export interface Scenario {
   readonly name: string
   readonly about: string
-  /** Given to the member beside those that it always has. */
+  /** Passed to the member in addition to the default flags. */
   readonly flags: readonly string[]
-  /** Whether it was recorded with its true hashes; otherwise they are `<hash>`. */
+  /** Whether the recording has real hashes rather than `<hash>` placeholders. */
   readonly hasHashes: boolean
-  /** How messages of streams are compared: events of one watch joined, or equal ones in a row counted once. */
+  /**
+   * How stream messages are compared: individually, with each watch's events joined, or with
+   * consecutive duplicates dropped.
+   */
   readonly streams: 'one by one' | 'events joined' | 'repetitions dropped'
   readonly steps: readonly RecordedStep[]
 }
 
-/** One line of a scenario's file. */
+/** One line of a scenario file. */
 export interface RecordedStep {
-  /** In its file, from 1. */
+  /** The 1-based line number. */
   readonly line: number
   readonly step: Step
   readonly answer: JsonObject
@@ -30,40 +33,40 @@ export interface Step {
   readonly call?: string
   readonly req?: JsonObject
   readonly meta?: Readonly<Record<string, string>>
-  /** Sent as the metadata `token`. */
+  /** Sent as the `token` metadata. */
   readonly as?: string
   readonly deadlineMs?: number
-  /** Names of streams: to open, to send on, to end from our side, to cancel. */
+  /** The name of the stream to open, send on, half-close or cancel. */
   readonly open?: string
   readonly send?: string
   readonly finish?: string
   readonly cancel?: string
-  /** A command line, and what it is given. */
+  /** A command line and its input. */
   readonly run?: readonly string[]
   readonly stdin?: string
   readonly stopAfterMs?: number
-  /** Patterns whose first group is remembered under a name. */
+  /** Patterns whose first group is captured under a name. */
   readonly find?: Readonly<Record<string, string>>
-  /** Patterns in its output, and what takes their place. */
+  /** Patterns to replace in the output, with their replacements. */
   readonly mask?: readonly (readonly [string, string])[]
-  /** Whether its lines have no order. */
+  /** Whether the output lines are unordered. */
   readonly sort?: boolean
-  /** A method and a path, with a body as JSON or as it is. */
+  /** An HTTP method and path, with a JSON or raw body. */
   readonly http?: string
   readonly body?: JsonObject
   readonly raw?: string
   readonly headers?: Readonly<Record<string, string>>
-  /** How long the answer may take. */
+  /** The response timeout. */
   readonly patienceMs?: number
-  /** Whether headers about access from other origins are compared. */
+  /** Whether CORS headers are compared. */
   readonly cors?: boolean
-  /** Whether equal lines in a row count once. */
+  /** Whether consecutive identical lines are collapsed. */
   readonly once?: boolean
   readonly noBody?: boolean
-  /** Compares the names of metrics, or which of them are above zero. */
+  /** Compares either all metric names or only those with a value above zero. */
   readonly metrics?: 'names' | 'used'
   readonly waitMs?: number
-  /** Names for fields of the answer, by their paths. */
+  /** Response fields to capture, with their paths. */
   readonly save?: Readonly<Record<string, string>>
   /** Fields that are not compared. */
   readonly any?: readonly string[]
