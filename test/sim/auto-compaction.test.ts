@@ -20,7 +20,7 @@ afterEach(async () => {
   expect(troubles).toEqual([])
 })
 
-/** A whole member on simulated time, in memory alone. */
+/** Starts an in-memory member on simulated time. */
 async function start(autoCompaction: CompactionRetention | undefined): Promise<Store> {
   store = await openSimulatedMember(
     clock,
@@ -30,7 +30,7 @@ async function start(autoCompaction: CompactionRetention | undefined): Promise<S
   return store
 }
 
-/** Lets time pass, with one put in every minute; its revision is the minute's number plus 2. */
+/** Advances time with one put per minute. Each put's revision is the minute number plus 2. */
 async function putEachMinute(member: Store, minutes: number): Promise<void> {
   for (let minute = 0; minute < minutes; minute++) {
     await clock.complete(member.put({ key: bytes('a'), value: bytes('x') }))
@@ -38,7 +38,7 @@ async function putEachMinute(member: Store, minutes: number): Promise<void> {
   }
 }
 
-/** The lowest revision that can be read; 1: nothing is compacted. */
+/** Returns the lowest readable revision, or 1 if nothing is compacted. */
 async function firstReadable(member: Store): Promise<number> {
   for (let revision = 1; ; revision++) {
     const read = member.range({ key: bytes('a'), revision })
@@ -52,15 +52,15 @@ async function firstReadable(member: Store): Promise<number> {
   }
 }
 
-describe('periodic: what was current within the period stays readable', () => {
-  test('a short period: first after one period, then after each', async () => {
+describe('periodic mode keeps every revision that was current within the period', () => {
+  test('a short period compacts once per period', async () => {
     const member = await start({ mode: 'periodic', periodMs: 30 * minuteMs })
     await putEachMinute(member, 29)
     expect(await firstReadable(member)).toBe(1)
     await putEachMinute(member, 2)
     const after = await firstReadable(member)
-    // The look at minute 30 compacts what was current at the start; one more period later, at 60,
-    // what was current at minute 30.
+    // The check at minute 30 compacts to the revision at the start. The check at minute 60 compacts
+    // to the revision at minute 30.
     expect(after).toBeLessThanOrEqual(2)
     await putEachMinute(member, 28)
     expect(await firstReadable(member)).toBe(after)
@@ -70,13 +70,13 @@ describe('periodic: what was current within the period stays readable', () => {
     expect(readable).toBeLessThanOrEqual(32)
   })
 
-  test('a long period: each hour, once the period has passed', async () => {
+  test('a long period compacts hourly once the period has passed', async () => {
     const member = await start({ mode: 'periodic', periodMs: 3 * hourMs })
     await putEachMinute(member, 179)
     expect(await firstReadable(member)).toBe(1)
     await putEachMinute(member, 62)
     const readable = await firstReadable(member)
-    // At hour 4, what was current at hour 1.
+    // At hour 4, compacts to the revision at hour 1.
     expect(readable).toBeGreaterThan(52)
     expect(readable).toBeLessThanOrEqual(62)
     await putEachMinute(member, 57)
@@ -84,8 +84,8 @@ describe('periodic: what was current within the period stays readable', () => {
   })
 })
 
-describe('revision: the last ones stay readable', () => {
-  test('looked at every five minutes', async () => {
+describe('revision mode keeps the most recent revisions', () => {
+  test('checks every five minutes', async () => {
     const member = await start({ mode: 'revision', revisions: 10 })
     await putEachMinute(member, 14)
     expect(await firstReadable(member)).toBe(1)
@@ -96,7 +96,7 @@ describe('revision: the last ones stay readable', () => {
     expect(await firstReadable(member)).toBe(11)
   })
 
-  test('and a manual compaction beyond them stands', async () => {
+  test('leaves a more recent manual compaction in place', async () => {
     const member = await start({ mode: 'revision', revisions: 10 })
     await putEachMinute(member, 14)
     await clock.complete(member.compact({ revision: 12 }))
@@ -106,7 +106,7 @@ describe('revision: the last ones stay readable', () => {
   })
 })
 
-test('without a retention nothing is compacted', async () => {
+test('nothing is compacted without a retention setting', async () => {
   const member = await start(undefined)
   await putEachMinute(member, 120)
   expect(await firstReadable(member)).toBe(1)

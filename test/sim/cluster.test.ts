@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 import { cases } from '../support/effort.js'
 import { runSeed } from './run/run-seed.js'
 
-/** Where every kind of cluster, and most of what may happen, comes within a few runs. */
+/** Chosen so that a few runs cover every cluster size and most faults. */
 const firstSeed = 11
 const seeds = Math.max(4, cases(30))
 
-test(`clusters of one, three and five members keep their promises over ${seeds} seeds of faults`, async () => {
+test(`clusters of one, three and five members keep their invariants over ${seeds} seeds of faults`, async () => {
   const seen = {
     answered: 0,
     elections: 0,
@@ -17,7 +17,7 @@ test(`clusters of one, three and five members keep their promises over ${seeds} 
     denied: 0,
   }
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-    // One run in five is made twice, because the same seed has to give the same run.
+    // Repeat every fifth run to check determinism.
     const { failure, counts } = await runSeed(seed, { twice: seed % 5 === 1 })
     expect(failure, `npm run sim -- --seed ${seed}`).toBeUndefined()
     seen.answered += counts.answered
@@ -28,7 +28,7 @@ test(`clusters of one, three and five members keep their promises over ${seeds} 
     seen.leases += counts.leasesExpired
     seen.denied += counts.denied
   }
-  // A cluster in which nothing comes about keeps all promises.
+  // An idle cluster would satisfy every invariant trivially.
   expect(seen.answered).toBeGreaterThan(seeds * 100)
   expect(seen.elections).toBeGreaterThan(seeds)
   expect(seen.lives).toBeGreaterThan(seeds * 3)

@@ -5,7 +5,9 @@ import { openSimulatedMember } from './simulated-member.js'
 
 const leaseCount = 100_000
 const ttlSeconds = 60
-/** Two batches: one under way when a put comes, one that begins before the put is answered. */
+/**
+ * Two batches: one in flight when the put arrives, and one that starts before the put completes.
+ */
 const mostBeforeOnePut = 50
 
 function openVolatile(clock: SimulatedClock): Promise<Store> {
@@ -24,7 +26,7 @@ async function grantAll(store: Store, clock: SimulatedClock): Promise<void> {
   }
 }
 
-test('100,000 leases that run out in one second let puts through, and are gone within 30 s', async () => {
+test('100,000 leases that expire in one second do not block puts, and are revoked within 30 s', async () => {
   const clock = new SimulatedClock()
   const store = await openVolatile(clock)
   await grantAll(store, clock)

@@ -8,10 +8,10 @@ import { openSimulatedMember } from './simulated-member.js'
 
 const minuteMs = 60_000
 const hour = 3600
-/** What a restart adds, in seconds. */
+/** The time that a restart adds to a lease, in seconds. */
 const electionTimeout = 1
 
-/** A member whose process ends and begins again on one disk. */
+/** A member that can be restarted on the same disk. */
 class Member {
   readonly clock = new SimulatedClock()
   private readonly disk = new SimulatedDisk(this.clock, seededRandom(1))
@@ -64,7 +64,7 @@ async function started(leaseCheckpoints: boolean): Promise<Member> {
   return member
 }
 
-test('with checkpoints, a restart gives a lease what was left of it', async () => {
+test('with checkpoints, a restart preserves the remaining TTL', async () => {
   const member = await started(true)
   await member.clock.advance(32 * minuteMs)
   const before = await member.secondsLeft(1n)
@@ -75,7 +75,7 @@ test('with checkpoints, a restart gives a lease what was left of it', async () =
   expect(after - before).toBeLessThanOrEqual(5 * 60 + electionTimeout)
 })
 
-test('a renewal gives it all its time again, also after a restart', async () => {
+test('a renewal restores the full TTL, even across a restart', async () => {
   const member = await started(true)
   await member.clock.advance(32 * minuteMs)
   expect((await member.call((store) => store.leaseKeepAlive({ id: 1n }))).ttl).toBe(hour)
@@ -93,7 +93,7 @@ test('three restarts in a row neither lose nor add time', async () => {
   expect(Math.abs((await member.secondsLeft(1n)) - first)).toBeLessThanOrEqual(electionTimeout)
 })
 
-test('without checkpoints a restart gives all time, also when some were noted before', async () => {
+test('with checkpoints disabled, a restart restores the full TTL despite earlier checkpoints', async () => {
   const member = await started(false)
   await member.clock.advance(32 * minuteMs)
   await member.crash()
@@ -104,7 +104,7 @@ test('without checkpoints a restart gives all time, also when some were noted be
   expect(await member.secondsLeft(1n)).toBeGreaterThan(hour - 60)
 })
 
-test('a renewal without checkpoints takes back what was noted before', async () => {
+test('with checkpoints disabled, a renewal clears an earlier checkpoint', async () => {
   const member = await started(true)
   await member.clock.advance(32 * minuteMs)
   await member.crash(false)

@@ -11,13 +11,13 @@ import { failed, SimulatedDisk } from './simulated-disk.js'
 
 const lives = 5
 
-/** One member, run through several lives that end in all the ways a life can end. */
+/** Runs one member through several incarnations, with every kind of crash and shutdown. */
 export class MemberRun {
   readonly clock = new SimulatedClock()
   readonly disk: SimulatedDisk
-  /** Payloads whose proposal was answered. */
+  /** Payloads whose proposal was acknowledged. */
   readonly acknowledged: AppliedRow[] = []
-  /** What was seen applied, by index, over all lives. */
+  /** The payload applied at each index, across all incarnations. */
   readonly applied = new Map<number, string>()
   readonly fatal: Error[] = []
   private readonly random: Random
@@ -100,7 +100,10 @@ export class MemberRun {
     }
   }
 
-  /** Acknowledged is there; nothing is there twice; an index never changes what it holds. */
+  /**
+   * Checks that acknowledged payloads are present, none is duplicated, and no index changes its
+   * payload.
+   */
   private check(machine: RecordingStateMachine): void {
     const texts = new Map<number, string>()
     let before = 0

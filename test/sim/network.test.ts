@@ -21,7 +21,7 @@ const receiver: PeerReceiver = {
 
 async function* noPieces(): AsyncGenerator<Buffer> {}
 
-test('a member that has not begun to receive refuses requests and snapshots, as over a real network', async () => {
+test('a member that is not listening yet rejects requests and snapshots, as on a real network', async () => {
   const clock = new SimulatedClock()
   const network = new SimulatedNetwork(clock, seededRandom(1))
   const [one, other] = [1n, 2n].map((id) => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 
-/** Those that show soon; `npm run sim -- --planted` looks for all of them. */
+/** Bugs that are found quickly. `npm run sim -- --planted` searches for all of them. */
 const soonFound = [
   'acknowledged before the sync',
   'applied twice',
@@ -42,7 +42,7 @@ describe('the simulator finds', () => {
   }
 })
 
-test('all of these are planted', () => {
+test('every listed bug exists', () => {
   const names = plantedBugs.map(({ name }) => name)
   expect(soonFound.filter((name) => !names.includes(name))).toEqual([])
 })

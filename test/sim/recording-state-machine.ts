@@ -8,13 +8,13 @@ import type {
   StateMachine,
 } from '../../src/node/index.js'
 
-/** What was applied, in order. */
+/** An applied entry. */
 export interface AppliedRow {
   readonly index: number
   readonly text: string
 }
 
-/** What a tally with persistence of its own has on its disk. */
+/** The on-disk state of a state machine that handles its own persistence. */
 export interface StoredRows {
   rows: readonly AppliedRow[]
   index: number
@@ -28,7 +28,7 @@ interface RecordingOptions {
   readonly random: Random
 }
 
-/** A state machine that remembers every payload, and so shows what was applied twice or never. */
+/** A state machine that records every payload, to reveal duplicate or missing applies. */
 export class RecordingStateMachine implements StateMachine {
   readonly persistence: 'on-disk' | 'in-memory'
   rows: AppliedRow[]

@@ -3,18 +3,18 @@ import type { Clock, Timer } from '../../src/base/clock.js'
 interface Scheduled {
   readonly atMs: number
   readonly order: number
-  /** Undefined: cancelled. */
+  /** Undefined once cancelled. */
   callback: (() => void) | undefined
 }
 
 /**
- * Time that passes only when a test lets it. All that a simulated run waits for goes through here, so
- * that the same seed gives the same run.
+ * A clock that advances only under test control. Every wait in a simulated run goes through it,
+ * which makes runs deterministic.
  */
 export class SimulatedClock implements Clock {
   private now = 0
   private order = 0
-  /** A heap: the next to fire comes first. */
+  /** A min-heap ordered by due time. */
   private timers: Scheduled[] = []
   private deferred: (() => void)[] = []
 
@@ -22,7 +22,7 @@ export class SimulatedClock implements Clock {
     return this.now
   }
 
-  /** How many timers wait. */
+  /** The number of pending timers. */
   get waiting(): number {
     return this.timers.filter(({ callback }) => callback !== undefined).length
   }
@@ -38,12 +38,12 @@ export class SimulatedClock implements Clock {
     }
   }
 
-  /** Runs a callback after what is at hand now; what a node takes as its `defer`. */
+  /** Runs a callback after the work that is already due. Passed to nodes as `defer`. */
   readonly defer = (callback: () => void): void => {
     this.deferred.push(callback)
   }
 
-  /** Lets time pass, one timer after another, until the condition holds; throws after `limitMs`. */
+  /** Fires timers one at a time until the condition holds. Throws after `limitMs`. */
   async until(condition: () => boolean, limitMs = 60_000): Promise<void> {
     const endMs = this.now + limitMs
     await this.settle()
@@ -66,7 +66,7 @@ export class SimulatedClock implements Clock {
     await this.until(() => over, durationMs)
   }
 
-  /** Waits for a promise while time passes. */
+  /** Advances time until the promise settles. */
   async complete<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
     let done = false
     const end = () => {
@@ -77,7 +77,7 @@ export class SimulatedClock implements Clock {
     return promise
   }
 
-  /** The process is gone: nothing of what it waited for comes any more. */
+  /** Drops all pending timers, as when the process dies. */
   dropAll(): void {
     this.timers = []
     this.deferred = []
@@ -95,7 +95,7 @@ function isBefore(left: Scheduled, right: Scheduled): boolean {
   return left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order)
 }
 
-/** The last timer rises to its place. */
+/** Restores the heap order after a push. */
 function siftUp(timers: Scheduled[]): void {
   let at = timers.length - 1
   const timer = timers[at] as Scheduled

@@ -6,7 +6,7 @@ import { SimulatedFile } from './simulated-file.js'
 
 type Node = SimulatedFile | 'directory'
 
-/** A change of names inside one directory; a rename is one change. */
+/** An atomic change to the entries of one directory, such as a rename. */
 interface NameChange {
   readonly removed: string | undefined
   readonly added: string | undefined
@@ -16,23 +16,23 @@ interface NameChange {
 type DiskOperation = 'write' | 'sync' | 'open' | 'rename' | 'sync-directory'
 
 /**
- * A disk that loses what was not synced. When the power goes, each unsynced write persists, vanishes
- * or tears at its sectors, and the changes of names in each directory persist up to some point.
+ * A disk that loses unsynced data. On power loss, each unsynced write persists, vanishes or tears
+ * at sector boundaries, and each directory keeps a prefix of its pending changes.
  */
 export class SimulatedDisk implements FileSystem {
-  /** Bytes of all files; more is refused with `ENOSPC`. */
+  /** The limit on the total size of all files. Writes beyond it fail with `ENOSPC`. */
   capacityBytes = Number.POSITIVE_INFINITY
-  /** Asked before every operation; what it returns is what the operation fails with. */
+  /** Called before every operation. If it returns an error, the operation fails with it. */
   failure: (operation: DiskOperation, path: string) => Error | undefined = () => undefined
   /** Like {@link failure}, for opens and reads only. */
   readFailure: (path: string) => Error | undefined = () => undefined
-  /** Set to let syncs stand still until it resolves. */
+  /** While set, syncs block until it resolves. */
   hung: Promise<void> | undefined
-  /** Whether a sector of a write that was not synced may come back with a bit turned over. */
+  /** Whether a power loss may flip a bit in an unsynced sector. */
   flipsBits = false
-  /** Every operation that was carried out, for tests of order. */
+  /** Every completed operation, for tests that check ordering. */
   readonly trace: string[] = []
-  /** Hears of every operation that was carried out. */
+  /** Called for every completed operation. */
   note: (line: string) => void = (line) => void this.trace.push(line)
   private seen = new Map<string, Node>([['/', 'directory']])
   private stored = new Map<string, Node>([['/', 'directory']])
@@ -44,7 +44,7 @@ export class SimulatedDisk implements FileSystem {
     private readonly random: Random,
   ) {}
 
-  /** Another process uses the disk from here on; the one before must have ended. */
+  /** Hands the disk to a new process. The previous one must have stopped. */
   handTo(clock: Clock): void {
     this.clock = clock
   }
@@ -110,13 +110,15 @@ export class SimulatedDisk implements FileSystem {
     this.unsynced.delete(directory)
   }
 
-  /** The process dies; what the system has taken stays. Old handles must not be used any more. */
+  /**
+   * Simulates a process crash, which preserves the page cache. Old handles must no longer be used.
+   */
   endProcess(): void {
     for (const carryOut of this.underWay) if (this.random.below(2) === 0) carryOut()
     this.underWay.clear()
   }
 
-  /** The machine stops. */
+  /** Simulates a power loss. */
   losePower(): void {
     this.endProcess()
     for (const changes of this.unsynced.values()) {
@@ -135,7 +137,9 @@ export class SimulatedDisk implements FileSystem {
     this.seen = new Map(this.stored)
   }
 
-  /** Turns back the bits that losses of power have turned since {@link acceptBitFlips}. False: there were none. */
+  /**
+   * Reverts the bit flips since the last {@link acceptBitFlips}. Returns false if there were none.
+   */
   undoBitFlips(): boolean {
     let mended = false
     for (const node of this.seen.values()) {
@@ -148,7 +152,7 @@ export class SimulatedDisk implements FileSystem {
     for (const node of this.seen.values()) if (node !== 'directory') node.acceptBitFlips()
   }
 
-  /** The file of a path as a process sees it. */
+  /** Returns the file at `path`, as a process sees it. */
   file(path: string): SimulatedFile {
     const node = this.seen.get(path)
     if (node === undefined || node === 'directory') throw failed('ENOENT', path)
@@ -230,7 +234,7 @@ export class SimulatedDisk implements FileSystem {
   }
 }
 
-/** An error as the platform throws it. */
+/** Creates an error in the form of a Node.js system error. */
 export function failed(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code })
 }

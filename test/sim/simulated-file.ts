@@ -7,10 +7,10 @@ interface Change {
   readonly bytes: Buffer
 }
 
-/** Bytes that grow at their end without being copied each time. */
+/** A growable buffer with amortized appends. */
 class Content {
   length = 0
-  /** Zeros follow the content. */
+  /** Zero-filled beyond the content. */
   private memory = Buffer.alloc(0)
 
   get bytes(): Buffer {
@@ -38,12 +38,12 @@ class Content {
   }
 }
 
-/** The bytes of one file: as a process sees them, and as they are on the disk. */
+/** One file's contents, both as a process sees them and as stored on disk. */
 export class SimulatedFile {
   private readonly cached = new Content()
   private readonly stored = new Content()
   private unsynced: Change[] = []
-  /** What sectors with a turned bit should hold. */
+  /** The correct contents of sectors with a flipped bit. */
   private flipped: Change[] = []
 
   get size(): number {
@@ -60,7 +60,7 @@ export class SimulatedFile {
     this.unsynced.push(change)
   }
 
-  /** Durable at once, which no caller here relies on. */
+  /** Immediately durable, although no caller relies on that. */
   truncate(length: number): void {
     this.cached.resize(length)
     this.stored.resize(Math.min(length, this.stored.length))
@@ -71,23 +71,23 @@ export class SimulatedFile {
     for (const change of this.unsynced.splice(0)) this.stored.patch(change)
   }
 
-  /** A sync that failed: the system takes the bytes for clean and never writes them. */
+  /** Simulates a failed sync: the kernel marks the pages clean and never writes them. */
   forgetUnsynced(random: Random): void {
     this.loseUnsynced(random)
   }
 
-  /** The power goes: of each unsynced write any sectors persist; the rest is as it was. */
+  /** Simulates a power loss: a random subset of the sectors of each unsynced write persists. */
   losePower(random: Random, flipsBits = false): void {
     this.loseUnsynced(random, flipsBits)
     this.cached.become(this.stored)
   }
 
-  /** Damage or inspection from outside. */
+  /** The on-disk bytes, for tests to inspect or corrupt. */
   get storedBytes(): Buffer {
     return this.stored.bytes
   }
 
-  /** Bits turned by a loss of power are turned back; false: there were none. */
+  /** Reverts the bit flips caused by power losses. Returns false if there were none. */
   undoBitFlips(): boolean {
     const { flipped: mended } = this
     this.flipped = []
@@ -96,7 +96,7 @@ export class SimulatedFile {
     return mended.length > 0
   }
 
-  /** The turned bits have been seen and dealt with. */
+  /** Makes the current bit flips permanent. */
   acceptBitFlips(): void {
     this.flipped = []
   }

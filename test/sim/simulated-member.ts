@@ -6,8 +6,8 @@ import type { SimulatedClock } from './simulated-clock.js'
 type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenStoreOptions, 'node'>>
 
 /**
- * Opens the store of member 7n, alone, volatile and on simulated time; `changes` and those of its
- * node take the place of any of that.
+ * Opens a volatile single-member store (ID 7n) on simulated time. `changes` and the node options
+ * override these defaults.
  */
 export function openSimulatedMember(
   clock: SimulatedClock,

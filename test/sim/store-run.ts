@@ -9,20 +9,20 @@ import { openSimulatedMember } from './simulated-member.js'
 
 const lives = 4
 
-/** A write that was answered: what must be found at its revision from then on. */
+/** An acknowledged write, which must remain readable at its revision. */
 interface Acknowledged {
   readonly revision: number
   readonly key: string
-  /** Undefined: deleted. */
+  /** Undefined for a delete. */
   readonly value: string | undefined
 }
 
-/** A whole member, from the store's interface to the disk, through lives that end in crashes. */
+/** Runs a complete member, from the store API to the disk, through repeated crashes. */
 export class StoreRun {
   readonly clock = new SimulatedClock()
   readonly disk: SimulatedDisk
   readonly acknowledged: Acknowledged[] = []
-  /** Everything the run answered, in order: the same for the same seed. */
+  /** Every response in order. The same seed must give the same trace. */
   readonly trace: string[] = []
   readonly fatal: Error[] = []
   private readonly random: Random
@@ -121,7 +121,7 @@ export class StoreRun {
     )
   }
 
-  /** What was answered is found at its revision, unless it is compacted. */
+  /** Checks that each acknowledged write is readable at its revision, unless compacted. */
   private async check(store: Store): Promise<void> {
     for (const { revision, key, value } of this.acknowledged) {
       const request = { key: Buffer.from(key), revision }
@@ -131,13 +131,15 @@ export class StoreRun {
           (error: MetastoreError) => error.code,
         ),
       )
-      // A compaction whose answer was lost in a crash may have taken place all the same.
+      // A compaction may have been applied even though its response was lost in a crash.
       if (found === 'compacted' && revision < this.compactionAsked) continue
       if (found !== (value ?? 'nothing')) throw this.wrong(`revision ${revision} holds ${found}`)
     }
   }
 
-  /** A watch from behind the compaction sees what was answered, in order, once. */
+  /**
+   * Checks that a watch starting after the compaction sees each acknowledged write once, in order.
+   */
   private async checkWatch(store: Store): Promise<void> {
     const responses: WatchResponse[] = []
     const stream = store.watch({ send: (response) => responses.push(response) > 0 })

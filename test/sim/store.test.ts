@@ -4,7 +4,7 @@ import { StoreRun } from './store-run.js'
 
 const seeds = cases(60)
 
-test(`a whole member keeps what it answered, and tells watchers of it, over ${seeds} seeds of crashes`, async () => {
+test(`a complete member keeps acknowledged writes and delivers them to watchers over ${seeds} seeds of crashes`, async () => {
   let acknowledged = 0
   for (let seed = 1; seed <= seeds; seed++) {
     const run = new StoreRun(seed)
@@ -15,7 +15,7 @@ test(`a whole member keeps what it answered, and tells watchers of it, over ${se
   expect(acknowledged).toBeGreaterThan(seeds * 10)
 })
 
-test('the same seed gives the same run of a whole member', async () => {
+test('a complete member runs deterministically for a given seed', async () => {
   const runs = [new StoreRun(5), new StoreRun(5)]
   for (const run of runs) await run.run()
   const [first, second] = runs

@@ -12,39 +12,39 @@ interface Page {
   readonly payload: Buffer
 }
 
-/** A command of the log and what the model makes of it. */
+/** A logged command and its result according to the model. */
 export interface AppliedCommand {
   readonly index: number
   readonly atMs: number
   readonly command: Command
   readonly answer: string
-  /** The revision behind it. */
+  /** The revision after the command. */
   readonly revision: number
   readonly wrote: boolean
 }
 
-/** How things stood behind an entry. */
+/** The state after an entry. */
 interface Moment {
   readonly revision: number
   readonly rules: Rules
 }
 
 /**
- * The one history of a cluster: every entry as it was first applied anywhere, and what a store that is
- * right holds behind each revision.
+ * The cluster's canonical history: each entry as first applied by any member, and the expected
+ * state at each revision.
  */
 export class AppliedLog {
-  /** By revision. */
+  /** Indexed by revision. */
   readonly states: ModelState[] = []
   readonly events: (readonly ModelEvent[])[] = []
   readonly commands: AppliedCommand[] = []
-  /** Deeds by the operation they carry out. */
+  /** Applied commands, keyed by operation tag. */
   readonly byTag = new Map<string, AppliedCommand>()
   state: ModelState = emptyState
   private readonly pages: Page[] = []
-  /** By index; the first one is before all entries. */
+  /** Indexed by log index. The first element is the state before any entry. */
   private readonly moments: Moment[] = [emptyState]
-  /** By revision: the entry that made it. */
+  /** Maps each revision to the index of the entry that created it. */
   private readonly indexes: number[] = []
 
   constructor(
@@ -54,12 +54,12 @@ export class AppliedLog {
     this.states[emptyState.revision] = emptyState
   }
 
-  /** The last index that was applied anywhere. */
+  /** The highest index applied by any member. */
   get lastIndex(): number {
     return this.pages.length
   }
 
-  /** A member hands an entry to its state machine. */
+  /** Records that a member passed an entry to its state machine. */
   applied(member: bigint, { index, term, payload }: AppliedEntry): void {
     const known = this.pages[index - 1]
     if (known !== undefined) {
@@ -73,7 +73,10 @@ export class AppliedLog {
     this.moments.push(this.state)
   }
 
-  /** Whether a user might read a range at some moment from `index` on; with a `revision`: while that was the last. */
+  /**
+   * Whether the user could read the range at any point since `index`. If `revision` is given, only
+   * while it was current.
+   */
   mightRead(user: string, asked: ModelRange, index: number, revision?: number): boolean {
     for (let at = index; at < this.moments.length; at++) {
       const moment = this.moments[at] as Moment
@@ -83,7 +86,7 @@ export class AppliedLog {
     return false
   }
 
-  /** Whether there was a moment from `index` on at which a user might not read a range. */
+  /** Whether the user lacked read permission for the range at any point since `index`. */
   mightBeRefused(user: string, asked: ModelRange, index: number): boolean {
     return this.moments.slice(index).some((moment) => !mayRead(moment, user, asked))
   }
@@ -92,7 +95,7 @@ export class AppliedLog {
     return mayRead(this.state, user, asked)
   }
 
-  /** Whether a user might read a range when a revision was made, or later. */
+  /** Whether the user could read the range when `revision` was created, or later. */
   mightHearOf(revision: number, user: string, asked: ModelRange): boolean {
     return this.mightRead(user, asked, this.indexes[revision] ?? 0)
   }
@@ -111,8 +114,9 @@ export class AppliedLog {
     const applied = { index, atMs: this.nowMs(), command, answer, revision, wrote }
     this.commands.push(applied)
     const tag = tagOf(command)
-    // These rejections have no effect, and the write is sent again: by the member if users or roles changed on its way,
-    // by the client if authentication was enabled meanwhile.
+    // These rejections have no effect, and the write is resent: by the member if users or roles
+    // changed while it was in flight, or by the client if authentication was enabled in the
+    // meantime.
     if (tag !== undefined && answer !== 'auth-revision-old' && answer !== 'user-name-empty') {
       const earlier = this.byTag.get(tag)
       const once = earlier === undefined

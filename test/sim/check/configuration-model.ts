@@ -1,15 +1,18 @@
 import { decodeChange, type Entry } from '../../../src/raft/index.js'
 
 interface Version {
-  /** The entry that made it. */
+  /** The index of the entry that created this configuration. */
   readonly index: number
   readonly voters: ReadonlySet<bigint>
-  /** The voters before, while both count. */
+  /** The outgoing voters of a joint configuration. */
   readonly outgoing: ReadonlySet<bigint>
   readonly learners: ReadonlySet<bigint>
 }
 
-/** Who votes, by what was committed: written anew here, so that the core is not held against itself. */
+/**
+ * Derives the voters from committed entries. Implemented independently, so that the core is not
+ * checked against itself.
+ */
 export class ConfigurationModel {
   private readonly versions: Version[]
 
@@ -18,7 +21,7 @@ export class ConfigurationModel {
     this.versions = [{ index: 0, voters: new Set(voters), outgoing: nobody, learners: nobody }]
   }
 
-  /** To be called with each entry as it is first committed, in order. Returns who was a learner and votes now. */
+  /** Must be called in order, when each entry is first committed. Returns the promoted learners. */
   committed({ index, kind, data }: Entry): readonly bigint[] {
     const before = this.versions.at(-1)
     if (kind !== 'configuration' || before === undefined) return []
@@ -37,8 +40,8 @@ export class ConfigurationModel {
   }
 
   /**
-   * Whether those for whom `has` is true are a quorum for somebody who has applied `applied`, and may be about to apply
-   * what comes next.
+   * Whether the voters selected by `has` form a quorum for a member that has applied up to
+   * `applied` and may be about to apply the next change.
    */
   isQuorum(applied: number, has: (voter: bigint) => boolean): boolean {
     const current = this.versions.findLastIndex(({ index }) => index <= applied)

@@ -3,7 +3,7 @@ import { Member } from '../../../src/raft/member.js'
 
 const cores = new WeakMap<Raft, Member>()
 
-/** The state behind a core's face: it passes by when the core is asked for its status. */
+/** Returns a Raft core's internal state, captured by intercepting a status call. */
 export function coreOf(raft: Raft): Member {
   const known = cores.get(raft)
   if (known !== undefined) return known

@@ -8,8 +8,8 @@ import type {
 import type { ModelValue } from './model-values.js'
 
 /*
- * Responses as text, so that what a member answered and what the model expects are compared, and shown,
- * in one way.
+ * Formats responses as strings, so that actual and expected results are compared and printed the
+ * same way.
  */
 
 export function describeValue(value: ModelValue | undefined): string {
@@ -18,7 +18,7 @@ export function describeValue(value: ModelValue | undefined): string {
   return `${key}=${shortened(value.value)} (${createRevision}/${modRevision}/${version}/${lease})`
 }
 
-/** The padding of a value is told by its length. */
+/** Replaces a value's padding with its length. */
 function shortened(value: string): string {
   const end = value.indexOf('#')
   return end < 0 ? value : `${value.slice(0, end)}+${value.length - end}`

@@ -5,33 +5,33 @@ import { valuesIn } from './model.js'
 import type { ModelRange } from './model-values.js'
 import { assert } from './violation.js'
 
-/** What a client asked, and how it went. */
+/** A client request and its outcome. */
 export interface Operation {
   readonly kind: 'write' | 'read' | 'read-past' | 'compact'
-  /** For messages. */
+  /** A description for error messages. */
   readonly what: string
   readonly member: bigint
-  /** Undefined: the program that the member runs in, which may do everything. */
+  /** Undefined for the embedding program, which has all permissions. */
   readonly user: string | undefined
-  /** By which a write is known again in the log. */
+  /** Identifies a write in the log. */
   readonly tag: string | undefined
   readonly asked: ModelRange | undefined
-  /** Of a read of the past. */
+  /** The revision requested by a historical read. */
   readonly revision: number
-  /** It takes what the member has. */
+  /** Whether the read is served from the member's local state. */
   readonly serializable: boolean
   readonly calledAt: number
-  /** The last entry that was applied anywhere before the call. */
+  /** The highest index applied by any member before the request. */
   readonly calledIndex: number
-  /** What had been answered to anybody before the call. */
+  /** The highest revision returned to any client before the request. */
   readonly seenRevision: number
-  /** Infinity until it is answered. */
+  /** Infinity until the response arrives. */
   returnedAt: number
   answer: string | undefined
   error: unknown
 }
 
-/** With these an operation was refused before anything took place. */
+/** Errors that guarantee that the operation had no effect. */
 const refusals = new Set([
   'no-leader',
   'not-leader',
@@ -41,10 +41,12 @@ const refusals = new Set([
   'not-capable',
 ])
 
-/** All that clients asked and heard; every answer is held against the appliedLog at once. */
+/**
+ * Records all client operations, and checks each response against the applied log as it arrives.
+ */
 export class History {
   readonly operations: Operation[] = []
-  /** The highest revision any answered operation has shown. */
+  /** The highest revision in any response. */
   seenRevision = 1
   private moment = 0
 
@@ -73,7 +75,7 @@ export class History {
     return operation
   }
 
-  /** `revision`: the one in the header. */
+  /** `revision` is the revision in the response header. */
   answered(operation: Operation, answer: string, revision: number): void {
     this.end(operation)
     operation.answer = answer
@@ -99,7 +101,7 @@ export class History {
     }
   }
 
-  /** What was refused never takes place, not even later. */
+  /** Checks that no rejected operation ever took effect. */
   checkRefusals(): void {
     for (const { tag, error, what } of this.operations) {
       if (tag === undefined || !(error instanceof MetastoreError)) continue
@@ -109,7 +111,10 @@ export class History {
     }
   }
 
-  /** A write is denied at its place in the log, and a read by the rules that it met. */
+  /**
+   * Checks a denied write against the permissions at its log position, and a denied read against
+   * those it could have seen.
+   */
   private checkDenial({ user = '', tag, asked, what, serializable, calledIndex }: Operation): void {
     if (tag !== undefined) {
       const { answer } = this.appliedLog.byTag.get(tag) ?? {}

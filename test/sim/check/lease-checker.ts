@@ -5,30 +5,30 @@ import { assert } from './violation.js'
 
 interface Granted {
   readonly id: bigint
-  /** It may not run out before. */
+  /** The earliest time the lease may expire. */
   aliveUntilMs: number
-  /** A client has asked to revoke it: then it may go at any time. */
+  /** Whether a client has requested a revoke, after which the lease may disappear at any time. */
   givenUp: boolean
 }
 
 /**
- * What a lease promises its owner: no end before its time since the last renewal that was answered, unless
- * the owner revokes it; and an end within bounds when nobody renews it any more.
+ * Checks the lease guarantees: a lease lasts for its TTL after the last acknowledged renewal unless
+ * it is revoked, and expires within a bounded time once renewals stop.
  */
 export class LeaseChecker {
   private readonly granted = new Map<bigint, Granted>()
   private readonly renewals = new PendingRenewals()
 
-  /** `driftPerThousand`: how much too fast the clock of the leader may go. */
+  /** `driftPerThousand` is how much faster than real time the leader's clock may run. */
   constructor(
     private readonly nowMs: () => number,
     private readonly driftPerThousand = 0,
   ) {}
 
-  /** Leases that ended because their time was over. */
+  /** The number of expired leases. */
   expired = 0
 
-  /** A grant or a renewal, asked for at `calledMs`, was answered with `ttlSeconds`. */
+  /** Records that a grant or renewal sent at `calledMs` returned `ttlSeconds`. */
   promised(id: bigint, calledMs: number, ttlSeconds: number): void {
     const untilMs = calledMs + (ttlSeconds * 1_000_000) / (1000 + this.driftPerThousand)
     const lease = this.granted.get(id)
@@ -37,7 +37,7 @@ export class LeaseChecker {
     } else lease.aliveUntilMs = Math.max(lease.aliveUntilMs, untilMs)
   }
 
-  /** A renewal is sent to a member. Returns what to call when the request ends. */
+  /** Records a renewal sent to a member. Returns a function to call when the request completes. */
   renewalSent(id: bigint, node: RaftNode): () => void {
     return this.renewals.sent(id, node, (this.granted.get(id)?.aliveUntilMs ?? 0) - this.nowMs())
   }
@@ -47,7 +47,7 @@ export class LeaseChecker {
     if (lease !== undefined) lease.givenUp = true
   }
 
-  /** The log holds another command. */
+  /** Processes the next applied command. */
   happened({ command, answer, index }: AppliedCommand): void {
     const { leaseRevoke } = command
     if (leaseRevoke === undefined || answer !== 'revoked') return

@@ -11,7 +11,7 @@ type Operation =
   | { readonly kind: 'read'; readonly value: number }
   | { readonly kind: 'swap'; readonly from: number; readonly to: number; readonly done: boolean }
 
-/** A register that starts with 0. */
+/** A register with the initial value 0. */
 const register: SequentialModel<number, Operation> = {
   initial: 0,
   step(state, operation) {
@@ -34,42 +34,42 @@ const swap = (from: number, to: number, done: boolean): Operation => {
   return { kind: 'swap', from, to, done }
 }
 
-describe('histories of a register that are right', () => {
-  test('nothing at all', () => {
+describe('linearizable register histories', () => {
+  test('an empty history', () => {
     expect(isLinearizable(register, [])).toBe(true)
   })
 
-  test('one after the other', () => {
+  test('sequential operations', () => {
     const calls = [call(0, 1, write(1)), call(2, 3, read(1)), call(4, 5, write(2))]
     expect(isLinearizable(register, calls)).toBe(true)
   })
 
-  test('a read beside a write sees the old or the new value', () => {
+  test('a read concurrent with a write sees the old or the new value', () => {
     for (const seen of [0, 1]) {
       const calls = [call(0, 10, write(1)), call(2, 3, read(seen))]
       expect(isLinearizable(register, calls)).toBe(true)
     }
   })
 
-  test('two reads beside a write, the old value before the new one', () => {
+  test('two reads concurrent with a write see the old value, then the new one', () => {
     const calls = [call(0, 10, write(1)), call(1, 2, read(0)), call(3, 4, read(1))]
     expect(isLinearizable(register, calls)).toBe(true)
   })
 
-  test('two writes at once end either way', () => {
+  test('concurrent writes take effect in either order', () => {
     for (const last of [1, 2]) {
       const calls = [call(0, 10, write(1)), call(0, 10, write(2)), call(11, 12, read(last))]
       expect(isLinearizable(register, calls)).toBe(true)
     }
   })
 
-  test('a write that was never answered takes place late, or never', () => {
+  test('an unacknowledged write takes effect late or never', () => {
     const open = call(0, never, write(1))
     expect(isLinearizable(register, [open, call(5, 6, read(0)), call(7, 8, read(1))])).toBe(true)
     expect(isLinearizable(register, [open, call(5, 6, read(0)), call(7, 8, read(0))])).toBe(true)
   })
 
-  test('the first choice of the search is wrong, and the last one right', () => {
+  test('the search backtracks from a wrong first choice', () => {
     const calls = [
       call(0, 10, write(1)),
       call(0, 10, write(2)),
@@ -80,13 +80,13 @@ describe('histories of a register that are right', () => {
     expect(isLinearizable(register, calls)).toBe(true)
   })
 
-  test('what ends when the other begins was under way with it', () => {
+  test('an operation that returns as another starts is concurrent with it', () => {
     expect(isLinearizable(register, [call(0, 5, read(1)), call(5, 6, write(1))])).toBe(true)
   })
 })
 
-describe('histories of a register that are wrong', () => {
-  test('a value that nobody wrote', () => {
+describe('non-linearizable register histories', () => {
+  test('a value that was never written', () => {
     expect(isLinearizable(register, [call(0, 1, read(7))])).toBe(false)
   })
 
@@ -95,22 +95,22 @@ describe('histories of a register that are wrong', () => {
     expect(isLinearizable(register, calls)).toBe(false)
   })
 
-  test('two reads beside a write that see time go back', () => {
+  test('two reads concurrent with a write see the new value, then the old one', () => {
     const calls = [call(0, 10, write(1)), call(1, 2, read(1)), call(3, 4, read(0))]
     expect(isLinearizable(register, calls)).toBe(false)
   })
 
-  test('two swaps from one value both done', () => {
+  test('two swaps from the same value both succeed', () => {
     const calls = [call(0, 10, swap(0, 1, true)), call(0, 10, swap(0, 2, true))]
     expect(isLinearizable(register, calls)).toBe(false)
   })
 
-  test('a write that was not answered is undone', () => {
+  test('an unacknowledged write is undone', () => {
     const calls = [call(0, never, write(1)), call(1, 2, read(1)), call(3, 4, read(0))]
     expect(isLinearizable(register, calls)).toBe(false)
   })
 
-  test('a write takes place before it was asked for', () => {
+  test('a write takes effect before it is sent', () => {
     expect(isLinearizable(register, [call(0, 1, read(1)), call(2, 3, write(1))])).toBe(false)
   })
 
@@ -125,12 +125,12 @@ describe('histories of a register that are wrong', () => {
   })
 })
 
-test('what was tried is remembered: many calls at once do not take for ever', () => {
+test('memoization keeps the search fast with many concurrent operations', () => {
   const writes = Array.from({ length: 14 }, (_, at) => call(0, 100, write(at + 1)))
   expect(isLinearizable(register, [...writes, call(101, 102, read(99))])).toBe(false)
 })
 
-test('parts that do not touch each other are judged one by one', () => {
+test('independent partitions are checked separately', () => {
   type Keyed = { readonly key: string; readonly operation: Operation }
   const keyed: SequentialModel<number, Keyed> = {
     ...register,

@@ -1,17 +1,20 @@
-/** What an object does when its operations come one after the other. States are never changed once made. */
+/** The sequential specification of an object. States are immutable. */
 export interface SequentialModel<State, Operation> {
   readonly initial: State
-  /** Undefined: the operation cannot have been answered as it was in this state. */
+  /** Returns the next state, or undefined if the operation's result is impossible in this state. */
   step(state: State, operation: Operation): State | undefined
-  /** The same text for states that cannot be told apart. */
+  /** Returns the same string for equivalent states. */
   fingerprint(state: State): string
 }
 
-/** One operation and when it was under way. Times only have to order all calls and returns. */
+/** An operation and its time interval. The times only need to order all calls and returns. */
 export interface Call<Operation> {
   readonly operation: Operation
   readonly calledAt: number
-  /** Infinity: never answered. It may take place at any time later, or never. */
+  /**
+   * Infinity if there was no response. The operation may then take effect at any later time, or
+   * never.
+   */
   readonly returnedAt: number
 }
 
@@ -20,7 +23,7 @@ interface Mark {
   readonly isReturn: boolean
   previous: Mark | undefined
   next: Mark | undefined
-  /** The mark of the call's return; only on marks of calls. */
+  /** The matching return mark. Set only on call marks. */
   match: Mark | undefined
 }
 
@@ -30,8 +33,8 @@ interface Taken<State> {
 }
 
 /**
- * Whether the calls can be put into an order that the model allows and that keeps those apart which were
- * not under way together (Wing and Gong's search, with Lowe's memory of what was tried).
+ * Whether the calls have an order that satisfies the model and respects real-time order (Wing and
+ * Gong's search, with Lowe's memoization).
  */
 export function isLinearizable<State, Operation>(
   model: SequentialModel<State, Operation>,
@@ -40,7 +43,7 @@ export function isLinearizable<State, Operation>(
   return new Search(model, calls).run()
 }
 
-/** For operations that fall into independent parts, such as one for each key. */
+/** Checks independent partitions of a history, such as one per key. */
 export function arePartsLinearizable<State, Operation>(
   model: SequentialModel<State, Operation>,
   calls: readonly Call<Operation>[],
@@ -88,7 +91,7 @@ class Search<State, Operation> {
         }
         continue
       }
-      // An answer was given before any operation that is left could have taken place.
+      // An operation returned before any remaining one could be linearized, so backtrack.
       const last = this.taken.pop()
       if (last === undefined) return false
       state = last.before
@@ -98,7 +101,10 @@ class Search<State, Operation> {
     return true
   }
 
-  /** The state behind the operation, unless it cannot come now or all that could follow was tried. */
+  /**
+   * Returns the state after the operation, unless the operation is invalid here or that state was
+   * already explored.
+   */
   private tryNext({ call }: Mark, state: State): State | undefined {
     const next = this.model.step(state, (this.calls[call] as Call<Operation>).operation)
     if (next === undefined) return undefined
@@ -140,7 +146,7 @@ class Search<State, Operation> {
       const begin = { at: calledAt, mark: called }
       return ends ? [begin] : [begin, { at: returnedAt, mark: returned }]
     })
-    // At the same moment a call comes first: then the two were under way together.
+    // On a tie, calls sort before returns, which makes the operations concurrent.
     moments.sort((left, right) => {
       return left.at - right.at || Number(left.mark.isReturn) - Number(right.mark.isReturn)
     })

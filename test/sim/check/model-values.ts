@@ -9,18 +9,18 @@ export interface ModelValue {
 
 export interface ModelEvent {
   readonly type: 'put' | 'delete'
-  /** After a delete: key and mod revision alone. */
+  /** For a delete, only the key and mod revision are set. */
   readonly value: ModelValue
   readonly previous: ModelValue | undefined
 }
 
-/** Keys and ends as text, one character a byte. */
+/** The key and range end as strings with one character per byte. */
 export interface ModelRange {
   readonly key: string
   readonly rangeEnd: string
 }
 
-/** etcd's reading of key and range end. */
+/** Implements etcd's key and range-end semantics. */
 export function containsOf({ key, rangeEnd }: ModelRange): (candidate: string) => boolean {
   if (rangeEnd === '') return (candidate) => candidate === key
   if (rangeEnd === '\0') return (candidate) => candidate >= key

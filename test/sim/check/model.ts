@@ -12,12 +12,12 @@ import { describeDeleted, describePut, describeRange, describeTxn } from './desc
 import { containsOf, type ModelEvent, type ModelRange, type ModelValue } from './model-values.js'
 import { changeRules, noRules, type Rules, refusalOf } from './permissions.js'
 
-/** All that a store holds, as one would write it on a napkin. Never changed once made. */
+/** A minimal, immutable model of the store's contents. */
 export interface ModelState {
   readonly revision: number
   readonly compacted: number
   readonly values: ReadonlyMap<string, ModelValue>
-  /** Seconds to live, as granted. */
+  /** The granted TTLs, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>
   readonly rules: Rules
 }
@@ -30,15 +30,15 @@ export const emptyState: ModelState = {
   rules: noRules,
 }
 
-/** What a command answers, as text, and what it did. */
+/** A command's response, as a string, and its effects. */
 export interface ModelResult {
   readonly state: ModelState
-  /** A description of the response, or the code of the error. */
+  /** A description of the response, or the error code. */
   readonly answer: string
   readonly events: readonly ModelEvent[]
 }
 
-/** Carries out a command of the log. */
+/** Applies a logged command to the model. */
 export function execute(state: ModelState, command: Command): ModelResult {
   const refusal = refusalOf(state.rules, command, (lease) => keysOf(state, lease))
   if (refusal !== undefined) return refused(state, refusal)
@@ -92,7 +92,7 @@ export function valuesIn(values: ReadonlyMap<string, ModelValue>, asked: ModelRa
     .sort((left, right) => (left.key < right.key ? -1 : 1))
 }
 
-/** One command under way: at most one new revision. */
+/** The execution of one command, which creates at most one revision. */
 class Work {
   private readonly values: Map<string, ModelValue>
   private readonly events: ModelEvent[] = []
@@ -191,7 +191,7 @@ class Work {
     })
   }
 
-  /** What the key held before the whole command; nothing if the command made the key. */
+  /** Returns the key's value before the whole command, or undefined if the command created it. */
   private previousOf(key: string, old: ModelValue | undefined): ModelValue | undefined {
     return old === undefined ? undefined : this.before.values.get(key)
   }
@@ -207,7 +207,7 @@ function holds(values: ReadonlyMap<string, ModelValue>, compare: Compare): boole
   return order !== 0
 }
 
-/** Undefined: a missing key has no value to compare. */
+/** Returns undefined when comparing the value of a missing key. */
 function orderOf(found: ModelValue | undefined, compare: Compare): number | undefined {
   if (compare.target === CompareTarget.VERSION) {
     return (found?.version ?? 0) - (compare.version ?? 0)

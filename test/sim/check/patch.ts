@@ -1,9 +1,9 @@
 type AnyMethod = (...args: unknown[]) => unknown
 
-/** Stands in the prototype for a method that is exchanged, and calls the one that counts now. */
+/** Replaces a patched method on the prototype and forwards to its current implementation. */
 type Dispatcher = AnyMethod & { readonly slot: { method: AnyMethod } }
 
-/** Exchanges a method of a class for another one; returns what undoes it. */
+/** Replaces a method of a class. Returns a function that restores it. */
 export function patch<Method>(
   prototype: object,
   name: string,
@@ -17,7 +17,10 @@ export function patch<Method>(
   }
 }
 
-/** It stays, because V8 throws compiled code away whenever a prototype changes, and each run of the simulator patches. */
+/**
+ * The dispatcher is never removed: every simulator run applies patches, and V8 discards optimized
+ * code whenever a prototype changes.
+ */
 function dispatcherOf(prototype: object, name: string): Dispatcher {
   const method = Object.getOwnPropertyDescriptor(prototype, name)?.value
   if (method === undefined) throw new Error(`nothing is called ${name} there any more`)
@@ -31,7 +34,7 @@ function dispatcherOf(prototype: object, name: string): Dispatcher {
   return dispatcher
 }
 
-/** Plants several changes; undone in the opposite order. */
+/** Applies several patches, which are undone in reverse order. */
 export function patchAll(...patches: readonly (() => () => void)[]): () => void {
   const undo = patches.map((apply) => apply())
   return () => {

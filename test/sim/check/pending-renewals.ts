@@ -1,7 +1,10 @@
 import type { RaftNode } from '../../../src/node/index.js'
 import { assert } from './violation.js'
 
-/** A renewal is in time if the lease has this much left: more than one stall may be charged for. */
+/**
+ * A renewal is timely if the lease has at least this much time left, which is more than a single
+ * stall can cost it.
+ */
 const marginMs = 700
 
 interface Renewal {
@@ -11,13 +14,16 @@ interface Renewal {
 }
 
 /**
- * A leader must not expire a lease while a renewal that reached it in time waits for its response,
- * however long its disk or its process stalls.
+ * A leader must not expire a lease while a timely renewal is pending, however long its disk or
+ * process stalls.
  */
 export class PendingRenewals {
   private readonly pending = new Set<Renewal>()
 
-  /** `leftMs`: what the lease was promised beyond now. Returns what to call when the request ends. */
+  /**
+   * `leftMs` is the lease's guaranteed remaining time. Returns a function to call when the request
+   * completes.
+   */
   sent(id: bigint, node: Pick<RaftNode, 'status'>, leftMs: number): () => void {
     const { state, term } = node.status()
     const renewal = { id, leader: node, term }
@@ -28,7 +34,7 @@ export class PendingRenewals {
   expired(id: bigint, index: number): void {
     for (const renewal of this.pending) {
       if (renewal.id !== id) continue
-      // A deposed leader knows nothing of its successor's entries.
+      // A deposed leader does not know about its successor's entries.
       const { term, commit, nodeId } = renewal.leader.status()
       const isOwnExpiry = term === renewal.term && commit >= index
       assert(

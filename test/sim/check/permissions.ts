@@ -12,18 +12,18 @@ import {
 import { containsOf, type ModelRange } from './model-values.js'
 
 /*
- * Who may do what, as etcd documents and answers it, and written from that alone: short and slow, so that it is
- * easily seen to be right.
+ * A reference model of authorization, written only from etcd's documentation and observed
+ * behaviour. It favours clarity over speed.
  */
 
 interface Granted extends ModelRange {
   readonly type: number
 }
 
-/** Users, roles and permissions. Never changed once made. */
+/** An immutable set of users, roles and permissions. */
 export interface Rules {
   readonly enabled: boolean
-  /** Counts changes of users and roles, from 1 on. */
+  /** Starts at 1 and increases with each change to users or roles. */
   readonly revision: number
   /** The roles of each user. */
   readonly users: ReadonlyMap<string, readonly string[]>
@@ -32,12 +32,12 @@ export interface Rules {
 
 export const noRules: Rules = { enabled: false, revision: 1, users: new Map(), roles: new Map() }
 
-/** The keys that are attached to a lease. */
+/** Returns the keys attached to a lease. */
 export type KeysOfLease = (lease: bigint) => readonly string[]
 
 const root = 'root'
 
-/** What one user may do. */
+/** The permissions of one user. */
 export class Rights {
   private readonly isRoot: boolean
   private readonly roles: readonly string[]
@@ -73,7 +73,10 @@ export class Rights {
     return this.keysOf(lease).every((key) => this.mayRead({ key, rangeEnd: '' }))
   }
 
-  /** Who attaches a key to a lease, renews or revokes it decides on all keys of the lease. */
+  /**
+   * Attaching a key to a lease, renewing it or revoking it requires write permission for all its
+   * keys.
+   */
   mayWriteLease(lease: bigint): boolean {
     return this.keysOf(lease).every((key) => this.mayWrite({ key, rangeEnd: '' }))
   }
@@ -88,7 +91,7 @@ export class Rights {
     return this.mayWrite(range) && (!prevKv || this.mayRead(range))
   }
 
-  /** Everything in it has to be allowed, also what is not carried out. */
+  /** Every operation must be permitted, including those in the branch not taken. */
   mayTxn({ compare, success, failure }: TxnRequest): boolean {
     const maySee = compare.every((each) => this.mayRead(rangeOf(each)))
     return maySee && [...success, ...failure].every((operation) => this.mayOperate(operation))
@@ -103,8 +106,8 @@ export class Rights {
   }
 
   /**
-   * Tries the first key of the range, which counts even if the range is empty, and each place in it where a
-   * permission begins or ends: between those nothing changes.
+   * Checks the range's first key, even if the range is empty, and every permission boundary inside
+   * it. Access cannot change between those points.
    */
   private hasAll(range: ModelRange, type: number): boolean {
     if (this.isRoot) return true
@@ -117,7 +120,7 @@ export class Rights {
   }
 }
 
-/** Why a command of the log is refused for who asks for it; undefined: it is not. */
+/** Returns the error for a logged command that its caller is not permitted to run, or undefined. */
 export function refusalOf(
   rules: Rules,
   command: Command,
@@ -140,7 +143,7 @@ function isAllowed(rights: Rights, command: Command): boolean {
   return leaseGrant !== undefined || rights.mayAdminister
 }
 
-/** The rules after a change, or why there is none. */
+/** Returns the rules after a change, or an error code. */
 export function changeRules(rules: Rules, request: ChangeAuth): Rules | ErrorCode {
   const { users, roles, enabled } = rules
   const revision = rules.revision + 1
@@ -192,7 +195,7 @@ export function changeRules(rules: Rules, request: ChangeAuth): Rules | ErrorCod
   return typeof changed === 'string' ? changed : { ...rules, revision, roles: changed }
 }
 
-/** A role has one permission for the same two ends: the last one granted. */
+/** A role has one permission per key range: the one granted last. */
 function changePermission(
   roles: Rules['roles'],
   grant: ChangeAuth['roleGrantPermission'],

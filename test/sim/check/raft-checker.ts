@@ -6,18 +6,18 @@ import { coreOf } from './core-of.js'
 import { patch } from './patch.js'
 import { assert } from './violation.js'
 
-/** One life of a member, as far as Raft is concerned. */
+/** The Raft state of one incarnation of a member. */
 interface Life {
   readonly raft: Raft
   readonly core: Member
   term: number
   commit: number
   applied: number
-  /** The term it led when it was last looked at; 0: none. */
+  /** The term in which it was the leader at the last check, or 0. */
   ledTerm: number
 }
 
-/** What a life that has ended said was on its disk. */
+/** The state that a previous incarnation reported as durable. */
 interface Left {
   readonly stable: number
   readonly firstIndex: number
@@ -27,26 +27,29 @@ interface Left {
 interface Committed {
   readonly term: number
   readonly data: Uint8Array
-  /** The term of whoever was first to know. */
+  /** The term of the first member to report the commit. */
   readonly inTerm: number
 }
 
 /**
- * Raft's promises (the paper's figure 3), and that what is said to be on a disk is found there again,
- * checked from outside whenever any member's core hands out work.
+ * Checks Raft's safety properties (figure 3 of the paper), and that state reported as durable
+ * survives a restart. Runs whenever any core produces output.
  */
 export class RaftChecker {
-  /** What some member has called committed, by index. */
+  /** Entries that any member has reported as committed, by index. */
   private readonly committed = new Map<number, Committed>()
   private readonly leaders = new Map<number, bigint>()
   private readonly votes = new Map<string, bigint>()
-  /** By index and term: the term before, and the data. Logs match if each such place is one for all. */
+  /**
+   * The previous term and the entry, keyed by index and term. Log Matching holds if all members
+   * agree on each.
+   */
   private readonly places = new Map<string, { readonly before: number; readonly entry: Entry }>()
   private readonly lives = new Map<bigint, Life>()
   private readonly left = new Map<bigint, Left>()
   private readonly members: ConfigurationModel
   private readonly promisedTerms = new Map<bigint, number>()
-  /** Elections that somebody won. */
+  /** The number of successful elections. */
   get elections(): number {
     return this.leaders.size
   }
@@ -55,7 +58,7 @@ export class RaftChecker {
     this.members = new ConfigurationModel(founders)
   }
 
-  /** Looks at every core of the process from here on. Returns what ends it. */
+  /** Starts observing every core in the process. Returns a function that stops it. */
   watchAll(onBroken: (error: unknown) => void): () => void {
     const guarded = (check: () => void) => {
       try {
@@ -64,7 +67,7 @@ export class RaftChecker {
         onBroken(error)
       }
     }
-    // A core is looked at before it does anything: what it starts with is what its disk gave it.
+    // Inspect a core before its first action, while its state is exactly what it loaded from disk.
     const ends = (['step', 'tick', 'campaign'] as const).map((name) =>
       patch<(this: Raft, ...args: unknown[]) => void>(Raft.prototype, name, (original) => {
         const notice = (raft: Raft) => guarded(() => this.lifeOf(raft))
@@ -88,7 +91,7 @@ export class RaftChecker {
     }
   }
 
-  /** A process has ended, in whatever way. */
+  /** Records that a member's process has stopped, for any reason. */
   ended(member: bigint): void {
     const life = this.lives.get(member)
     if (life === undefined) return
@@ -187,7 +190,9 @@ export class RaftChecker {
     for (const [index, committed] of this.committed) this.checkHas(core, index, committed)
   }
 
-  /** A leader changes the members only when it has applied the change before (Raft thesis 4.1). */
+  /**
+   * A leader may change the membership only after applying the previous change (Raft thesis, 4.1).
+   */
   private checkOneChange({ id, role, term, log }: Member, entries: readonly Entry[]): void {
     const own = entries.filter((entry) => entry.term === term && entry.kind === 'configuration')
     const pending = own.filter(({ index }) => index > log.applied)
@@ -197,7 +202,10 @@ export class RaftChecker {
     )
   }
 
-  /** Only entries of its own term does a leader commit by counting; those before them go along. */
+  /**
+   * A leader commits by counting replicas only for entries of its own term. Earlier entries commit
+   * indirectly.
+   */
   private checkCommitRule(id: bigint, life: Life): void {
     const { role, term, log } = life.core
     const led = life.ledTerm === term
@@ -207,7 +215,7 @@ export class RaftChecker {
     assert(found === term, `${id} leads term ${term} and commits ${log.commit} of term ${found}`)
   }
 
-  /** A leader has all that was committed in the terms before its own. */
+  /** Leader Completeness: a leader has every entry committed in earlier terms. */
   private checkHas({ id, term, log }: Member, index: number, committed: Committed): void {
     if (committed.inTerm >= term || index < log.firstIndex) return
     const has = log.termAt(index) === committed.term

@@ -10,13 +10,13 @@ import { assert } from './violation.js'
 type Step =
   | { readonly kind: 'read'; readonly asked: ModelRange; readonly answer: string }
   | { readonly kind: 'write'; readonly command: Command; readonly answer: string }
-  /** It took place, though its client, if it had one, heard no answer. */
+  /** A command that was applied but never acknowledged, or that had no client. */
   | { readonly kind: 'unheard'; readonly command: Command; readonly revision: number }
 
 /**
- * Whether all that clients heard fits one order of operations that keeps to time. Revisions are part of
- * the answers, so that keys cannot be looked at one by one; an operation without an answer stays open, and
- * takes place with the revision the log gave it, or never.
+ * Checks that all responses fit a single order of operations that respects real time. Responses
+ * include revisions, so keys cannot be checked separately. An unacknowledged operation stays open,
+ * and takes effect either at its logged revision or never.
  */
 export function checkStrictSerializability(history: History, appliedLog: AppliedLog): void {
   const calls = [...callsOf(history, appliedLog), ...expiries(appliedLog)]
@@ -40,7 +40,7 @@ function storeModel(initial: ModelState): SequentialModel<ModelState, Step> {
         step.kind === 'write'
           ? result.answer === step.answer
           : result.state.revision === step.revision
-      // Leases that are gone stay known: here only what becomes of keys counts.
+      // Keep revoked leases in the state, because only the effects on keys are checked here.
       return right ? { ...result.state, leases: initial.leases } : undefined
     },
     fingerprint: ({ revision, values }) => {

@@ -1,8 +1,8 @@
 import type { Command, RequestOp } from '../../../src/wire/index.js'
 
 /*
- * Every operation of a client carries a mark of its own, so that it is known again wherever it turns up:
- * a put in its value, a delete in an end of its range that takes in no further key.
+ * Each client operation carries a unique tag that identifies it wherever it appears. A put has the
+ * tag in its value, and a delete has it in a range end that covers no additional key.
  */
 
 const mark = '#'
@@ -11,12 +11,15 @@ export function taggedValue(tag: string, padding: number): Buffer {
   return Buffer.from(`${tag}${mark}${'x'.repeat(padding)}`, 'latin1')
 }
 
-/** Ends of ranges that differ and hold the same one key, since no key of a run has a zero byte. */
+/**
+ * Returns a unique range end that covers only `key`, which works because no key in a run contains a
+ * zero byte.
+ */
 export function taggedEnd(key: string, tag: string): Buffer {
   return Buffer.from(`${key}\0${tag}${mark}`, 'latin1')
 }
 
-/** Undefined: the command is not a client's, or may rightly take place more than once. */
+/** Undefined if the command is not from a client, or may legitimately be applied more than once. */
 export function tagOf({ put, deleteRange, txn, leaseGrant }: Command): string | undefined {
   if (put !== undefined) return tagOfValue(put.value)
   if (deleteRange !== undefined) return tagOfEnd(deleteRange.rangeEnd)

@@ -1,4 +1,4 @@
-/** A promise that a run has seen broken. */
+/** An invariant violation found during a run. */
 export class Violation extends Error {
   override readonly name = 'Violation'
 }

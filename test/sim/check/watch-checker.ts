@@ -13,26 +13,27 @@ interface WatchCheckerOptions {
   readonly what: string
   readonly asked: ModelRange
   readonly prevKv: boolean
-  /** The first revision it is to see; 0: from now on. */
+  /** The first revision to deliver, or 0 for new events only. */
   readonly startRevision: number
-  /** Undefined: the program that the member runs in, which may do everything. */
+  /** Undefined for the embedding program, which has all permissions. */
   readonly user: string | undefined
-  /** What the member had applied when it began. */
+  /** The member's applied index when the watch started. */
   readonly beganIndex: number
 }
 
 /**
- * One watch, held against the appliedLog: every event of its range from its start on, once, in order, whole
- * revisions at a time, with the right content; and when it is told that it has seen all up to a revision, it has.
+ * Checks one watch against the applied log. Every event in its range must arrive exactly once, in
+ * order, in whole revisions and with the right content. A progress notification must not run ahead
+ * of the events.
  */
 export class WatchChecker {
-  /** All events below have been seen; 0: it does not know yet where it begins. */
+  /** All earlier events have been seen. 0 until the start revision is known. */
   nextRevision: number
-  /** It has been ended by a compaction; a new one may begin there. */
+  /** Set if a compaction cancelled the watch. A new watch may start at this revision. */
   compactedAt: number | undefined
   seen = 0
   private headerRevision = 0
-  /** Of a revision that comes in fragments: what has come of it. */
+  /** The progress through a fragmented revision. */
   private partial: { readonly revision: number; readonly count: number } | undefined
   private readonly contains: (key: string) => boolean
 
@@ -62,7 +63,7 @@ export class WatchChecker {
     else this.events(response.events, response.fragment)
   }
 
-  /** What it has still to see of all that has happened. */
+  /** Whether any events are still undelivered. */
   get owed(): boolean {
     return this.expected(this.appliedLog.state.revision).length > 0
   }
@@ -70,7 +71,7 @@ export class WatchChecker {
   private canceled({ compactRevision, cancelReason }: WatchResponse): void {
     const { what, asked, user, beganIndex } = this.options
     if (user !== undefined && compactRevision === 0) {
-      // A stream that began while authentication was off has no user.
+      // A stream opened while authentication was disabled has no user.
       const isNobody = cancelReason.includes('user name is empty')
       const isRight = this.appliedLog.mightBeRefused(isNobody ? '' : user, asked, beganIndex)
       assert(isRight, `${what} of ${user} is refused: ${cancelReason}`)
@@ -129,7 +130,7 @@ export class WatchChecker {
       assert(event.prevKv === undefined, `${what}: an event tells unasked what was before`)
       return
     }
-    // What was before may have been compacted.
+    // The previous version may have been compacted.
     if (event.prevKv === undefined && revision <= this.appliedLog.state.compacted) return
     const before = describeValue(event.prevKv && modelValue(event.prevKv))
     const previous = describeValue(expected.previous)

@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...scanBugs,
 ]
 
-/** Unless a bug asks for more: calls that are denied or refused show nothing of it. */
+/** The default scenario avoids denied and rejected requests, which would not expose most bugs. */
 const plainScenario = {
   auth: false,
   changesMembers: false,
@@ -33,12 +33,12 @@ const plainScenario = {
 }
 
 interface Found {
-  /** The first seed that showed the bug; undefined: none did. */
+  /** The first seed that exposed the bug. Undefined if none did. */
   readonly seed: number | undefined
   readonly failure: string
 }
 
-/** Plants a bug and runs seeds until one shows it. */
+/** Plants a bug and runs seeds until one exposes it. */
 export async function findPlantedBug(bug: PlantedBug, seeds: readonly number[]): Promise<Found> {
   const { members, scenario } = bug
   const undo = bug.inject()

@@ -81,7 +81,8 @@ export const memberBugs: readonly PlantedBug[] = [
     name: 'unknown entry skipped',
     effect: 'an older program answers an entry that it does not know with a refusal, and goes on',
     members: 3,
-    // All have to be upgraded before one goes back, and that one has to find the entries in its log.
+    // All members must be upgraded before one is rolled back, and that one must find the new
+    // entries in its log.
     scenario: {
       ...{
         mixedVersions: true,

@@ -1,14 +1,14 @@
 import type { Scenario } from '../run/scenario.js'
 
-/** A bug that is put into the program while it runs, to see whether the simulator finds it. */
+/** A bug injected at runtime to verify that the simulator finds it. */
 export interface PlantedBug {
   readonly name: string
-  /** What is wrong then. */
+  /** The symptom that the bug causes. */
   readonly effect: string
-  /** How many members it takes. */
+  /** The cluster size needed to expose the bug. */
   readonly members: number
-  /** For a bug that takes users or a rare coincidence: the kind of run in which that comes about. */
+  /** Scenario overrides for a bug that needs authentication or a rare coincidence. */
   readonly scenario?: Partial<Scenario>
-  /** Returns what takes it out again. */
+  /** Injects the bug. Returns a function that removes it. */
   readonly inject: () => () => void
 }

@@ -11,7 +11,7 @@ import type { PlantedBug } from './planted-bug.js'
 type Append = (this: WriteAheadLog, write: LogWrite) => Promise<void>
 type Step = (this: Raft, message: Message) => void
 
-/** A network in which every second message takes long. */
+/** A network that delays half of all messages. */
 const late = {
   ...reliableNetwork,
   maxDelayMs: 30,
@@ -20,7 +20,10 @@ const late = {
   ordered: false,
 }
 
-/** Lets a leader take its term for begun while a call of the core lasts. */
+/**
+ * Makes a leader act as if it had committed an entry in its term, for the duration of one core
+ * call.
+ */
 function withoutTermStart<Args extends unknown[], Result>(
   original: (this: Raft, ...args: Args) => Result,
 ) {

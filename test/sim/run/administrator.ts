@@ -7,10 +7,10 @@ import type { ClientWorld } from './client-world.js'
 type Change = Partial<ChangeAuth>
 
 const roles = ['all', 'some']
-/** Between two changes, at most. */
+/** The maximum pause between changes. */
 const restMs = 1500
 
-/** Turns authentication on, and changes users, roles and permissions while clients go on. */
+/** Enables authentication, then changes users, roles and permissions while clients are running. */
 export class Administrator {
   constructor(private readonly world: ClientWorld) {}
 
@@ -27,7 +27,7 @@ export class Administrator {
     }
   }
 
-  /** Whether it was done. */
+  /** Returns whether the change succeeded. */
   private async change(change: Change): Promise<boolean> {
     const { world } = this
     const member = world.anyMember()
@@ -38,7 +38,7 @@ export class Administrator {
     return outcome !== undefined
   }
 
-  /** A change may have taken place though its answer was lost. */
+  /** A change may have been applied even though its response was lost. */
   private isMissing(change: Change): boolean {
     const { rules } = this.world.appliedLog.state
     const after = changeRules(rules, ChangeAuth.create(change))
@@ -72,7 +72,7 @@ export class Administrator {
 
 const users = ['ann', 'bob', 'root']
 
-/** Somebody whose rights change, or root. */
+/** Picks root or one of the users whose permissions change. */
 export function drawUser(random: Random): string {
   return users[random.below(users.length)] as string
 }

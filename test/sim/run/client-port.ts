@@ -11,7 +11,7 @@ import { type UnaryRoute, unary } from '../../../src/rpc/method.js'
 import type { CallTransport } from '../../../src/rpc/server-call.js'
 import { PutResponse } from '../../../src/wire/index.js'
 
-/** The response of a write, or the status that its client sees and the error behind it. */
+/** A write's response, or the status seen by its client and the underlying error. */
 export type WriteResult<T> =
   | { readonly response: T }
   | { readonly status: CallStatus; readonly error: unknown }
@@ -51,7 +51,7 @@ export class ClientPort {
     })
   }
 
-  /** As the host does at shutdown: open writes get `graceMs` to finish, and are then aborted. */
+  /** Mimics the host's shutdown: in-flight writes get `graceMs` to finish, and are then aborted. */
   close(graceMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.clock.schedule(graceMs, () => {

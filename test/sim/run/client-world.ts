@@ -8,24 +8,27 @@ import type { SimulatedClock } from '../simulated-clock.js'
 import type { Serving, SimulatedMember } from './member.js'
 import type { Scenario } from './scenario.js'
 
-/** What a client hears of a call: an answer, an error, or nothing when the member's process ends. */
+/** The outcome of a request: a response, an error, or neither if the member's process stops. */
 export interface CallResult<T> {
   readonly outcome: T | undefined
   readonly error: unknown
 }
 
-/** Who calls, as a member takes it from a certificate; without a user: the program that the member runs in. */
+/**
+ * Returns the caller as if identified by a certificate. Without a user, the caller is the embedding
+ * program.
+ */
 export function callerOf({ auth }: Store, user: string | undefined): Caller {
   return user === undefined
     ? program
     : auth.identify(() => ({ token: undefined, commonName: user }))
 }
 
-/** The run as clients see it. */
+/** The clients' view of the run. */
 export class ClientWorld {
-  /** Clients end after what they are at. */
+  /** Tells clients to stop after their current operation. */
   over = false
-  /** Changes of the members that were made. */
+  /** The number of completed membership changes. */
   membersChanged = 0
 
   constructor(
@@ -37,7 +40,7 @@ export class ClientWorld {
     readonly appliedLog: AppliedLog,
     readonly leases: LeaseChecker,
     readonly note: (text: string) => void,
-    /** Ends the run with what the promise is rejected with. */
+    /** Fails the run if the promise rejects. */
     readonly inBackground: (life: Promise<void>) => void,
   ) {}
 
@@ -49,7 +52,7 @@ export class ClientWorld {
     return new Promise((resolve) => void this.clock.schedule(delayMs, resolve))
   }
 
-  /** The call reaches the process when that does not stand still. */
+  /** Delivers a request to the process once it is not paused. */
   call<T>(
     member: SimulatedMember,
     { process, store }: Serving,

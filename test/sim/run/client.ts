@@ -26,7 +26,7 @@ type Answered = { readonly header: ResponseHeader | undefined }
 
 const lastKey = 'z'
 
-/** Asks one thing after another of any member, as long as the run lets it. */
+/** Sends sequential requests to random members until the run is over. */
 export class Client {
   private asked = 0
   private member: SimulatedMember
@@ -213,7 +213,10 @@ export class Client {
     })
   }
 
-  /** Waits for the answer, the end of the member or of this client's patience; the header of an answer. */
+  /**
+   * Waits for the response, the member's exit or the client timeout. Returns the response header,
+   * if any.
+   */
   private async finish<Response extends Answered>(
     serving: Serving,
     operation: Operation,

@@ -25,13 +25,13 @@ import { Watcher } from './watcher.js'
 
 export interface RunOptions {
   readonly members?: number | undefined
-  /** Takes the place of some of what the seed draws. */
+  /** Overrides parts of the scenario drawn from the seed. */
   readonly scenario?: Partial<Scenario> | undefined
-  /** Keeps what happened as text. */
+  /** Whether to keep the trace as text. */
   readonly keepsLines?: boolean
 }
 
-/** What came about in a run, so that it is seen whether it tested anything. */
+/** Coverage counters, which show whether a run exercised anything. */
 export interface RunCounts {
   readonly operations: number
   readonly answered: number
@@ -41,14 +41,14 @@ export interface RunCounts {
   readonly snapshots: number
   readonly watchEvents: number
   readonly leasesExpired: number
-  /** Calls of users who had no right to what they asked. */
+  /** Requests that failed with a permission error. */
   readonly denied: number
   readonly membersChanged: number
   readonly hashesCompared: number
   readonly simulatedMs: number
 }
 
-/** One seed: a whole cluster that suffers, heals, and is held against all that it promises. */
+/** Runs one seed: injects faults into a cluster, heals it and checks all invariants. */
 export class ClusterRun {
   readonly scenario: Scenario
   readonly trace: Trace
@@ -67,7 +67,7 @@ export class ClusterRun {
   private readonly corruptionChecks: CorruptionChecks
   private failure: unknown
   private snapshots = 0
-  /** Those that are still at something. */
+  /** The number of clients still running. */
   private clients = 0
 
   constructor(
@@ -125,7 +125,7 @@ export class ClusterRun {
     network.onDelivered = ({ type, from, to }) => note(`${type} ${from}>${to}`)
   }
 
-  /** Throws what was broken. */
+  /** Throws on any violation. */
   async run(): Promise<void> {
     const unwatch = [this.raft.watchAll((error) => this.break(error)), this.watchNodes()]
     try {
@@ -223,7 +223,7 @@ export class ClusterRun {
     this.failure ??= error
   }
 
-  /** Every node that opens is known here, and what it hands to its state machine. */
+  /** Tracks every node that opens, and the entries it applies. */
   private watchNodes(): () => void {
     const open = RaftNode.open
     RaftNode.open = async (options: RaftNodeOptions) => {

@@ -9,12 +9,15 @@ import type { ClientWorld } from './client-world.js'
 import type { Serving } from './member.js'
 
 const configuration = { beforeServing: false, compactionMs: 700, everythingMs: 1500 }
-/** Long enough for writes, compactions and crashes between the hashes of two members. */
+/** Long enough for writes, compactions and crashes to occur between two members' hashes. */
 const maxDelayMs = 300
 
-/** Runs the server's corruption check in each life of a member. No data is wrong here, so any alarm is a false one. */
+/**
+ * Runs the server's corruption check in each incarnation of a member. No data is corrupt here, so
+ * any alarm is a false positive.
+ */
 export class CorruptionChecks {
-  /** Hashes that members have told each other. */
+  /** The number of hashes exchanged between members. */
   answered = 0
 
   constructor(
@@ -22,7 +25,7 @@ export class CorruptionChecks {
     private readonly broken: (error: unknown) => void,
   ) {}
 
-  /** The check ends with the process, whose clock it has. */
+  /** The check uses the process's clock, so it stops with the process. */
   start(memberId: bigint, { store, node, process }: Serving): void {
     const logger: Logger = {
       ...silentLogger,

@@ -3,14 +3,17 @@ import type { Roster } from './roster.js'
 
 const lookIntervalMs = 300
 
-/** One member loses its disk for good, and an empty one asks for its place, as with `--replace`, until it has it. */
+/**
+ * One member permanently loses its disk, and an empty member keeps trying to replace it, as with
+ * `--replace`.
+ */
 export class DiskLoss {
   constructor(
     private readonly world: ClientWorld,
     private readonly roster: Roster,
   ) {}
 
-  /** Ends when the lost member is removed. */
+  /** Resolves once the lost member is removed. */
   async live(): Promise<void> {
     const { world, roster } = this
     await world.wait(world.random.below(world.scenario.faultPhaseMs / 2))

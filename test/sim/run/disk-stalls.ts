@@ -2,10 +2,10 @@ import type { ClientWorld } from './client-world.js'
 import type { SimulatedMember } from './member.js'
 
 const maxIntervalMs = 5000
-/** Longer than most leases live. */
+/** Longer than most lease TTLs. */
 const maxStallMs = 9000
 
-/** Holds all syncs of one member's disk for seconds at a time, mostly the leader's. */
+/** Blocks all syncs on one member's disk, usually the leader's, for seconds at a time. */
 export class DiskStalls {
   constructor(private readonly world: ClientWorld) {}
 
@@ -21,7 +21,7 @@ export class DiskStalls {
     }
   }
 
-  /** The stall ends with the process. Syncs of a process that has ended never return. */
+  /** The stall is lifted when the process stops. Its pending syncs never return. */
   private async stall(member: SimulatedMember): Promise<void> {
     const { world } = this
     const { serving, disk } = member

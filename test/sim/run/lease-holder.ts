@@ -6,7 +6,7 @@ import type { Serving, SimulatedMember } from './member.js'
 
 const leastTtlSeconds = 2
 const mostTtlSeconds = 7
-/** Leases, in a hundred, that are renewed in time for as long as the run lets it. */
+/** The percentage of leases that are kept alive for the whole run. */
 const kept = 60
 
 interface Held {
@@ -14,7 +14,9 @@ interface Held {
   readonly ttlSeconds: number
 }
 
-/** A client's leases: granted, renewed for a while, revoked or left alone. */
+/**
+ * Manages a client's leases: grants them, renews them for a while, then revokes or abandons them.
+ */
 export class LeaseHolder {
   private held: Held[] = []
   private granted = 0
@@ -25,7 +27,7 @@ export class LeaseHolder {
     private readonly user: string | undefined,
   ) {}
 
-  /** A lease to attach a key to, in some puts. */
+  /** Picks a lease for some puts to attach their key to. */
   any(): bigint | undefined {
     const { random } = this.world
     return random.below(3) === 0 ? this.held[random.below(this.held.length || 1)]?.id : undefined
@@ -70,7 +72,7 @@ export class LeaseHolder {
     } else if (error !== undefined) history.failed(operation, error)
   }
 
-  /** Renews it three times in its time, beside all else; ends when the lease does. */
+  /** Renews the lease in the background three times per TTL, until it is gone. */
   private keep(lease: Held): void {
     const { world } = this
     const go = async () => {

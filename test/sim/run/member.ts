@@ -15,7 +15,7 @@ import { SimulatedProcess } from '../world/process.js'
 import { ClientPort } from './client-port.js'
 import { electionTimeoutMs, type Scenario, tickMs } from './scenario.js'
 
-/** Little, so that many rows have to be read from the engine. */
+/** Small, so that many rows must be read from the engine. */
 const rowCacheBytes = 16 * 1024
 
 const restartDelayMs = 300
@@ -28,7 +28,7 @@ export interface MemberContext {
   readonly random: Random
   readonly network: SimulatedNetwork
   readonly note: (text: string) => void
-  /** Ends the run. */
+  /** Fails the run. */
   readonly broken: (error: unknown) => void
   readonly anyDiskFaulty: () => boolean
   readonly serves: (member: bigint, serving: Serving) => void
@@ -36,29 +36,32 @@ export interface MemberContext {
   readonly processEnded: (member: bigint) => void
 }
 
-/** One life of a member, once it serves. */
+/** One incarnation of a member, once it is ready. */
 export interface Serving {
   readonly store: ReplicatedStore
   readonly node: RaftNode
   readonly process: SimulatedProcess
   readonly port: ClientPort
-  /** Revisions this life has shown to reads that take what is there. */
+  /** The highest revision that this incarnation has returned to serializable reads. */
   shownRevision: number
 }
 
-/** One member of the cluster: its disks, and the process that runs on them or does not. */
+/** A cluster member: its disks and, while it is running, its process. */
 export class SimulatedMember {
   readonly disk: SimulatedDisk
   readonly engineDisk = new EngineDisk()
   serving: Serving | undefined
-  /** Set by whoever makes the disk fail: what the process then does is no fault of its own. */
+  /** Set while disk faults are injected, which excuses the resulting failures. */
   diskFaulty = false
-  /** Set while the reads of its engine fail. */
+  /** Set while engine reads fail. */
   readFault: ReadFault | undefined
-  /** Set when the node opens, before the store is made. */
+  /** Set when the node opens, before the store is created. */
   node: RaftNode | undefined
   lives = 0
-  /** Set while it is started with the older program again, which has to stop at what it does not know. */
+  /**
+   * Set while the member runs the older release again, which must stop at entries it does not
+   * understand.
+   */
   isRolledBack = false
   private hasDisk = true
   private process: SimulatedProcess | undefined
@@ -74,12 +77,12 @@ export class SimulatedMember {
     this.disk.note = (line) => world.note(`${id} ${line}`)
   }
 
-  /** A process is there, serving or on its way to. */
+  /** Whether the process is starting or serving. */
   get running(): boolean {
     return this.process !== undefined
   }
 
-  /** `ended` is called when this life is over. Returns what forgets it. */
+  /** Calls `ended` when this incarnation stops. Returns a function that unsubscribes. */
   onEnd(ended: () => void): () => void {
     this.listeners.add(ended)
     return () => void this.listeners.delete(ended)
@@ -101,7 +104,9 @@ export class SimulatedMember {
     )
   }
 
-  /** A member may refuse to start on damage that it names; with the damage mended it has to. */
+  /**
+   * A member may fail to start if it reports the corruption. It must start once that is repaired.
+   */
   private refused(error: unknown): void {
     const named = error instanceof MetastoreError && error.message.includes('/data/member')
     this.end('process')
@@ -121,19 +126,19 @@ export class SimulatedMember {
     return this.world.scenario.failsReads && isReadFault(error)
   }
 
-  /** As a supervisor does. */
+  /** Restarts the member as a supervisor would. */
   private restartLater(): void {
     this.world.clock.schedule(restartDelayMs, () => this.start())
   }
 
-  /** It never starts again. */
+  /** The member never starts again. */
   loseDisk(): void {
     this.world.note(`${this.id} loses its disk`)
     this.hasDisk = false
     this.end('power')
   }
 
-  /** The process is gone at once; with the power, also what was not synced. */
+  /** Kills the process. A power loss also discards unsynced writes. */
   end(how: 'process' | 'power'): void {
     const { process } = this
     if (process === undefined) return
@@ -151,7 +156,7 @@ export class SimulatedMember {
     for (const ended of listeners) ended()
   }
 
-  /** As when somebody stops the server: it has time to finish. */
+  /** Shuts down gracefully. */
   async close(): Promise<void> {
     const { serving } = this
     if (serving === undefined) return
@@ -179,7 +184,7 @@ export class SimulatedMember {
   private opened(process: SimulatedProcess, store: ReplicatedStore): void {
     const { node } = this
     if (this.process !== process || node === undefined) return
-    // The server does not start on a state that has its removal.
+    // The server does not start if its state records its own removal.
     if (store.wasRemoved(this.id)) {
       this.removed(process)
       return
@@ -191,7 +196,7 @@ export class SimulatedMember {
     this.world.serves(this.id, this.serving)
   }
 
-  /** The clocks of the first members differ most. */
+  /** The first members have the largest clock drift. */
   private get clockRate(): number {
     const sign = this.id % 2n === 0n ? 1 : -1
     return 1 + (sign * this.world.scenario.driftPerThousand) / 1000
@@ -207,7 +212,7 @@ export class SimulatedMember {
     return this.world.scenario.members.includes(this.id)
   }
 
-  /** Only a member that has told its name counts as started. */
+  /** A member is considered started only once it has published its name. */
   private publish(store: ReplicatedStore): void {
     const self = { id: this.id, name: `m${this.id}`, peerUrls: [], clientUrls: [] }
     store.publish(self).catch((error: unknown) => this.world.broken(error))
@@ -267,16 +272,19 @@ export class SimulatedMember {
       nextTurn: scenario.pausesAmidRequests ? () => this.slowTurn(process) : process.nextTurn,
       onBackgroundError: (what, error) => {
         if (isExpected(error) || this.diskFaulty || this.hasReadFault(error)) return
-        // A snapshot fails here when the disk of the one who takes it does.
+        // A snapshot transfer fails here if the receiver's disk fails.
         if (isOfDisk(error) && this.world.anyDiskFaulty()) return
-        // Or when that one was rolled back.
+        // It also fails if the receiver was rolled back.
         if (scenario.mixedVersions && hasCode(error, 'program-too-old')) return
         broken(new Violation(`${this.id} has trouble ${what}: ${describe(error)}`))
       },
     })
   }
 
-  /** Now and then a turn takes long enough for messages, writes to the disk and crashes. */
+  /**
+   * Occasionally makes an event-loop turn long enough for messages, disk writes and crashes to
+   * occur.
+   */
   private slowTurn(process: SimulatedProcess): Promise<void> {
     const { random } = this.world
     if (random.below(20) > 0) return process.nextTurn()
@@ -285,7 +293,7 @@ export class SimulatedMember {
     return new Promise((resolve) => process.schedule(durationMs, resolve))
   }
 
-  /** The server ends its process when the member was removed. */
+  /** The server exits when its member is removed. */
   private removed(process: SimulatedProcess): void {
     this.world.note(`${this.id} was removed`)
     this.world.clock.schedule(0, () => {
@@ -293,7 +301,7 @@ export class SimulatedMember {
     })
   }
 
-  /** The server ends its process when the node cannot go on. */
+  /** The server exits when its node fails. */
   private failed(process: SimulatedProcess, error: Error): void {
     if (!this.mayFailWith(error)) {
       this.world.broken(new Violation(`${this.id} gives up: ${describe(error)}`))
@@ -305,7 +313,7 @@ export class SimulatedMember {
   }
 }
 
-/** What happens when nobody leads, or this member does not any more. */
+/** Whether the error results from having no leader or from losing leadership. */
 function isExpected(error: unknown): boolean {
   if (error instanceof BrokenConnection) return true
   if (!(error instanceof MetastoreError)) return false

@@ -20,7 +20,7 @@ interface NemesisContext {
   readonly broken: (error: unknown) => void
 }
 
-/** Does harm to a cluster, one fault after another, each for a while. */
+/** Injects a sequence of temporary faults into the cluster. */
 export class Nemesis {
   private hasBegun = false
   private over = false
@@ -35,7 +35,7 @@ export class Nemesis {
     this.next()
   }
 
-  /** No more harm, and all harm undone: what was stopped starts, and disks work. */
+  /** Stops injecting faults, restarts stopped members and repairs disks. */
   heal(): void {
     const { network, members, note } = this.world
     this.over = true
@@ -55,14 +55,17 @@ export class Nemesis {
     }
   }
 
-  /** During the fault `crash-after-vote`, whoever has just promised something may crash, and is back at once. */
+  /**
+   * During `crash-after-vote`, a member that has just made a promise to a peer may crash and
+   * restart immediately.
+   */
   sent({ type, from }: PeerMessage): void {
     if (!this.crashesVoters || this.over || !promises.has(type)) return
     if (this.world.random.below(type === 'append-response' ? 40 : 3) === 0)
       this.crashBriefly(from, 0)
   }
 
-  /** A member pauses amid its work for so long. It may crash before it goes on. */
+  /** Called when a member pauses mid-request for `durationMs`. It may crash before it resumes. */
   pauses(memberId: bigint, durationMs: number): void {
     const { scenario, random } = this.world
     if (!this.hasBegun || !scenario.faults.includes('crash')) return
@@ -134,7 +137,10 @@ export class Nemesis {
     else this.startLater(member)
   }
 
-  /** Only so does an older program meet newer entries: they are not proposed while it is known to run. */
+  /**
+   * Only a rollback exposes an older release to newer entries, which are not proposed while it is
+   * known to be running.
+   */
   private rollBack(member: SimulatedMember): void {
     this.world.note(`${member.id} is rolled back`)
     member.isRolledBack = true
@@ -157,7 +163,7 @@ export class Nemesis {
     this.afterFault(() => network.restoreLinks())
   }
 
-  /** A member is on its own, but hears what was said to it before, as late as that may come. */
+  /** Isolates a member, but still delivers the messages already in flight to it, however late. */
   private isolateExceptInFlight(member: bigint): void {
     const { network, members } = this.world
     for (const { id: other } of members) {
@@ -191,7 +197,7 @@ export class Nemesis {
     member.start()
   }
 
-  /** To any member, by whoever leads; it may fail. */
+  /** Asks the current leader to transfer leadership. The transfer may fail. */
   private transfer(to: SimulatedMember): void {
     for (const { serving } of this.world.members) {
       if (serving?.node.status().state !== 'leader') continue

@@ -2,13 +2,13 @@ import type { ReplicatedStore } from '../../../src/store/index.js'
 import type { ClientWorld } from './client-world.js'
 import type { Roster } from './roster.js'
 
-/** Between two changes, at most. */
+/** The maximum pause between changes. */
 const restMs = 1500
 const mostVoters = 5
 
 type Change = (store: ReplicatedStore) => Promise<unknown>
 
-/** Adds, promotes, moves and removes members while clients go on. */
+/** Adds, promotes, updates and removes members while clients are running. */
 export class Operator {
   private urls = 0
 

@@ -1,10 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { runSeed, type SeedOptions, type SeedResult } from './run-seed.js'
 
-/** A run that takes longer than this has lost its way. */
+/** A run that takes longer is considered hung. */
 const longestRunMs = 120_000
 
-/** Runs seeds, several processes at once when asked to, and hands over each result as it comes. */
+/** Runs seeds, optionally in parallel processes, and reports each result as it arrives. */
 export async function runSeeds(
   seeds: readonly number[],
   options: SeedOptions,
@@ -39,7 +39,7 @@ async function work(
   child?.disconnect()
 }
 
-/** Undefined: the process has ended, or does not come to an end. */
+/** Resolves to undefined if the process exits or hangs. */
 function ask(child: ChildProcess, seed: number, options: SeedOptions) {
   return new Promise<SeedResult | undefined>((resolve) => {
     const settle = (result: SeedResult | undefined) => {

@@ -12,8 +12,8 @@ interface ReadFaultContext {
 }
 
 /**
- * Makes the opens and reads of one member after another fail, and its scans skip rows. `later` drops its callback once
- * the cluster is healed.
+ * Makes opens and reads fail, and scans skip rows, on one member at a time. `later` drops its
+ * callback once the cluster is healed.
  */
 export function injectReadFaults(
   world: ReadFaultContext,

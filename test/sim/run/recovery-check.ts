@@ -11,12 +11,14 @@ import type { Roster } from './roster.js'
 import { electionTimeoutMs, type Scenario } from './scenario.js'
 import type { Watcher } from './watcher.js'
 
-/** A healed cluster takes writes and reads on every member within so many election timeouts. */
+/**
+ * Every member of a healed cluster must serve writes and reads within this many election timeouts.
+ */
 const liveWithin = 20
-/** What is left of clients' calls, and of leases that nobody renews, ends within this. */
+/** Outstanding requests must complete, and abandoned leases expire, within this time. */
 const quietWithinMs = 40_000
 
-/** Messages of the time before arrive within this. */
+/** Messages sent before the cluster was healed arrive within this time. */
 const latestMessageMs = 4_000
 
 interface RecoveryContext {
@@ -31,13 +33,13 @@ interface RecoveryContext {
   readonly clientsEnded: () => boolean
   readonly note: (text: string) => void
   readonly broken: (error: unknown) => void
-  /** Lets time pass until it is so; throws when it does not come about. */
+  /** Advances time until `reached` returns true. Throws after `limitMs`. */
   readonly wait: (reached: () => boolean, limitMs: number) => Promise<void>
 }
 
 const everything = { key: 'k', rangeEnd: 'z' }
 
-/** What a cluster owes when the harm has ended: life, and the same state everywhere. */
+/** Checks liveness and convergence after the faults have stopped. */
 export class RecoveryCheck {
   constructor(private readonly world: RecoveryContext) {}
 
@@ -62,7 +64,7 @@ export class RecoveryCheck {
     for (const member of members) await this.complete(member.close())
   }
 
-  /** A write and a read on every member. */
+  /** Waits for a write and a read to succeed on every member. */
   private async becomesLive(): Promise<void> {
     const { members } = this.world
     const asked = new Set<SimulatedMember>()
@@ -88,7 +90,7 @@ export class RecoveryCheck {
     }
   }
 
-  /** The last changes of the members may be committed only now. */
+  /** The last membership changes may only now be committed. */
   private followMembers(): void {
     const { scenario, roster } = this.world
     if (scenario.changesMembers || scenario.losesDisk) roster.follow()

@@ -9,8 +9,9 @@ import type { Serving, SimulatedMember } from './member.js'
 const retryDelayMs = 25
 
 /**
- * Sends a write as etcd's Go client does: again, to any member, after each status that it considers safe to retry.
- * Every attempt carries the same tag, so the log checker reports a write that is applied twice.
+ * Sends a write as etcd's Go client does, retrying on any member after each status that it
+ * considers safe. Every attempt carries the same tag, so the log checker reports a write that is
+ * applied twice.
  */
 export async function retryingWrite<T>(
   world: ClientWorld,

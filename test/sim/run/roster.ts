@@ -4,26 +4,26 @@ import { Violation } from '../check/violation.js'
 import type { SimulatedMember } from './member.js'
 
 export interface RosterContext {
-  /** The members that there are. This object adds and removes some. */
+  /** The current members. The roster modifies this array. */
   readonly members: SimulatedMember[]
   readonly newMember: (id: bigint) => SimulatedMember
   readonly broken: (error: unknown) => void
 }
 
-/** Starts a process for whoever was added to the cluster, and ends that of whoever was removed. */
+/** Starts processes for added members and stops those of removed members. */
 export class Roster {
   private readonly gone = new Set<bigint>()
 
   constructor(private readonly world: RosterContext) {}
 
-  /** The members as the one that has applied most knows them. */
+  /** The configuration of the member with the highest applied index. */
   get configuration(): Configuration | undefined {
     const nodes = this.world.members.flatMap(({ node }) => (node === undefined ? [] : [node]))
     nodes.sort((left, right) => right.status().applied - left.status().applied)
     return nodes[0]?.configuration
   }
 
-  /** The member never runs again, though the cluster still counts it. */
+  /** The member never runs again, but remains in the configuration. */
   lose(member: SimulatedMember): void {
     const { members } = this.world
     this.gone.add(member.id)
@@ -38,7 +38,7 @@ export class Roster {
     const stores = members.flatMap(({ serving }) => (serving === undefined ? [] : [serving.store]))
     for (const member of [...members]) {
       const { id, serving } = member
-      // A member that is replaced still votes in the joint configuration, until the next entry ends that.
+      // A replaced member still votes in the joint configuration, until the next entry leaves it.
       const isLeaving = serving?.node.configuration.votersOutgoing.includes(id)
       if (
         serving?.store.wasRemoved(id) &&

@@ -2,23 +2,23 @@ import { ClusterRun, type RunCounts, type RunOptions } from './cluster-run.js'
 import { describe } from './member.js'
 
 export interface SeedOptions extends RunOptions {
-  /** Runs it again and compares. */
+  /** Runs the seed twice to check determinism. */
   readonly twice?: boolean
 }
 
 export interface SeedResult {
   readonly seed: number
-  /** What was broken; undefined: nothing. */
+  /** Undefined if the run passed. */
   readonly failure: string | undefined
-  /** Of all that happened. */
+  /** A hash of the trace. */
   readonly fingerprint: string
   readonly counts: RunCounts
-  /** What kind of run it was. */
+  /** A summary of the scenario. */
   readonly kind: string
   readonly lines: readonly string[]
 }
 
-/** Runs one seed; whatever goes wrong, also beside the run, is its failure. */
+/** Runs one seed. Any error fails it, including one raised in the background. */
 export async function runSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const result = await runOnce(seed, options)
   if (options.twice !== true || result.failure !== undefined) return result

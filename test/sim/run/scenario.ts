@@ -1,7 +1,7 @@
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import { type NetworkConditions, reliableNetwork } from '../world/network.js'
 
-/** What may befall a cluster. Each is switched on or off for a run. */
+/** The available faults. Each is enabled or disabled per run. */
 export const faults = [
   'crash',
   'power-loss',
@@ -19,7 +19,7 @@ export const faults = [
 
 export type Fault = (typeof faults)[number]
 
-/** What clients do. Each has a weight, which may be 0. */
+/** The client operations. Each has a weight, which may be 0. */
 export const clientActions = [
   'put',
   'delete',
@@ -34,9 +34,9 @@ export const clientActions = [
 
 export type ClientAction = (typeof clientActions)[number]
 
-/** All that makes one run another one than the next. */
+/** The parameters of one run. */
 export interface Scenario {
-  /** The founders. */
+  /** The initial members. */
   readonly members: readonly bigint[]
   readonly engines: readonly ('memory' | 'own')[]
   readonly clients: number
@@ -44,12 +44,12 @@ export interface Scenario {
   readonly keys: number
   readonly valueBytes: number
   readonly thinkMs: number
-  /** Of a client; longer calls are given up. */
+  /** Clients abandon requests after this time. */
   readonly clientTimeoutMs: number
   readonly weights: Readonly<Record<ClientAction, number>>
   readonly conditions: NetworkConditions
   readonly faults: readonly Fault[]
-  /** Between two faults, about. */
+  /** The approximate time between faults. */
   readonly faultIntervalMs: number
   readonly faultPhaseMs: number
   readonly flipsBits: boolean
@@ -57,31 +57,42 @@ export interface Scenario {
   readonly requestTimeoutMs: number
   readonly segmentBytes: number
   readonly snapshotThresholdBytes: number
-  /** Entries a leader keeps for those who are behind; fewer mean more snapshots. */
+  /**
+   * The number of entries a leader keeps for lagging followers. Fewer entries cause more snapshots.
+   */
   readonly catchUpEntries: number
-  /** Whether the first leader is agreed on; otherwise members contend for it. */
+  /** Whether the first leader is predetermined rather than contested. */
   readonly initialElectionTickAdvance: boolean
-  /** Longest time that a member works on the state of a snapshot after its last piece. */
+  /** The maximum time a member spends restoring a snapshot after its last chunk. */
   readonly maxRestoreMs: number
-  /** Whether clients are users whose rights change. */
+  /** Whether clients authenticate as users with changing permissions. */
   readonly auth: boolean
   /** Whether members are added, promoted and removed. */
   readonly changesMembers: boolean
-  /** Whether learners get their votes by themselves. */
+  /** Whether learners are promoted automatically. */
   readonly autoPromote: boolean
-  /** How much faster or slower than time the clocks of members go at most. */
+  /** The maximum clock drift of a member, in either direction. */
   readonly driftPerThousand: number
-  /** Whether the founders begin with an older program, and get the newer one at a later start. Some go back for a while. */
+  /**
+   * Whether the initial members start on an older release and are upgraded at a later restart. Some
+   * are temporarily rolled back.
+   */
   readonly mixedVersions: boolean
   /** Whether the members compare their hashes. */
   readonly checksCorruption: boolean
-  /** Whether one member loses its disk and is replaced. Not beside other changes of members: they may leave it no majority. */
+  /**
+   * Whether one member loses its disk and is replaced. Never combined with other membership
+   * changes, which could cost the quorum.
+   */
   readonly losesDisk: boolean
-  /** Whether requests pause after each key, as large ones do after a thousand. Anything may happen in such a pause. */
+  /**
+   * Whether requests yield after every key, as large ones do after 1,000. Any fault may occur
+   * during the pause.
+   */
   readonly pausesAmidRequests: boolean
-  /** Whether disks hold their syncs for seconds at a time. */
+  /** Whether disk syncs stall for seconds at a time. */
   readonly stallsDisks: boolean
-  /** Whether opens and reads fail at times, and scans skip rows. */
+  /** Whether opens and reads sometimes fail, and scans skip rows. */
   readonly failsReads: boolean
   /**
    * If set, writes go through the client port and are retried by the Go client's rules, and a member that shuts down
@@ -93,7 +104,10 @@ export interface Scenario {
 export const electionTimeoutMs = 1000
 export const tickMs = 100
 
-/** Draws a run from its seed. Many switches are off in most runs, so that the others have their way. */
+/**
+ * Derives a scenario from its seed. Most runs disable many features, so that the rest are exercised
+ * more heavily.
+ */
 export function drawScenario(seed: number, memberCount: number | undefined): Scenario {
   const random = seededRandom(seed ^ 0x5eed)
   const count = memberCount ?? [1, 3, 3, 3, 5][random.below(5)] ?? 3

@@ -3,7 +3,7 @@ import type { SeedResult } from './run-seed.js'
 
 const reportEveryMs = 10_000
 
-/** Tells of seeds as they end, and of all of them in the end. */
+/** Reports each seed as it completes, and the totals at the end. */
 export class Summary {
   failed = 0
   private done = 0

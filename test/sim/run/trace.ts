@@ -1,6 +1,6 @@
-/** What happened in a run, in order, as a fingerprint: the same for the same seed. */
+/** Hashes the events of a run in order. The same seed must give the same fingerprint. */
 export class Trace {
-  /** Kept only when somebody wants to read them. */
+  /** Filled only on request. */
   readonly lines: string[] = []
   private low = 0x811c9dc5
   private high = 0x1b873593

@@ -5,12 +5,12 @@ import { drawUser } from './administrator.js'
 import { type ClientWorld, callerOf } from './client-world.js'
 import type { Serving, SimulatedMember } from './member.js'
 
-/** Between two looks after its watch. */
+/** The interval between checks of the watch. */
 const lookMs = 300
 
 /**
- * A client that wants to see everything: it watches at one member, and goes on at another one where it was
- * when the member ends, or when it feels like it.
+ * A client that must see every event. It watches one member, and resumes on another at random times
+ * or when the member stops.
  */
 export class Watcher {
   promises: WatchChecker
@@ -41,12 +41,15 @@ export class Watcher {
     this.promises = this.begin(random.below(2), 0)
   }
 
-  /** Events, over all its watches. */
+  /** The total number of events across all its watches. */
   get seen(): number {
     return this.seenBefore + this.promises.seen
   }
 
-  /** Whether it has seen all that it may see; who may not watch has no watch. */
+  /**
+   * Whether it has seen every event that it is permitted to see. A user without permission has no
+   * watch.
+   */
   get upToDate(): boolean {
     const { user, asked, stream } = this
     const { appliedLog } = this.world
@@ -112,7 +115,7 @@ export class Watcher {
     }
   }
 
-  /** The reader is slow for a while. */
+  /** Simulates a temporarily slow consumer. */
   private drainLater(number: number): boolean {
     const { clock, random } = this.world
     clock.schedule(random.below(400), () => {

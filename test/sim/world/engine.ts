@@ -13,15 +13,15 @@ import {
   type RowScan,
 } from '../../../src/engine/index.js'
 
-/** Reads, in thousand, that have to ask the disk. */
+/** The number of reads per thousand that go to disk. */
 const slowReads = 60
 const slowReadMs = 3
 const gatherMs = 25
 const writeMs = 30
 
 /**
- * An engine that survives crashes by its own means, as LevelDB does: rows are readable at once and
- * become durable in batches, one under way at a time; a crash loses what no batch has brought to the disk.
+ * An engine that handles its own persistence, as LevelDB does. Rows are readable immediately and
+ * become durable in batches, one at a time. A crash loses the rows of unfinished batches.
  */
 export class SimulatedEngine implements ReplaceableEngine {
   readonly kind = 'level'
@@ -99,7 +99,7 @@ export class SimulatedEngine implements ReplaceableEngine {
     return new SimulatedReplacement(await this.rows.replacement(), pause)
   }
 
-  /** One state or the other is on the disk after a crash; what waits to be written belongs to the old one. */
+  /** The replacement is atomic across crashes. Pending writes belong to the old state. */
   async replaceBy(replacement: EngineReplacement, adopt?: () => void): Promise<void> {
     if (!(replacement instanceof SimulatedReplacement)) throw new Error('made by another engine')
     this.disk.beginReplacement(replacement.whole)
@@ -159,7 +159,7 @@ export class SimulatedEngine implements ReplaceableEngine {
     return this.later(() => scan.next(limit))
   }
 
-  /** Reads now, and answers at once or after a while. */
+  /** Reads immediately, but may delay the result. */
   private later<Rows>(read: () => Rows | Promise<Rows>): Rows | Promise<Rows> {
     const rows = read()
     if (this.random.below(1000) >= slowReads) return rows
@@ -176,7 +176,7 @@ export interface Batch {
   position: number
 }
 
-/** What a {@link SimulatedEngine} has on its disk; outlives the processes that use it. */
+/** The durable state of a {@link SimulatedEngine}, which outlives its processes. */
 export class EngineDisk {
   readonly rows = new Map<string, Buffer>()
   position = 0
@@ -187,7 +187,7 @@ export class EngineDisk {
     this.underWay.push(batch)
   }
 
-  /** False: the state the batch belongs to has been replaced meanwhile. */
+  /** Returns false if the batch's state has since been replaced. */
   finish(batch: Batch): boolean {
     if (!this.underWay.includes(batch)) return false
     this.underWay = this.underWay.filter((other) => other !== batch)
@@ -212,7 +212,7 @@ export class EngineDisk {
     this.finish(whole)
   }
 
-  /** Each batch under way persists whole or not at all; so does a replacement. */
+  /** Each in-flight batch or replacement persists completely or not at all. */
   crash(random: Random): void {
     for (const batch of [...this.underWay]) if (random.below(2) === 0) this.finish(batch)
     this.underWay = []
@@ -221,9 +221,9 @@ export class EngineDisk {
   }
 }
 
-/** Another state that is made beside the present one of a simulated engine. */
+/** A replacement state, built alongside a simulated engine's current one. */
 export class SimulatedReplacement implements EngineReplacement {
-  /** All of it, once finished. */
+  /** The complete state, once finished. */
   readonly whole: Batch = { changes: new Map(), position: 0 }
 
   constructor(

@@ -9,10 +9,10 @@ import { SimulatedEngine } from './engine.js'
 
 const resourceErrors = ['EMFILE', 'ENFILE', 'ENOMEM', 'EACCES'] as const
 
-/** How the reads of an engine fail for now. */
+/** Describes how an engine's reads currently fail. */
 export interface ReadFault {
   readonly random: Random
-  /** Whether lookups fail too, besides scans that skip rows. */
+  /** Whether lookups fail, in addition to scans skipping rows. */
   readonly failsLookups: boolean
 }
 
@@ -47,7 +47,7 @@ export class FaultyReadEngine extends SimulatedEngine {
     throw readFailure(resourceError(fault.random, 'a table'))
   }
 
-  /** Skips a run of rows. The scan says nothing of it, or reports it only at its end, as LevelDB does. */
+  /** Skips a run of rows. As in LevelDB, the scan reports this only at its end, or not at all. */
   private skipRows(scan: RowScan, range: RowRange): RowScan {
     const random = this.fault()?.random
     if (random === undefined || random.below(2) === 0) return scan

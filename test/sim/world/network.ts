@@ -10,18 +10,18 @@ import type {
 } from '../../../src/node/index.js'
 import type { SimulatedProcess } from './process.js'
 
-/** How a network behaves between two members that can reach each other. Shares are per thousand. */
+/** The network's behaviour between connected members. Rates are per thousand. */
 export interface NetworkConditions {
   readonly minDelayMs: number
   readonly maxDelayMs: number
   readonly lostPerThousand: number
   readonly duplicatedPerThousand: number
-  /** Messages that take up to {@link slowMs} instead. */
+  /** The rate of messages delayed by up to {@link slowMs}. */
   readonly slowPerThousand: number
   readonly slowMs: number
-  /** Whether messages of one member to another arrive in the order they left. */
+  /** Whether messages between two members arrive in the order they were sent. */
   readonly ordered: boolean
-  /** Snapshots that break off, at each piece. */
+  /** The rate at which a snapshot transfer fails, per chunk. */
   readonly brokenPerThousand: number
 }
 
@@ -36,14 +36,17 @@ export const reliableNetwork: NetworkConditions = {
   brokenPerThousand: 0,
 }
 
-/** The way between members: it loses, delays, reorders and repeats, and can be cut in either direction. */
+/**
+ * A peer network that drops, delays, reorders and duplicates messages, and can be partitioned in
+ * either direction.
+ */
 export class SimulatedNetwork {
   conditions: NetworkConditions = reliableNetwork
-  /** Hears of everything that is sent, before it may get lost. */
+  /** Called for every message sent, even if it is then dropped. */
   onSent: (message: PeerMessage) => void = () => {}
-  /** Hears of everything that arrives. */
+  /** Called for every message delivered. */
   onDelivered: (message: PeerMessage) => void = () => {}
-  /** Hears of every snapshot that begins its way. */
+  /** Called when a snapshot transfer starts. */
   onSnapshot: () => void = () => {}
   private readonly endpoints = new Map<bigint, Endpoint>()
   private readonly cut = new Set<string>()
@@ -55,7 +58,7 @@ export class SimulatedNetwork {
     readonly random: Random,
   ) {}
 
-  /** What a member's new life talks through. The life before it must have ended. */
+  /** Creates the transport for a member's new incarnation. The previous one must have stopped. */
   transport(member: bigint, process: SimulatedProcess): Transport {
     this.endpoints.get(member)?.end()
     const endpoint = new Endpoint(this, member, process)
@@ -63,18 +66,18 @@ export class SimulatedNetwork {
     return endpoint
   }
 
-  /** A life has ended: whoever is in conversation with it notices. */
+  /** Notifies the peers that have open exchanges with a stopped process. */
   processEnded(member: bigint): void {
     this.endpoints.get(member)?.end()
     this.endpoints.delete(member)
   }
 
-  /** Nothing gets from one to the other any more, what is under way included. */
+  /** Drops all traffic in this direction, including messages in flight. */
   cutLink(from: bigint, to: bigint): void {
     this.cut.add(`${from}>${to}`)
   }
 
-  /** Nothing more sets out from one to the other; what is under way arrives, however late. */
+  /** Drops new traffic in this direction. Messages in flight still arrive, however late. */
   closeLink(from: bigint, to: bigint): void {
     this.closed.add(`${from}>${to}`)
   }
@@ -86,7 +89,7 @@ export class SimulatedNetwork {
     for (const member of this.endpoints.keys()) this.opened(member)
   }
 
-  /** A member and those it can speak with notice each other. */
+  /** Notifies a member and its reachable peers of each other. */
   opened(member: bigint): void {
     for (const other of this.endpoints.keys()) {
       if (other === member) continue
@@ -122,7 +125,7 @@ export class SimulatedNetwork {
     return perThousand > 0 && this.random.below(1000) < perThousand
   }
 
-  /** Of one message on its way. */
+  /** Draws the latency of one message. */
   delayMs(): number {
     const { minDelayMs, maxDelayMs, slowPerThousand, slowMs } = this.conditions
     const spreadMs = this.chance(slowPerThousand) ? slowMs : maxDelayMs - minDelayMs
@@ -154,14 +157,14 @@ export class SimulatedNetwork {
   }
 }
 
-/** How long it takes at most until a conversation is known to have ended with the other's life. */
+/** The maximum time to notice that the other end of an exchange has stopped. */
 const noticeMs = 20
 
-/** One end of the simulated network, for one life of a member. */
+/** The network endpoint of one incarnation of a member. */
 export class Endpoint implements Transport {
   private receiver: PeerReceiver | undefined
   private closed = false
-  /** What has to be told when this life, or the transport, ends. */
+  /** Callbacks to run when this incarnation stops or the transport closes. */
   private readonly conversations = new Set<() => void>()
 
   constructor(
@@ -260,7 +263,7 @@ export class Endpoint implements Transport {
     }
     const forgetOwn = this.onEnd(fail)
     signal.addEventListener('abort', abort)
-    // Without a signal's end, a lost request is one nobody answers.
+    // A lost request gets no response, so it stays pending until its signal aborts.
     if (network.chance(network.conditions.lostPerThousand)) return
     const arrive = () => {
       const other = network.endpointOf(to)
@@ -292,7 +295,7 @@ export class Endpoint implements Transport {
   }
 }
 
-/** As the other side sees it: what a proposer has attached stays behind. */
+/** Returns the message as the receiver sees it, without the proposer's local attachments. */
 function asSent(message: PeerMessage): PeerMessage {
   if (message.type !== 'append-request') return message
   const entries = message.entries.map(({ index, term, kind, data }) => ({
@@ -304,7 +307,7 @@ function asSent(message: PeerMessage): PeerMessage {
   return { ...message, entries }
 }
 
-/** One snapshot on its way: pulled piece by piece by the receiver; it breaks off when either end is gone. */
+/** A snapshot in flight. The receiver pulls it chunk by chunk, and it fails if either end stops. */
 export class SnapshotTransfer {
   private over = false
   private readonly iterator: AsyncIterator<Buffer>
@@ -370,7 +373,7 @@ export class SnapshotTransfer {
     })
   }
 
-  /** The receiver wants no more pieces; its answer follows by itself. */
+  /** Called when the receiver stops reading. Its response follows separately. */
   private async stop(): Promise<IteratorResult<Buffer>> {
     this.sender.process.run(() => void this.iterator.return?.())
     return { done: true, value: undefined }
@@ -409,14 +412,16 @@ export class SnapshotTransfer {
   }
 }
 
-/** What a conversation ends with when one side has gone, or the way between is cut. */
+/** The error of an exchange whose peer has stopped or whose link was cut. */
 export class BrokenConnection extends Error {
   constructor() {
     super('the connection broke')
   }
 }
 
-/** What a real transport answers for a member that cannot be reached, or has not begun to receive. */
+/**
+ * The error that a real transport returns for a member that is unreachable or not listening yet.
+ */
 export function unreachable(): MetastoreError {
   return new MetastoreError('no-leader')
 }

@@ -1,11 +1,11 @@
 import type { Clock, Timer } from '../../../src/base/clock.js'
 
-/** How long ago, at most, a machine's clock began before the run did. */
+/** The maximum initial offset of a machine's clock. */
 const largestStartMs = 1_000_000
 
 /**
- * One life of one member's process. All that wakes its code up goes through here, so that nothing of it
- * runs once the life is over, and so that it can stand still while the others go on.
+ * One incarnation of a member's process. Every callback goes through it, so that no code runs after
+ * the process stops, and so that it can be paused while the others continue.
  */
 export class SimulatedProcess implements Clock {
   private ended = false
@@ -13,8 +13,8 @@ export class SimulatedProcess implements Clock {
   private readonly startMs: number
 
   /**
-   * `number` tells the clocks of processes apart: none may rely on another's. `rate`: how fast this one's clock goes; 1:
-   * as fast as time.
+   * `number` gives each process a different clock, so that none can rely on another's. `rate` is
+   * the clock's speed relative to simulated time.
    */
   constructor(
     private readonly clock: Clock & { defer(callback: () => void): void },
@@ -46,19 +46,19 @@ export class SimulatedProcess implements Clock {
 
   readonly nextTurn = (): Promise<void> => new Promise((resolve) => this.defer(resolve))
 
-  /** Something reaches the process: at once, when it goes on again, or never. */
+  /** Runs a callback now, on resume if the process is paused, or never if it has stopped. */
   run(callback: () => void): void {
     if (this.ended) return
     if (this.held === undefined) callback()
     else this.held.push(callback)
   }
 
-  /** As when the machine swaps or the process is stopped: time goes on without it. */
+  /** Freezes the process while time continues, as with swapping or SIGSTOP. */
   pause(): void {
     this.held ??= []
   }
 
-  /** What has come meanwhile comes in order, each in a turn of its own. */
+  /** Runs the queued callbacks in order, each in a separate event-loop turn. */
   resume(): void {
     const held = this.held ?? []
     this.held = undefined
