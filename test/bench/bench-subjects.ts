@@ -14,7 +14,7 @@ import {
 import { RawClient } from '../support/raw-client.js'
 import { distinctKey } from './load/messages.js'
 
-/** A server with much data may take long to start or to stop. */
+/** A server with a large data set can be slow to start or stop. */
 const timeoutMs = 600_000
 const quotaBytes = 16 * 2 ** 30
 
@@ -22,30 +22,30 @@ export interface RunningServer {
   readonly endpoint: string
   readonly port: number
   readonly pid: number
-  /** Asks it to end, and waits until it has. */
+  /** Stops the server gracefully and waits for it to exit. */
   stop(): Promise<void>
 }
 
-/** What one row wants of its server; etcd and our member know the same flags for it. */
-interface StartWishes {
+/** Server options for one row. etcd and metastore accept the same flags. */
+interface StartOptions {
   readonly flags?: readonly string[]
-  /** Files of a certificate: the server speaks TLS alone. */
+  /** If set, the server accepts only TLS. */
   readonly identity?: CertificateFiles
 }
 
-/** A server, or a way of running one, with a column of its own. */
+/** A server configuration, shown as one column of the results. */
 export interface BenchSubject {
   readonly name: string
-  /** Starts it; resolves when it has answered a linearizable range. */
-  start(directory: string, wishes?: StartWishes): Promise<RunningServer>
-  /** Starts it as one member of a cluster; resolves when it says that it serves. */
+  /** Starts the server and waits for a linearizable range to succeed. */
+  start(directory: string, options?: StartOptions): Promise<RunningServer>
+  /** Starts the server as a cluster member and waits until it is ready. */
   startOneOf(seats: readonly Seat[], seat: Seat): Promise<ServerProcess>
-  /** Makes a data directory from a snapshot, with its own tool. */
+  /** Restores a snapshot into a data directory with the server's own tool. */
   restore(snapshot: string, dataDirectory: string): Promise<unknown>
   readonly hasTopics: boolean
 }
 
-/** Our member, with further flags of its command line. */
+/** A metastore subject with additional command-line flags. */
 export function member(name: string, flags: readonly string[]): BenchSubject {
   const common = {
     engine: 'level',
@@ -53,13 +53,13 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
   } as const
   return {
     name,
-    start: (directory, wishes = {}) =>
+    start: (directory, options = {}) =>
       ready(
         startMember({
-          ...{ ...common, ...wishes, dataDirectory: join(directory, 'data') },
-          flags: [...flags, ...(wishes.flags ?? [])],
+          ...{ ...common, ...options, dataDirectory: join(directory, 'data') },
+          flags: [...flags, ...(options.flags ?? [])],
         }),
-        wishes,
+        options,
       ),
     startOneOf: (seats, seat) =>
       startMember({
@@ -74,10 +74,10 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
   }
 }
 
-/** @throws Error when `text` is not `LABEL: FLAGS` */
+/** @throws Error if `text` is not `LABEL: FLAGS` */
 export function memberColumn(text: string): BenchSubject {
   const [, name, flags] = /^([^:]+):\s*(.*)$/.exec(text) ?? []
-  if (name === undefined) throw new Error(`a column is LABEL: FLAGS, not ${text}`)
+  if (name === undefined) throw new Error(`invalid column "${text}": expected LABEL: FLAGS`)
   return member(name, (flags ?? '').split(/\s+/).filter(Boolean))
 }
 
@@ -89,13 +89,13 @@ export function etcdSubject(): BenchSubject {
   }
   return {
     name: 'etcd',
-    start: (directory, wishes = {}) =>
+    start: (directory, options = {}) =>
       ready(
         startEtcd({
-          ...{ ...common, ...wishes, dataDirectory: join(directory, 'data') },
-          flags: [...common.flags, ...(wishes.flags ?? [])],
+          ...{ ...common, ...options, dataDirectory: join(directory, 'data') },
+          flags: [...common.flags, ...(options.flags ?? [])],
         }),
-        wishes,
+        options,
       ),
     startOneOf: (seats, seat) =>
       startEtcd({
@@ -116,7 +116,7 @@ function restoreWith(tool: string, snapshot: string, dataDirectory: string): Pro
   return promisify(execFile)(tool, ['snapshot', 'restore', snapshot, '--data-dir', dataDirectory])
 }
 
-/** Undefined: there is no etcd on the PATH. */
+/** Returns undefined if etcd is not on the PATH. */
 export function etcdVersion(): string | undefined {
   try {
     return execFileSync('etcd', ['--version'], { encoding: 'utf8' }).split('\n')[0]
@@ -127,7 +127,7 @@ export function etcdVersion(): string | undefined {
 
 async function ready(
   starting: Promise<ServerProcess>,
-  { identity }: StartWishes,
+  { identity }: StartOptions,
 ): Promise<RunningServer> {
   const { endpoint, process } = await starting
   if (identity === undefined) await rangeOnce(endpoint)

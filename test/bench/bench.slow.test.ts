@@ -18,11 +18,11 @@ const program = fileURLToPath(new URL('./main.ts', import.meta.url))
 const longTestMs = 240_000
 
 describe('the table', () => {
-  test('compares medians, shows spread and latency, and says why a figure is missing', () => {
+  test('compares medians, shows spread and latency, and explains missing results', () => {
     const outcomes = (figures: number[], p99Ms: number) =>
       figures.map((figure) => ({ figure, latency: { p50Ms: 0.5, p99Ms, maxMs: 9 } }))
     const rows = [
-      { name: 'put', unit: 'calls/s' },
+      { name: 'put', unit: 'requests/s' },
       { name: 'start', unit: 'ms' },
       { name: 'hash', unit: 'ms' },
     ]
@@ -43,7 +43,7 @@ describe('the table', () => {
     expect(renderTable(rows, columns).split('\n')).toEqual([
       '| row | ours | theirs | ours / theirs |',
       '| --- | ---: | ---: | ---: |',
-      '| put (calls/s) | 12,000 (9,000 to 30,000); 0.50 / 30.0 ms | 6,000; 0.50 / 15.0 ms | 2.00; 2.00 |',
+      '| put (requests/s) | 12,000 (9,000 to 30,000); 0.50 / 30.0 ms | 6,000; 0.50 / 15.0 ms | 2.00; 2.00 |',
       '| start (ms) | 100 | 200 | 0.50 |',
       '| hash (ms) | - | 7.00 | - |',
       '',
@@ -52,8 +52,8 @@ describe('the table', () => {
     ])
   })
 
-  test('compares each of several with the last', () => {
-    const rows = [{ name: 'put', unit: 'calls/s' }]
+  test('compares each column with the last', () => {
+    const rows = [{ name: 'put', unit: 'requests/s' }]
     const columns = [300, 200, 400, 100].map((figure, index) => ({
       name: ['level', 'grpc-js', 'memory', 'etcd'][index] ?? '',
       outcomes: new Map<string, Outcome[]>([['put', [{ figure }]]]),
@@ -61,13 +61,13 @@ describe('the table', () => {
     expect(renderTable(rows, columns).split('\n').slice(0, 3)).toEqual([
       '| row | level | grpc-js | memory | etcd | level / etcd | grpc-js / etcd | memory / etcd |',
       '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
-      '| put (calls/s) | 300 | 200 | 400 | 100 | 3.00 | 2.00 | 4.00 |',
+      '| put (requests/s) | 300 | 200 | 400 | 100 | 3.00 | 2.00 | 4.00 |',
     ])
   })
 })
 
-describe('calls', () => {
-  test('scattered puts visit every key once before any comes again', () => {
+describe('requests', () => {
+  test('scattered puts visit every key before repeating', () => {
     const calls: Calls = { kind: 'scattered puts', keys: 1_000 }
     const messages = Array.from({ length: 1_000 }, (_unused, index) =>
       messageAt(calls, index).toString('latin1'),
@@ -109,30 +109,30 @@ describe('the load generator', () => {
     expect(latency?.p99Ms).toBeGreaterThanOrEqual(latency?.p50Ms ?? Number.NaN)
   })
 
-  test('watchers are measured with one put at least, however short the time is', async () => {
-    const shape = { connections: 1, watchersPerConnection: 3, underWay: 1 }
+  test('the watch load measures at least one put, however short the duration', async () => {
+    const shape = { connections: 1, watchersPerConnection: 3, inFlight: 1 }
     const job = { kind: 'fan out', ...shape, warmUpMs: 100, measureMs: 0 } as const
     const { latency } = await generator.measure(port(), job)
     expect(latency?.p50Ms).toBeGreaterThan(0)
   })
 
-  test('a call that fails is not measured as one that succeeds', async () => {
+  test('a failed request is not counted as a success', async () => {
     const measured = generator.measure(port(), {
       kind: 'keep alive',
       leases: 10,
       connections: 2,
       ...durationOf(time),
     })
-    await expect(measured).rejects.toThrow(/calls failed/)
+    await expect(measured).rejects.toThrow(/requests failed/)
   })
 
-  test('a process that cannot do its job ends the measurement', async () => {
+  test('a worker failure aborts the measurement', async () => {
     const calls: Calls = { kind: 'ascending puts', first: 0 }
     await expect(generator.measure(1, fillOf(calls, 10))).rejects.toThrow('ECONNREFUSED')
   })
 })
 
-describe('the bench', () => {
+describe('the benchmark', () => {
   test.each(['put, distinct keys, 10 connections', 'lease keepalive', 'watch, 1,000 watchers'])(
     'fills the rows of "%s" on an empty server',
     async (name) => {
@@ -146,13 +146,13 @@ describe('the bench', () => {
   )
 
   test(
-    'lets servers take turns row by row',
+    'alternates between servers for each row',
     async () => {
       const told: string[] = []
       await runBench({
         ...smallOptions('empty server: put, distinct keys, 10 connections', 0),
         subjects: ['one', 'two'].map((name) => member(name, ['--engine', 'memory'])),
-        tell: (line) => told.push(line),
+        log: (line) => told.push(line),
       })
       const measured = told.filter((line) => line.includes('put, distinct keys'))
       expect(measured.map((line) => line.split(':', 1)[0])).toEqual(['one', 'two', 'one', 'two'])
@@ -160,13 +160,13 @@ describe('the bench', () => {
     longTestMs,
   )
 
-  test('times the start of an empty server', async () => {
+  test('measures the startup of an empty server', async () => {
     const { markdown } = await smallBench('memory', 'empty server: start', 0)
     expect(figures(markdown)).toEqual([expect.stringMatching(/^[\d,.]+$/)])
   })
 
   test(
-    'fills the rows of puts beside log-ins',
+    'fills the rows for puts during logins',
     async () => {
       const { markdown, failures } = await smallBench('memory', 'TLS and users: 500 puts', 0)
       expect(failures).toEqual([])
@@ -177,11 +177,11 @@ describe('the bench', () => {
     longTestMs,
   )
 
-  test('refuses to run when no row is chosen', async () => {
+  test('fails when no row is selected', async () => {
     await expect(smallBench('memory', 'no such row', 400)).rejects.toThrow('no such row')
   })
 
-  test('a server that does not start fails its rows, and the run goes on', async () => {
+  test('a server that does not start fails its rows without stopping the run', async () => {
     const { markdown, failures } = await runBench({
       ...smallOptions('empty server: start', 0),
       subjects: [member('broken', ['--no-such-flag']), member('metastore', [])],
@@ -208,14 +208,14 @@ describe('the bench', () => {
     longTestMs,
   )
 
-  test('fills the rows of topics that are created', async () => {
+  test('fills the topic creation rows', async () => {
     const { markdown, failures } = await smallBench('level', 'topics: create', 0)
     expect(failures).toEqual([])
     const figure = expect.stringMatching(/^[\d,.]+/)
     expect(figures(markdown)).toEqual([figure, figure])
   })
 
-  test('takes its servers and their data along when a signal ends it', async () => {
+  test('stops its servers and deletes their data on a signal', async () => {
     await using folder = await temporaryFolder('bench-test')
     await using bench = await StartedProcess.start({
       command: process.execPath,
@@ -261,11 +261,11 @@ function smallOptions(rows: string, keys: number) {
     leaderKills: 1,
     retryBudgetMs: 0,
     processes: 1,
-    tell: () => undefined,
+    log: () => undefined,
   }
 }
 
-/** The processes whose command line names a place in the folder. */
+/** Returns the processes whose command line contains a path in the folder. */
 async function serversIn({ path }: TemporaryFolder): Promise<string[]> {
   const processes = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const lines = await Promise.all(
@@ -274,10 +274,10 @@ async function serversIn({ path }: TemporaryFolder): Promise<string[]> {
   return lines.filter((line) => line.includes(`${path}/`))
 }
 
-/** On a machine whose host has others to serve. */
+/** The suffix added on a virtual machine with significant CPU steal. */
 const stolen = /; \d+ % stolen$/
 
-/** The cells of the only column, from the top. */
+/** Returns the cells of the only column, top to bottom. */
 function figures(markdown: string): string[] {
   return markdown
     .split('\n')

@@ -11,42 +11,42 @@ import { callSteps, type EmptyServer } from './rows/call-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
-import { processorTimeMs } from './rows/process-usage.js'
+import { cpuTimeMs } from './rows/process-usage.js'
 import { ThreeMembers } from './rows/three-members.js'
 import { topicSteps } from './rows/topic-rows.js'
 import { outcomeText, renderTable } from './table.js'
-import { keepProcessorsBusy, UndisturbedMeasurements } from './undisturbed-measurements.js'
+import { keepCpusBusy, UndisturbedMeasurements } from './undisturbed-measurements.js'
 
 export interface BenchOptions {
-  /** The last is what the others are compared with. */
+  /** The last subject is the baseline. */
   readonly subjects: readonly BenchSubject[]
   readonly time: RunTime
   readonly rounds: number
-  /** Size of the data set; 0: none. */
+  /** The size of the data set, or 0 for none. */
   readonly keys: number
-  /** Only rows that contain one of these texts, with `|` between them. The section's name and a colon are part of a row's. */
+  /** Selects rows whose `section: name` contains one of these `|`-separated strings. */
   readonly rows: string
-  /** How many puts a member missed that comes back to the other two. */
+  /** The number of puts that a member misses in the catch-up benchmark. */
   readonly missedPuts: number
-  /** How often the leader of three members is killed, in each round. */
+  /** The number of leader kills per round. */
   readonly leaderKills: number
-  /** Over how many processes the load is spread. */
+  /** The number of load generator processes. */
   readonly processes: number
-  /** How long the bench may wait until the host takes no processor time, and measure rows again, in all. */
+  /** The total time allowed for waiting out CPU steal and repeating rows. */
   readonly retryBudgetMs: number
-  /** What a person wants to see while it runs. */
-  readonly tell: (line: string) => void
+  /** Reports progress. */
+  readonly log: (line: string) => void
 }
 
 export interface BenchReport {
   readonly markdown: string
-  /** Why rows have no figure that should have one. */
+  /** The errors of rows that failed. */
   readonly failures: readonly string[]
 }
 
 const startRows: readonly BenchRow[] = [
   { name: 'start to ready, empty', unit: 'ms' },
-  { name: 'processor time of a start', unit: 'ms' },
+  { name: 'startup CPU time', unit: 'ms' },
 ]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
@@ -54,9 +54,9 @@ const clusterSection = 'three members'
 const topicSection = 'topics'
 
 /**
- * Drives every server in turn, round after round: row by row where each row has servers of its own, so that
- * what a noisy machine does meanwhile meets all. A row that fails does not end the run.
- * @throws Error when no row is chosen
+ * Runs all rounds. Where each row has its own servers, the subjects alternate row by row, so that
+ * machine noise affects them equally. A failed row does not stop the run.
+ * @throws Error if no row is selected
  */
 export async function runBench(options: BenchOptions): Promise<BenchReport> {
   const bench = new Bench(options)
@@ -67,7 +67,7 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
     await bench.data()
     await bench.cluster()
     await bench.topics()
-    options.tell(`round ${round} of ${options.rounds} done`)
+    options.log(`round ${round} of ${options.rounds} done`)
   }
   return bench.report()
 }
@@ -82,14 +82,14 @@ class Bench {
   constructor(options: BenchOptions) {
     this.#options = options
     this.#undisturbed = new UndisturbedMeasurements(options.retryBudgetMs, {
-      keepProcessorsBusy,
-      tell: options.tell,
+      keepCpusBusy,
+      log: options.log,
     })
-    this.#generator = new LoadGenerator(options.processes, options.tell)
+    this.#generator = new LoadGenerator(options.processes, options.log)
     for (const { name } of options.subjects) this.#outcomes.set(name, new Map())
   }
 
-  /** Each row starts from an empty server, so that no row pays for another's data. */
+  /** Each row starts with an empty server, so that it is unaffected by other rows' data. */
   async calls(): Promise<void> {
     if (startRows.some((row) => this.#chosen(callSection, row))) {
       await this.#inTurn(startRows, (subject) => startOnce(subject))
@@ -99,7 +99,7 @@ class Bench {
     }
   }
 
-  /** Each row starts servers of its own, with TLS or users. */
+  /** Each row starts its own servers, with TLS or authentication. */
   async access(): Promise<void> {
     for (const step of this.#select(accessSection, accessSteps)) {
       await this.#inTurn(step.rows, (subject) =>
@@ -108,12 +108,12 @@ class Bench {
     }
   }
 
-  /** All rows of one server on the same data, then those of the next. */
+  /** Runs all rows on one server's data set before moving to the next server. */
   async data(): Promise<void> {
     for (const subject of this.#options.subjects) await this.#dataOf(subject)
   }
 
-  /** Each row starts from three new members. */
+  /** Each row starts with three fresh members. */
   async cluster(): Promise<void> {
     for (const step of this.#select(clusterSection, clusterSteps(this.#options))) {
       await this.#inTurn(step.rows, (subject) => this.#onThreeMembers(subject, step))
@@ -184,7 +184,7 @@ class Bench {
         if (halfway.length > 0) await data.load(Math.floor(keys / 2))
         await this.#measureAll(subject, halfway, data)
         await data.load(keys)
-        this.#options.tell(`${subject.name}: ${keys} keys loaded`)
+        this.#options.log(`${subject.name}: ${keys} keys loaded`)
         await this.#measureAll(subject, whole, data)
       } finally {
         await data.close()
@@ -226,7 +226,7 @@ class Bench {
     }
   }
 
-  /** Notes what `measure` answers for each row, or for each that it failed. */
+  /** Records the outcome of `measure`, or its failure, for each row. */
   #attempt(
     subject: BenchSubject,
     rows: readonly BenchRow[],
@@ -252,7 +252,7 @@ class Bench {
       const failure = `failed: ${error instanceof Error ? error.message : String(error)}`
       const [omitted = failure] = failure.split('\n', 1)
       this.#failures.push(`${subject.name}: ${failure}`)
-      this.#options.tell(`${subject.name}: ${failure}`)
+      this.#options.log(`${subject.name}: ${failure}`)
       for (const row of rows) this.#note(subject, row, { omitted })
     }
   }
@@ -260,7 +260,7 @@ class Bench {
   #note(subject: BenchSubject, row: BenchRow, outcome: Outcome): void {
     const all = this.#outcomes.get(subject.name)
     all?.set(row.name, [...(all.get(row.name) ?? []), outcome])
-    this.#options.tell(`${subject.name}: ${row.name}: ${outcomeText(outcome, row.unit)}`)
+    this.#options.log(`${subject.name}: ${row.name}: ${outcomeText(outcome, row.unit)}`)
   }
 }
 
@@ -273,7 +273,7 @@ async function startOnce(subject: BenchSubject): Promise<readonly Outcome[]> {
   const started = performance.now()
   const server = await subject.start(folder.path)
   const figure = performance.now() - started
-  const usedMs = await processorTimeMs(server.pid)
+  const usedMs = await cpuTimeMs(server.pid)
   await server.stop()
   return [{ figure }, { figure: usedMs }]
 }

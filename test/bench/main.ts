@@ -5,25 +5,25 @@ import { etcdSubject, etcdVersion, member, memberColumn } from './bench-subjects
 
 const usage = `Usage: npm run bench -- [options]
 
-  --rounds N          rounds over all servers; medians are printed (default 3)
-  --seconds N         measured seconds of each row in each round (default 5)
+  --rounds N          number of rounds; medians are reported (default 3)
+  --seconds N         measurement time per row and round (default 5)
   --warm-up N         seconds of load before each measurement (default 1)
-  --keys N            keys of 256 bytes in the data set (default 1000000; 0: none)
-  --rows TEXT         only rows that contain TEXT, or one of several with | between them; "empty server",
-                      "TLS and users", "data set", "three members" and "topics" choose a section
-  --missed N          puts that a member missed which comes back to the other two (default 100000)
-  --kills N           how often the leader of three is killed in each round (default 3)
-  --column L: FLAGS   a column L for our member started with FLAGS; may be repeated
+  --keys N            number of 256-byte values in the data set; 0 skips it (default 1000000)
+  --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "empty server",
+                      "TLS and users", "data set", "three members" and "topics" select a section
+  --missed N          puts that a member misses in the catch-up benchmark (default 100000)
+  --kills N           leader kills per round (default 3)
+  --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable
                       (default "metastore (level): --engine level")
-  --memory            a column for the memory engine too
-  --no-etcd           no column for the etcd on the PATH
-  --patience N        minutes that waiting for moments in which the host of a virtual machine takes
-                      little of its processors, and measuring rows again, may take in all (default 0)
-  --processes N       processes that drive the load of rows without h2load (default 2)
+  --memory            add a column for the memory engine
+  --no-etcd           omit the column for the etcd on the PATH
+  --patience N        total minutes to spend waiting out CPU steal on a virtual machine and
+                      repeating affected rows (default 0)
+  --processes N       load generator processes for rows that do not use h2load (default 2)
 
-The table goes to the standard output, progress to the standard error. Data lives in the system's
-folder for temporary files; a million keys take about 3 GB of it. It is removed at the end, also
-on Ctrl-C. The exit code is 1 when a row failed.
+Results go to stdout and progress to stderr. Data is stored in the system's temporary directory
+(about 3 GB per million keys) and deleted on exit, including Ctrl-C. The exit code is 1 if any
+row fails.
 `
 
 const { values } = parseArgs({
@@ -49,7 +49,7 @@ if (values.help) process.stdout.write(usage)
 else await bench()
 
 async function bench(): Promise<void> {
-  // Whoever exits takes the servers and their folders along; whom a signal kills does not.
+  // Exit normally on a signal, so that the exit handlers stop the servers and delete their data.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => process.exit(128 + constants.signals[signal]))
   }
@@ -70,7 +70,7 @@ async function bench(): Promise<void> {
     leaderKills: wholeNumber('kills', 1),
     processes: wholeNumber('processes', 1),
     retryBudgetMs: wholeNumber('patience', 0) * 60_000,
-    tell: (line) => process.stderr.write(`${line}\n`),
+    log: (line) => process.stderr.write(`${line}\n`),
   }
   process.stdout.write(conditions(options))
   const { markdown, failures } = await runBench(options)
@@ -84,7 +84,7 @@ function wholeNumber(
 ): number {
   const number = Number(values[option])
   if (!Number.isSafeInteger(number) || number < least) {
-    throw new Error(`--${option} takes a whole number from ${least}`)
+    throw new Error(`--${option} must be an integer of at least ${least}`)
   }
   return number
 }
@@ -96,8 +96,8 @@ function conditions({ time, rounds, subjects, processes }: BenchOptions): string
   return [
     `Machine: ${cores.length} cores (${model}), ${memory}; Node ${process.version}.`,
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
-    `Each figure: median of ${rounds} rounds of ${time.measureSeconds} s after ${time.warmUpSeconds} s of warm-up, servers in turn; spread in brackets; then the 50th / 99th percentile of latency, in ms. Ratios: of the figures; of the 99th percentiles.`,
-    `Load: h2load for calls on one key that are always the same, else ${processes} processes of our own.`,
+    `Results: median of ${rounds} rounds of ${time.measureSeconds} s after a ${time.warmUpSeconds} s warm-up, alternating servers; range in parentheses; then p50 / p99 latency in ms. Ratios: result; p99 latency.`,
+    `Load: h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
     '',
     '',
   ].join('\n')

@@ -1,21 +1,21 @@
 import { Latencies, type LatencySummary } from './load/latencies.js'
 
 export interface Measurement {
-  /** In the unit of its row. */
+  /** The result, in the row's unit. */
   readonly figure: number
   readonly latency?: LatencySummary
-  /** Of the processor time meanwhile, what the machine's host gave to others: 0 to 1; NaN: nobody knows. */
+  /** The fraction of CPU time stolen by the hypervisor during the measurement. NaN if unknown. */
   readonly stolenPart?: number
 }
 
-/** Why a row has no figure. */
+/** The reason a row has no result. */
 export interface Omission {
   readonly omitted: string
 }
 
 export type Outcome = Measurement | Omission
 
-/** One line of the table. */
+/** One row of the results table. */
 export interface BenchRow {
   readonly name: string
   readonly unit: string
@@ -26,14 +26,14 @@ export interface RunTime {
   readonly measureSeconds: number
 }
 
-/** What is done against one server to fill some rows. */
+/** A measurement against one server that fills one or more rows. */
 export interface Step<Subject> {
   readonly rows: readonly BenchRow[]
-  /** One outcome for each row, in the same order. */
+  /** Returns one outcome per row, in order. */
   measure(subject: Subject, time: RunTime): Promise<readonly Outcome[]>
 }
 
-/** NaN: of none. */
+/** Returns NaN for an empty list. */
 export function median(figures: readonly number[]): number {
   const sorted = [...figures].sort((left, right) => left - right)
   const middle = sorted.length / 2
@@ -48,7 +48,9 @@ export async function durationMs(work: () => Promise<unknown>): Promise<number> 
   return performance.now() - startedMs
 }
 
-/** Runs `work` again and again for the time of a row, once at least. The figure is its median duration (ms). */
+/**
+ * Repeats `work` for the measurement time, at least once. The result is its median duration in ms.
+ */
 export async function repeated(work: () => Promise<unknown>, time: RunTime): Promise<Measurement> {
   const measureFromMs = performance.now() + time.warmUpSeconds * 1000
   while (performance.now() < measureFromMs) await work()

@@ -1,24 +1,30 @@
 import { readFileSync } from 'node:fs'
 
-/** Of the first line: user, nice, system, idle, iowait, irq, softirq, steal. */
+/** The fields of the first line: user, nice, system, idle, iowait, irq, softirq, steal. */
 const kinds = 8
 const stolenKind = 7
 
-/** From here on the host takes so much that figures say little; below, every machine has its noise. */
+/** Above this fraction, CPU steal makes results unreliable. Below it, steal is ordinary noise. */
 export const muchStolenPart = 0.05
 
-/** Processor time that the host of a virtual machine gave to others while this one wanted it. */
+/**
+ * Measures CPU steal: time during which the hypervisor ran other guests while this one was
+ * runnable.
+ */
 export class StolenTime {
   readonly #read: () => string
   #before: readonly number[]
 
-  /** `read` answers what Linux has in /proc/stat, or throws. */
+  /** `read` returns the contents of /proc/stat, or throws. */
   constructor(read: () => string = () => readFileSync('/proc/stat', 'latin1')) {
     this.#read = read
     this.#before = this.#times()
   }
 
-  /** The part of all processor time since it was made, or asked last: 0 to 1. NaN: the system does not tell. */
+  /**
+   * Returns the fraction of CPU time stolen since construction or the last call. NaN if the system
+   * does not report it.
+   */
   part(): number {
     const now = this.#times()
     const spent = now.map((time, kind) => time - (this.#before[kind] ?? Number.NaN))

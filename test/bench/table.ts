@@ -1,7 +1,7 @@
 import { type BenchRow, type Measurement, median, type Outcome } from './measurement.js'
 import { muchStolenPart } from './stolen-time.js'
 
-/** All outcomes of one server: one a round for each row. */
+/** The outcomes of one server: one per round for each row. */
 export interface Column {
   readonly name: string
   readonly outcomes: ReadonlyMap<string, readonly Outcome[]>
@@ -15,10 +15,9 @@ interface Cell {
 }
 
 /**
- * A Markdown table. A cell has the median of a figure and, of several, its spread, then the medians of the 50th
- * and the 99th percentile of the latencies in milliseconds, and of the processor time that was stolen, if it was much. Each column but the last is compared with
- * the last: figure by figure, then 99th percentile by 99th percentile. Below the table stands why
- * figures are missing.
+ * Renders a Markdown table. Each cell shows the median result, its range across rounds, the median
+ * p50 and p99 latency in ms, and CPU steal if significant. Ratio columns compare each subject's
+ * result and p99 with those of the last subject. Notes below the table explain missing results.
  */
 export function renderTable(rows: readonly BenchRow[], columns: readonly Column[]): string {
   const last = columns.at(-1)
@@ -42,7 +41,7 @@ export function renderTable(rows: readonly BenchRow[], columns: readonly Column[
   return [table, '', ...omissions(rows, columns), ''].join('\n')
 }
 
-/** One outcome on one line, for those who watch. */
+/** Formats one outcome as a progress line. */
 export function outcomeText(outcome: Outcome, unit: string): string {
   if ('omitted' in outcome) return outcome.omitted
   const { figure, latency } = outcome
@@ -95,7 +94,7 @@ function omissions(rows: readonly BenchRow[], columns: readonly Column[]): strin
   )
 }
 
-/** Three digits or more. */
+/** Formats with at least three digits. */
 function format(figure: number): string {
   const digits = figure >= 100 ? 0 : figure >= 10 ? 1 : 2
   return figure.toLocaleString('en-US', {

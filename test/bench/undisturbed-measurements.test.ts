@@ -2,7 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { StolenTime } from './stolen-time.js'
 import { UndisturbedMeasurements } from './undisturbed-measurements.js'
 
-/** A host that takes the listed percentages, one after another, of whoever wants its processors; then nothing. */
+/**
+ * A hypervisor that steals the listed percentages of CPU time in sequence, and nothing afterwards.
+ */
 class Host {
   nowMs = 0
   readonly told: string[] = []
@@ -23,16 +25,16 @@ class Host {
 
   undisturbed(budgetMs: number): UndisturbedMeasurements {
     return new UndisturbedMeasurements(budgetMs, {
-      keepProcessorsBusy: async () => this.pass(500),
+      keepCpusBusy: async () => this.pass(500),
       stolenTime: new StolenTime(() => `cpu ${this.#spent} 0 0 0 0 0 0 ${this.#stolen}`),
       nowMs: () => this.nowMs,
       betweenLooksMs: 0,
-      tell: (line) => this.told.push(line),
+      log: (line) => this.told.push(line),
     })
   }
 }
 
-/** Each takes ten seconds, and is numbered. */
+/** Returns a measurement that takes ten seconds and returns its run number. */
 function rowOn(host: Host): () => Promise<number> {
   let measured = 0
   return async () => {
@@ -42,7 +44,7 @@ function rowOn(host: Host): () => Promise<number> {
 }
 
 describe('measurements on a virtual machine', () => {
-  test('are waited for', async () => {
+  test('wait until CPU steal subsides', async () => {
     const host = new Host([60, 30])
     expect(await host.undisturbed(60_000).measure(rowOn(host))).toEqual({
       result: 1,
@@ -51,13 +53,13 @@ describe('measurements on a virtual machine', () => {
     expect(host.nowMs).toBe(3 * 500 + 10_000)
   })
 
-  test('a row whose processors were stolen is measured again', async () => {
+  test('a row affected by CPU steal is measured again', async () => {
     const host = new Host([0, 40])
     expect(await host.undisturbed(60_000).measure(rowOn(host))).toMatchObject({ result: 2 })
     expect(host.told).toEqual(['40 % stolen: measured again'])
   })
 
-  test('of several disturbed rows the least disturbed one counts, and there are four at most', async () => {
+  test('a row is measured at most four times, and the least disturbed run is used', async () => {
     const host = new Host([0, 40, 0, 20, 0, 30, 0, 50, 0, 1])
     const { result, stolenPart } = await host.undisturbed(600_000).measure(rowOn(host))
     expect(result).toBe(2)
@@ -65,7 +67,7 @@ describe('measurements on a virtual machine', () => {
     expect(host.told).toHaveLength(3)
   })
 
-  test('all rows share one budget of time', async () => {
+  test('all rows share one time budget', async () => {
     const host = new Host(Array(100).fill(50))
     const moments = host.undisturbed(15_000)
     expect((await moments.measure(rowOn(host))).stolenPart).toBeCloseTo(0.5)
@@ -74,7 +76,7 @@ describe('measurements on a virtual machine', () => {
     expect(host.nowMs - fromMs).toBe(10_000)
   })
 
-  test('without a budget nothing is waited for or repeated', async () => {
+  test('without a budget, there is no waiting or repetition', async () => {
     const host = new Host([90])
     expect(await host.undisturbed(0).measure(rowOn(host))).toMatchObject({ result: 1 })
     expect(host.nowMs).toBe(10_000)

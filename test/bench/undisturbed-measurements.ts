@@ -7,17 +7,17 @@ const mostRepetitions = 3
 const betweenLooksMs = 2_000
 
 export interface UndisturbedMeasurementsParts {
-  /** Wants all processors for a moment: the host takes nothing from whoever wants nothing. */
-  readonly keepProcessorsBusy: () => Promise<void>
+  /** Briefly loads all CPUs, because steal is only visible while the guest is busy. */
+  readonly keepCpusBusy: () => Promise<void>
   readonly stolenTime?: StolenTime
   readonly nowMs?: () => number
   readonly betweenLooksMs?: number
-  readonly tell: (line: string) => void
+  readonly log: (line: string) => void
 }
 
 /**
- * Measures while the host of a virtual machine leaves it its processors, within a budget of time. What is
- * measured again is chosen by what was stolen alone, never by the figure.
+ * Schedules measurements for periods of low CPU steal, within a time budget. Repetition depends
+ * only on steal, never on the result.
  */
 export class UndisturbedMeasurements {
   readonly #parts: UndisturbedMeasurementsParts
@@ -25,7 +25,7 @@ export class UndisturbedMeasurements {
   readonly #nowMs: () => number
   #budgetMs: number
 
-  /** `budgetMs`: what waiting and measuring again may take in all; 0: neither is done. */
+  /** `budgetMs` is the total time allowed for waiting and repetition. 0 disables both. */
   constructor(budgetMs: number, parts: UndisturbedMeasurementsParts) {
     this.#budgetMs = budgetMs
     this.#parts = parts
@@ -33,7 +33,10 @@ export class UndisturbedMeasurements {
     this.#nowMs = parts.nowMs ?? (() => performance.now())
   }
 
-  /** Answers what `measure` did in the calmest of the moments tried, and the part that was stolen then. */
+  /**
+   * Returns the result of the least disturbed attempt, and the fraction of CPU time stolen during
+   * it.
+   */
   async measure<Result>(
     measure: () => Promise<Result>,
   ): Promise<{ readonly result: Result; readonly stolenPart: number }> {
@@ -41,7 +44,7 @@ export class UndisturbedMeasurements {
     let best = await this.#once(measure)
     for (let repeated = 0; repeated < mostRepetitions; repeated++) {
       if (!(best.stolenPart >= muchStolenPart) || this.#budgetMs <= 0) break
-      this.#parts.tell(`${Math.round(best.stolenPart * 100)} % stolen: measured again`)
+      this.#parts.log(`${Math.round(best.stolenPart * 100)} % stolen: measured again`)
       const next = await this.#spend(async () => {
         await this.#calm()
         return this.#once(measure)
@@ -61,7 +64,7 @@ export class UndisturbedMeasurements {
     const giveUpAtMs = this.#nowMs() + this.#budgetMs
     while (this.#nowMs() < giveUpAtMs) {
       this.#stolenTime.part()
-      await this.#parts.keepProcessorsBusy()
+      await this.#parts.keepCpusBusy()
       if (!(this.#stolenTime.part() >= muchStolenPart)) return
       await pause(this.#parts.betweenLooksMs ?? betweenLooksMs)
     }
@@ -79,8 +82,8 @@ export class UndisturbedMeasurements {
 
 const program = 'const end = performance.now() + 500; while (performance.now() < end);'
 
-/** Keeps every processor busy for half a second. */
-export async function keepProcessorsBusy(): Promise<void> {
+/** Keeps every CPU busy for half a second. */
+export async function keepCpusBusy(): Promise<void> {
   await Promise.all(
     cpus().map(
       () =>

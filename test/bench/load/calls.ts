@@ -4,23 +4,23 @@ import { distinctKey, putMessage } from './messages.js'
 const putPath = '/etcdserverpb.KV/Put'
 const rangePath = '/etcdserverpb.KV/Range'
 const leaseGrantPath = '/etcdserverpb.Lease/LeaseGrant'
-/** A prime: its multiples visit every key once before any comes again, unless it divides `keys`. */
+/** A prime, so its multiples visit every key before repeating, unless it divides `keys`. */
 const stride = 7_368_787
 
-/** Which unary calls to make, as data, so that another process can make them. */
+/** A serializable description of unary requests, for a worker process to send. */
 export type Calls =
   /** Puts of the keys `first`, `first + 1` and so on. */
   | { readonly kind: 'ascending puts'; readonly first: number }
-  /** Puts all over the keys from 0 to `keys`, none twice before all had their turn. */
+  /** Puts spread over the keys from 0 to `keys`, visiting each before repeating. */
   | { readonly kind: 'scattered puts'; readonly keys: number }
-  /** Ranges over `size` of `keys` keys, each starting somewhere else; only their count, by wish. */
+  /** Ranges of `size` out of `keys` keys at varying offsets, optionally count-only. */
   | {
       readonly kind: 'ranges'
       readonly keys: number
       readonly size: number
       readonly countOnly: boolean
     }
-  /** Leases with the ids 1, 2 and so on. */
+  /** Grants of leases with IDs 1, 2 and so on. */
   | { readonly kind: 'lease grants' }
 
 export function pathOf(calls: Calls): string {
@@ -28,7 +28,7 @@ export function pathOf(calls: Calls): string {
   return calls.kind === 'lease grants' ? leaseGrantPath : putPath
 }
 
-/** The message of call number `index`, counted from 0. */
+/** Returns the request at the zero-based `index`. */
 export function messageAt(calls: Calls, index: number): Buffer {
   switch (calls.kind) {
     case 'ascending puts':

@@ -8,7 +8,7 @@ export interface LoopOptions extends Shape, Duration, Part {
   readonly calls: Calls
 }
 
-/** Keeps a fixed number of unary calls under way: each answer starts the next call. */
+/** Keeps a fixed number of unary requests in flight: each response triggers the next request. */
 export async function closedLoop(options: LoopOptions): Promise<LoadResult> {
   const meter = new Meter(options)
   const connections: FrameConnection[] = []

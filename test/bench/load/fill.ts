@@ -6,13 +6,13 @@ import { Latencies } from './latencies.js'
 export interface FillOptions extends Shape, Part {
   readonly port: number
   readonly calls: Calls
-  /** All parts together. */
+  /** The total across all workers. */
   readonly count: number
 }
 
 /**
- * Makes `count` calls, and again those that fail: a server may turn a fast writer away for a moment.
- * @throws Error when more calls have failed than there are to make
+ * Sends `count` requests and retries failures, because a server may briefly reject a fast writer.
+ * @throws Error if more than `count` requests fail
  */
 export async function fill(options: FillOptions): Promise<LoadResult> {
   const work = new Work(options)
@@ -32,7 +32,7 @@ export async function fill(options: FillOptions): Promise<LoadResult> {
   return { calls, failed: work.failed, elapsedMs: performance.now() - from, latencies: recorded }
 }
 
-/** Which calls are still to be made. */
+/** Tracks the remaining requests. */
 class Work {
   readonly latencies = new Latencies()
   readonly done: Promise<void>
@@ -52,7 +52,7 @@ class Work {
     if (this.#share <= 0) this.#settle()
   }
 
-  /** The index of the next call; undefined: there is none left. */
+  /** Returns the index of the next request, or undefined if none remain. */
   take(): number | undefined {
     const again = this.#again.pop()
     if (again !== undefined) return again
@@ -67,7 +67,7 @@ class Work {
       this.#again.push(index)
     }
     if (this.latencies.count >= this.#share) this.#settle()
-    if (this.failed > this.#options.count) this.#settle(new Error(`${this.failed} calls failed`))
+    if (this.failed > this.#options.count) this.#settle(new Error(`${this.failed} requests failed`))
   }
 }
 
@@ -76,12 +76,12 @@ async function openConnection(
   work: Work,
 ): Promise<{ connection: FrameConnection; start(): void }> {
   const path = pathOf(options.calls)
-  const underWay = new Map<number, { index: number; startedAt: number }>()
+  const inFlight = new Map<number, { index: number; startedAt: number }>()
   const connection = await FrameConnection.open(options.port, {
     ended: (streamId, answered) => {
-      const call = underWay.get(streamId)
+      const call = inFlight.get(streamId)
       if (call === undefined) return
-      underWay.delete(streamId)
+      inFlight.delete(streamId)
       work.ended(call.index, performance.now() - call.startedAt, answered)
       next()
     },
@@ -90,7 +90,7 @@ async function openConnection(
     const index = work.take()
     if (index === undefined) return
     const streamId = connection.call(path, messageAt(options.calls, index), true)
-    underWay.set(streamId, { index, startedAt: performance.now() })
+    inFlight.set(streamId, { index, startedAt: performance.now() })
   }
   return {
     connection,

@@ -12,24 +12,27 @@ const largeWindowBytes = 0x7fff_0000
 const windowStepBytes = 2 ** 28
 
 export interface FrameListener {
-  /** A stream ended. `answered`: a message came before its trailers, so the call succeeded. */
+  /**
+   * Called when a stream closes. `answered` is true if a message preceded the trailers, which means
+   * success.
+   */
   ended(streamId: number, answered: boolean): void
-  /** Bytes of a stream's messages, each with gRPC's five bytes in front. */
+  /** Receives a stream's raw data, including the 5-byte gRPC message prefixes. */
   data?(streamId: number, bytes: Buffer): void
 }
 
-/** How a server lets calls in. */
+/** Transport security and credentials for requests. */
 export interface CallAccess {
-  /** The server speaks TLS; its certificate is not checked. */
+  /** Whether to use TLS. The server certificate is not verified. */
   readonly tls?: boolean
-  /** What a user got for a password. */
+  /** An auth token. */
   readonly token?: string
 }
 
 /**
- * An HTTP/2 connection for load: prepared header bytes out, frames counted as they come in. It sends
- * no more than the server's connection window allows and keeps the server's own window open.
- * A connection that the server ends throws where nobody catches it: the process that makes load dies.
+ * A minimal HTTP/2 client for load generation, which sends precomputed headers and counts incoming
+ * frames. It respects the server's connection window and keeps its own receive window open. If the
+ * server closes the connection, an uncaught exception terminates the worker process.
  */
 export class FrameConnection {
   readonly #socket: Socket
@@ -85,7 +88,7 @@ export class FrameConnection {
     return connection
   }
 
-  /** Starts a call with one message; `end`: there will be no other. Answers the stream's id. */
+  /** Starts a call with one message, half-closing it if `end` is set. Returns the stream ID. */
   call(path: string, message: Buffer, end: boolean): number {
     const streamId = this.#nextStream
     this.#nextStream += 2
@@ -94,7 +97,7 @@ export class FrameConnection {
     return streamId
   }
 
-  /** One more message on a stream. */
+  /** Sends another message on a stream. */
   send(streamId: number, message: Buffer, end: boolean): void {
     const body = Buffer.allocUnsafe(5 + message.length)
     body[0] = 0
@@ -179,7 +182,7 @@ export class FrameConnection {
         if (streamId === 0) this.#grow(payload.readUInt32BE(0))
         break
       case frame.goAway:
-        throw new Error(`the server said goaway: ${payload.subarray(8).toString()}`)
+        throw new Error(`the server sent GOAWAY: ${payload.subarray(8).toString()}`)
     }
   }
 
@@ -194,7 +197,7 @@ export class FrameConnection {
     this.#sendWindow += bytes
     const waiting = this.#waiting
     this.#waiting = []
-    // Messages here are below half a window, so a positive one has room for the next.
+    // Messages are smaller than half a window, so the next one always fits.
     while (waiting.length > 0 && this.#sendWindow > initialWindowBytes / 2) waiting.shift()?.()
     this.#waiting = waiting
   }
@@ -240,7 +243,7 @@ function headerBlock(path: string, authority: string, token: string | undefined)
   ])
 }
 
-/** Of fewer than 127 bytes. */
+/** `text` must be shorter than 127 bytes. */
 function literal(text: string): Buffer {
   return Buffer.concat([Buffer.from([text.length]), Buffer.from(text)])
 }

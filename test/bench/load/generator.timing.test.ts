@@ -9,13 +9,13 @@ import { durationOf, openLoopOf } from './jobs.js'
 const time = { warmUpSeconds: 0.1, measureSeconds: 0.2 }
 const stallMs = 400
 
-test('a steady load goes on while the server stalls, so that every call tells of it', async () => {
+test('an open loop keeps sending while the server stalls, so the stall shows in every latency', async () => {
   await using folder = await temporaryFolder('stall')
   await using server = await startMember({ engine: 'memory', dataDirectory: `${folder.path}/data` })
   const port = Number(server.endpoint.split(':').at(-1))
   const calls: Calls = { kind: 'scattered puts', keys: 100 }
   const generator = new LoadGenerator(2, () => {})
-  const { load } = await generator.beside(
+  const { load } = await generator.during(
     port,
     openLoopOf(calls, 500, durationOf(time)),
     async () => {

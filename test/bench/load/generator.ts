@@ -7,20 +7,23 @@ import { LoadProcess, type ProcessResult } from './worker-process.js'
 const busyLimit = 0.9
 
 /**
- * Drives a server from processes of its own. Where they were busy nearly all of the time, what was
- * measured is them and not the server, so that is told to `warn`.
+ * Generates load from worker processes. Calls `warn` if a worker was saturated, because the result
+ * then measures the generator rather than the server.
  */
 export class LoadGenerator {
   readonly #processes: number
   readonly #warn: (text: string) => void
 
-  /** `processes`: over how many closed loops and fills are spread, where they have the connections. */
+  /** Closed loops and fills are spread over `processes` workers, given enough connections. */
   constructor(processes: number, warn: (text: string) => void) {
     this.#processes = processes
     this.#warn = warn
   }
 
-  /** Runs a job to its end; a rate of calls a second, with latencies. @throws Error when calls failed */
+  /**
+   * Runs a job to completion and returns its throughput and latencies.
+   * @throws Error if requests failed
+   */
   async measure(port: number, job: LoadJob): Promise<Measurement> {
     const running: LoadProcess[] = []
     try {
@@ -31,8 +34,11 @@ export class LoadGenerator {
     }
   }
 
-  /** Runs an open loop, and when that is warm `work`, and ends it then. @throws Error when calls failed */
-  async beside<Result>(
+  /**
+   * Runs `work` under an open-loop load, starting after the warm-up.
+   * @throws Error if requests failed
+   */
+  async during<Result>(
     port: number,
     job: LoadJob & { readonly kind: 'open loop' },
     work: () => Promise<Result>,
@@ -68,7 +74,7 @@ export class LoadGenerator {
       failed += result.failed
     }
     if (failed > 0 && job.kind !== 'fill') {
-      throw new Error(`${failed} calls failed beside ${latencies.count} that did not`)
+      throw new Error(`${failed} requests failed and ${latencies.count} succeeded`)
     }
     const busyShare = Math.max(...results.map((result) => result.busyShare))
     if (busyShare > busyLimit) {
@@ -80,5 +86,5 @@ export class LoadGenerator {
 
 async function endedEarly(running: LoadProcess): Promise<never> {
   await running.result
-  throw new Error('the load ended before it was told to')
+  throw new Error('the load generator stopped early')
 }

@@ -9,7 +9,7 @@ import { type CallAccess, FrameConnection } from './frame-connection.js'
 import { Latencies } from './latencies.js'
 
 const run = promisify(execFile)
-/** The log of many calls would keep the disk busy that the servers sync to. */
+/** Keeps the request log off the disk that the servers sync to. */
 const memoryFolder = '/dev/shm'
 const grpcHeaderBytes = 5
 const tab = 0x09
@@ -25,8 +25,9 @@ export interface H2loadOptions extends RunTime, CallAccess {
 }
 
 /**
- * Calls a second that h2load measured, with latencies. @throws Error when calls failed on the HTTP
- * level, or so many on that of gRPC that the answers are too short altogether
+ * Measures throughput and latencies with h2load.
+ * @throws Error on HTTP failures, or if the total response size is too small, which indicates gRPC
+ * failures
  */
 export async function h2load(options: H2loadOptions): Promise<Measurement> {
   const length = Buffer.alloc(grpcHeaderBytes)
@@ -36,10 +37,10 @@ export async function h2load(options: H2loadOptions): Promise<Measurement> {
     ...['-H', 'content-type: application/grpc', '-H', 'te: trailers'],
     ...(options.token === undefined ? [] : ['-H', `token: ${options.token}`]),
   ]
-  return drive(options, body, flags, await oneAnswerBytes(options))
+  return drive(options, body, flags, await oneResponseBytes(options))
 }
 
-/** The same for a message in JSON, over HTTP/1.1. There the status of HTTP tells whether a call failed. */
+/** Like {@link h2load}, for JSON over HTTP/1.1, where the HTTP status indicates failure. */
 export function h2loadJson(options: H2loadOptions): Promise<Measurement> {
   return drive(options, options.message, ['--h1'], 0)
 }
@@ -48,7 +49,7 @@ async function drive(
   options: H2loadOptions,
   body: Buffer,
   flags: readonly string[],
-  answerBytes: number,
+  responseBytes: number,
 ): Promise<Measurement> {
   await using folder = await temporaryFolder(
     'bench',
@@ -63,11 +64,14 @@ async function drive(
     ...['-d', bodyFile, ...flags, `--log-file=${log}`],
     `${options.tls ? 'https' : 'http'}://127.0.0.1:${options.port}${options.path}`,
   ])
-  const figure = readReport(stdout, answerBytes)
+  const figure = readReport(stdout, responseBytes)
   return { figure, latency: (await readLog(createReadStream(log))).summary() }
 }
 
-/** The third column of h2load's log: microseconds of each call after the warm-up. */
+/**
+ * Reads the third column of h2load's log: the latency in microseconds of each request after the
+ * warm-up.
+ */
 export async function readLog(log: AsyncIterable<Buffer>): Promise<Latencies> {
   const latencies = new Latencies()
   let column = 0
@@ -85,21 +89,26 @@ export async function readLog(log: AsyncIterable<Buffer>): Promise<Latencies> {
   return latencies
 }
 
-function readReport(report: string, answerBytes: number): number {
+function readReport(report: string, responseBytes: number): number {
   const rate = /finished in [^,]+, ([\d.]+) req\/s/.exec(report)?.[1]
   const bad = /(\d+) failed, (\d+) errored, (\d+) timeout/.exec(report)
   const done = /(\d+) done/.exec(report)?.[1]
   const data = /\((\d+)\) data/.exec(report)?.[1]
-  if (rate === undefined || bad === null) throw new Error(`h2load printed no figures:\n${report}`)
+  if (rate === undefined || bad === null) throw new Error(`h2load printed no results:\n${report}`)
   const [, failed, errored, timedOut] = bad.map(Number)
   if (failed || errored || timedOut) throw new Error(`h2load had failures:\n${report}`)
-  // A call that gRPC calls failed has trailers only.
-  if (Number(data) < Number(done) * answerBytes) throw new Error(`calls failed:\n${report}`)
+  // A failed gRPC request has a trailers-only response.
+  if (Number(data) < Number(done) * responseBytes) throw new Error(`requests failed:\n${report}`)
   return Number(rate)
 }
 
-/** Makes the call once, and answers how long its message is. */
-async function oneAnswerBytes({ port, path, message, ...access }: H2loadOptions): Promise<number> {
+/** Sends the request once and returns the response size. */
+async function oneResponseBytes({
+  port,
+  path,
+  message,
+  ...access
+}: H2loadOptions): Promise<number> {
   let bytes = 0
   let settle: (answered: boolean) => void = () => {}
   const ended = new Promise<boolean>((resolve) => {

@@ -1,7 +1,7 @@
 import type { Calls } from './calls.js'
 import type { RecordedLatencies } from './latencies.js'
 
-/** How long a row is driven, and how much of that is not counted. */
+/** The warm-up and measurement times of a row. */
 export interface Duration {
   readonly warmUpMs: number
   readonly measureMs: number
@@ -9,34 +9,34 @@ export interface Duration {
 
 export interface Shape {
   readonly connections: number
-  /** Calls under way on each connection. */
+  /** The number of in-flight requests per connection. */
   readonly streams: number
 }
 
-/** What one process of the load generator is told to do, as data. */
+/** A serializable job for one worker process. */
 export type LoadJob =
-  /** Keeps a number of calls under way: each answer starts the next one. */
+  /** Keeps a fixed number of requests in flight: each response triggers the next request. */
   | ({ readonly kind: 'closed loop'; readonly calls: Calls } & Shape & Duration & Part)
-  /** Makes so many calls, again where one fails, and counts them all. */
+  /** Sends `count` requests, retrying failures, without a warm-up. */
   | ({ readonly kind: 'fill'; readonly calls: Calls; readonly count: number } & Shape & Part)
-  /** Starts calls at a steady rate, whatever the answers do, until it is told to stop. */
+  /** Sends requests at a fixed rate, regardless of responses, until stopped. */
   | ({
       readonly kind: 'open loop'
       readonly calls: Calls
       readonly connections: number
       readonly warmUpMs: number
-      /** What a user got for a password. */
+      /** An auth token. */
       readonly token?: string
     } & Rate &
       Part)
-  /** Watches one key many times over, puts it, and counts the events. */
+  /** Opens many watches on one key, writes it and counts the events. */
   | ({
       readonly kind: 'fan out'
       readonly connections: number
       readonly watchersPerConnection: number
-      readonly underWay: number
+      readonly inFlight: number
     } & Duration)
-  /** Renews leases 1 to `leases` in turn, at a rate or each stream as fast as it is answered. */
+  /** Renews leases 1 to `leases` round-robin, at a fixed rate or in a closed loop per stream. */
   | ({
       readonly kind: 'keep alive'
       readonly leases: number
@@ -48,17 +48,17 @@ interface Rate {
   readonly callsPerSecond: number
 }
 
-/** One of several processes does every `of`th call, starting with call number `index`. */
+/** A worker's share of the load: every `of`th request, starting at `index`. */
 export interface Part {
   readonly index: number
   readonly of: number
 }
 
 export interface LoadResult {
-  /** Calls, or events, that were counted. */
+  /** The number of requests or events measured. */
   readonly calls: number
   readonly failed: number
-  /** How long it counted. */
+  /** The duration of the measurement. */
   readonly elapsedMs: number
   readonly latencies: RecordedLatencies
 }

@@ -8,7 +8,7 @@ export function closedLoopOf(calls: Calls, shape: Shape, time: RunTime): LoadJob
   return { kind: 'closed loop', calls, ...shape, ...durationOf(time), ...whole }
 }
 
-/** As fast as a server takes them: 10 connections x 100 streams. */
+/** Sends at maximum speed, with 10 connections × 100 streams. */
 export function fillOf(calls: Calls, count: number): LoadJob {
   return { kind: 'fill', calls, count, connections: 10, streams: 100, ...whole }
 }

@@ -9,17 +9,17 @@ const tickMs = 1
 
 export interface KeepAliveOptions extends Duration {
   readonly port: number
-  /** Leases 1 to `leases` are there already. */
+  /** Leases 1 to `leases` must already exist. */
   readonly leases: number
-  /** One stream on each; each renews its share of the leases. */
+  /** Each connection has one stream, which renews its share of the leases. */
   readonly connections: number
-  /** Renewals started a second, over all streams; without it each answer starts the next. */
+  /** The total renewal rate. If omitted, each response triggers the next renewal. */
   readonly callsPerSecond?: number
 }
 
 /**
- * Renews leases in turn. At a rate, a lease whose renewal is still unanswered misses its turn, so
- * that a server that cannot keep up shows as a lower rate and not as endless memory.
+ * Renews leases round-robin. At a fixed rate, a lease with a pending renewal is skipped, so that a
+ * slow server lowers the rate instead of growing an unbounded backlog.
  */
 export async function keepAlives(options: KeepAliveOptions): Promise<LoadResult> {
   const meter = new Meter(options)
@@ -74,7 +74,7 @@ class KeepAliveStream {
     const messages = new MessageReader((bytes) => stream.#answered(bytes))
     stream.#connection = await FrameConnection.open(options.port, {
       ended: () => {
-        throw new Error('a stream of renewals ended')
+        throw new Error('a keep-alive stream closed unexpectedly')
       },
       data: (_streamId, bytes) => messages.take(bytes),
     })

@@ -11,7 +11,7 @@ describe('latencies', () => {
     expect(latencies.summary().maxMs).toBe(10_000)
   })
 
-  test('those of several processes add up', () => {
+  test('histograms from several processes merge', () => {
     const [fast, slow] = [new Latencies(), new Latencies()]
     for (let count = 0; count < 98; count++) fast.record(1)
     for (let count = 0; count < 2; count++) slow.record(100)
@@ -22,7 +22,7 @@ describe('latencies', () => {
     expect(fast.summary().maxMs).toBe(100)
   })
 
-  test("h2load's log is read across the borders of chunks", async () => {
+  test("h2load's log is parsed across chunk boundaries", async () => {
     async function* chunks() {
       yield Buffer.from('1795237736659515\t200\t1000\n17952377366')
       yield Buffer.from('59520\t200\t30')

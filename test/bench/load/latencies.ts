@@ -2,7 +2,7 @@ const lowestMs = 0.001
 const growth = 1.01
 const bucketCount = Math.ceil(Math.log(1e9) / Math.log(growth))
 
-/** What goes from one process to another. */
+/** A histogram in a form that can be sent between processes. */
 export interface RecordedLatencies {
   readonly counts: Uint32Array
   readonly maxMs: number
@@ -14,7 +14,7 @@ export interface LatencySummary {
   readonly maxMs: number
 }
 
-/** Counts latencies in buckets that are 1% wide, from a microsecond to a quarter of an hour. */
+/** A latency histogram with 1% buckets, from 1 µs to about 15 minutes. */
 export class Latencies {
   readonly #counts = new Uint32Array(bucketCount)
   #count = 0
@@ -44,7 +44,7 @@ export class Latencies {
     this.#maxMs = Math.max(this.#maxMs, maxMs)
   }
 
-  /** The latency that `share` of all did not exceed, within 1%; NaN where there is none. */
+  /** Returns the `share` quantile to within 1%, or NaN if the histogram is empty. */
   quantileMs(share: number): number {
     let left = Math.max(1, Math.ceil(this.#count * share))
     for (const [index, count] of this.#counts.entries()) {

@@ -1,6 +1,6 @@
 const grpcHeaderBytes = 5
 
-/** Cuts a stream of bytes into gRPC messages. */
+/** Splits a byte stream into gRPC messages. */
 export class MessageReader {
   readonly #take: (message: Buffer) => void
   #rest: Buffer = Buffer.alloc(0)

@@ -12,7 +12,7 @@ import {
 
 const value = Buffer.alloc(256, 'v')
 
-/** Key number `index`, 16 bytes. */
+/** Returns the 16-byte key for `index`. */
 export function distinctKey(index: number): Buffer {
   return Buffer.from(`key-${index.toString().padStart(12, '0')}`)
 }
@@ -25,7 +25,7 @@ export function rangeMessage(serializable: boolean): Buffer {
   return RangeRequest.encode(RangeRequest.create({ key: distinctKey(0), serializable }))
 }
 
-/** Compares the key's version with one it never has, then puts: always the same branch. */
+/** A compare on the key's version followed by a put. It always takes the same branch. */
 export function txnMessage(): Buffer {
   return TxnRequest.encode(
     TxnRequest.create({
@@ -52,7 +52,7 @@ export function appendMessage(topic: string, records: number): Buffer {
   return AppendRequest.encode(AppendRequest.create({ topic, records: Array(records).fill(value) }))
 }
 
-/** A put or a range of the first key, as the gateway takes it. */
+/** A JSON gateway request to put or read the first key. */
 export function jsonMessage(call: 'put' | 'range'): Buffer {
   const key = distinctKey(0).toString('base64')
   const fields = call === 'put' ? { key, value: value.toString('base64') } : { key }

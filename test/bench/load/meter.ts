@@ -4,11 +4,11 @@ import { Latencies } from './latencies.js'
 const longestCallMs = 600_000
 
 /**
- * Counts calls that end within a stretch of time. Where not one did, the stretch goes on until the
- * first does, for ten minutes at most.
+ * Counts the requests that complete within the measurement window. If none does, the window extends
+ * to the first completion, by up to ten minutes.
  */
 export class Meter {
-  /** Resolves when nothing more is counted. */
+  /** Resolves when the window closes. */
   readonly finished: Promise<void>
   readonly #measureFrom: number
   readonly #latencies = new Latencies()
@@ -30,7 +30,7 @@ export class Meter {
     setTimeout(() => this.#end(performance.now()), warmUpMs + measureMs + longestCallMs).unref()
   }
 
-  /** False: the time is over, start no other call. */
+  /** Returns false once the window has closed and no more requests should be sent. */
   count(latencyMs: number, answered: boolean): boolean {
     if (this.#finishedAt > 0) return false
     const now = performance.now()

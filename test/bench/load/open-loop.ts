@@ -4,7 +4,7 @@ import type { LoadResult, Part } from './job.js'
 import { Latencies } from './latencies.js'
 
 const tickMs = 1
-const mostUnderWay = 100_000
+const maxInFlight = 100_000
 const lastAnswerTimeoutMs = 60_000
 
 export interface OpenLoopOptions extends Part {
@@ -12,15 +12,15 @@ export interface OpenLoopOptions extends Part {
   readonly calls: Calls
   readonly connections: number
   readonly callsPerSecond: number
-  /** What starts before is not counted. */
+  /** Requests sent during the warm-up are not counted. */
   readonly warmUpMs: number
   readonly token?: string
 }
 
 /**
- * Starts calls at a steady rate, on the connections in turn, until `stopped`, and never waits for an
- * answer before the next: a server that stalls shows in every call that it keeps waiting. Then it
- * waits for the last answers, a minute at most; calls without one count as failed.
+ * Sends requests round-robin at a fixed rate until `stopped`, without waiting for responses, so
+ * that a server stall shows in every delayed request. Then waits up to a minute for outstanding
+ * responses and counts the missing ones as failures.
  */
 export async function openLoop(
   options: OpenLoopOptions,
@@ -62,7 +62,7 @@ class OpenLoop {
     clearInterval(timer)
     const elapsedMs = performance.now() - this.#measureFrom
     await this.#lastAnswers()
-    const failed = this.#failed + this.#underWay
+    const failed = this.#failed + this.#inFlight
     return {
       calls: this.#latencies.count,
       failed,
@@ -75,11 +75,11 @@ class OpenLoop {
     for (const connection of this.#connections) connection.close()
   }
 
-  get #underWay(): number {
+  get #inFlight(): number {
     return this.#started - this.#ended
   }
 
-  /** Answers what starts one call on a new connection. */
+  /** Opens a connection and returns a function that sends one request on it. */
   async #open(): Promise<() => void> {
     const { port, calls, index, of, token } = this.#options
     const path = pathOf(calls)
@@ -91,14 +91,15 @@ class OpenLoop {
         this.#ended++
         if (!answered) this.#failed++
         else if (started >= this.#measureFrom) this.#latencies.record(performance.now() - started)
-        if (this.#underWay === 0) this.#whenAllAnswered()
+        if (this.#inFlight === 0) this.#whenAllAnswered()
       },
     }
     const access = token === undefined ? {} : { token }
     const connection = await FrameConnection.open(port, listener, access)
     this.#connections.push(connection)
     return () => {
-      if (this.#underWay >= mostUnderWay) throw new Error(`${mostUnderWay} calls without an answer`)
+      if (this.#inFlight >= maxInFlight)
+        throw new Error(`too many outstanding requests (${maxInFlight})`)
       const message = messageAt(calls, index + of * this.#started++)
       startedAt.set(connection.call(path, message, true), performance.now())
     }
@@ -111,7 +112,7 @@ class OpenLoop {
         clearTimeout(timer)
         resolve()
       }
-      if (this.#underWay === 0) this.#whenAllAnswered()
+      if (this.#inFlight === 0) this.#whenAllAnswered()
     })
   }
 }

@@ -14,14 +14,13 @@ export interface FanOutOptions extends Duration {
   readonly port: number
   readonly connections: number
   readonly watchersPerConnection: number
-  /** Puts whose events may be outstanding at once. */
-  readonly underWay: number
+  /** The maximum number of puts with undelivered events. */
+  readonly inFlight: number
 }
 
 /**
- * Watches one key many times over, puts it, and counts the events, all of them. A latency is the
- * time from a put to the event of its last watcher where one put is under way, and to each event
- * where there are several.
+ * Opens many watches on one key, writes it and counts all events. With one put in flight, latency
+ * is measured from the put to its last event; with several, to each event.
  */
 export async function watchFanOut(options: FanOutOptions): Promise<LoadResult> {
   const fanOut = new FanOut(options)
@@ -72,7 +71,7 @@ class FanOut {
     this.#connections.push(this.#putting)
     this.#measureFrom = performance.now() + warmUpMs
     this.#until = this.#measureFrom + measureMs
-    for (let index = 0; index < this.#options.underWay; index++) this.#putNext()
+    for (let index = 0; index < this.#options.inFlight; index++) this.#putNext()
     await this.#finished
     return {
       calls: this.#events - this.#eventsBefore,
@@ -96,7 +95,7 @@ class FanOut {
     const messages = new MessageReader((bytes) => scanWatchResponse(bytes, listener))
     const connection = await FrameConnection.open(this.#options.port, {
       ended: () => {
-        throw new Error('a watch stream ended')
+        throw new Error('a watch stream closed unexpectedly')
       },
       data: (_streamId, bytes) => messages.take(bytes),
     })
@@ -110,7 +109,7 @@ class FanOut {
     }
   }
 
-  /** The value carries the time at which it was sent. */
+  /** The value carries its send time. */
   #putNext(): void {
     const value = Buffer.alloc(valueBytes)
     const now = performance.now()
@@ -123,13 +122,13 @@ class FanOut {
   #received(sentAt: number): void {
     this.#events++
     const lastOfPut = this.#events % this.#watchers === 0
-    if (lastOfPut || this.#options.underWay > 1) {
+    if (lastOfPut || this.#options.inFlight > 1) {
       if (sentAt >= this.#measureFrom) this.#latencies.record(performance.now() - sentAt)
     }
     if (!lastOfPut) return
     const now = performance.now()
     if (now < this.#measureFrom) this.#eventsBefore = this.#events
-    // With a slow server, no put may start in the measured time. Then the puts go on until one is measured.
+    // A slow server may let no put start within the window, so continue until one is measured.
     if (now < this.#until || this.#latencies.count === 0) this.#putNext()
     else if (this.#events === this.#puts * this.#watchers) this.#finish()
   }

@@ -5,7 +5,10 @@ const eventTag = 90
 const keyValueTag = 18
 const valueTag = 42
 
-/** What a watch's driver wants to know of a WatchResponse; a full decode would cost it too much. */
+/**
+ * Receives the parts of a WatchResponse that the load generator needs. Full decoding would be too
+ * slow.
+ */
 export interface WatchMessageListener {
   created(): void
   event(value: Buffer): void

@@ -10,13 +10,18 @@ const typeScriptLoader = pathToFileURL(createRequire(import.meta.url).resolve('t
 const longestJobMs = 3_600_000
 
 export interface ProcessResult extends LoadResult {
-  /** How much of the time the process's event loop was at work: near 1, it was the limit itself. */
+  /**
+   * The worker's event-loop utilization. A value near 1 means that the worker was the bottleneck.
+   */
   readonly busyShare: number
 }
 
-/** A process of the load generator with one job. It ends with its job, this process, or an hour. */
+/**
+ * A worker process that runs one job. It exits when the job finishes, when its parent exits, or
+ * after an hour.
+ */
 export class LoadProcess {
-  /** Rejects when the process fails, or ends without one. */
+  /** Rejects if the worker fails or exits without a result. */
   readonly result: Promise<ProcessResult>
   readonly #child: ChildProcess
 
@@ -26,7 +31,7 @@ export class LoadProcess {
     this.result.catch(() => undefined)
   }
 
-  /** Resolves when the process has its job. */
+  /** Resolves once the job has been sent to the worker. */
   static async start(port: number, job: LoadJob): Promise<LoadProcess> {
     const child = fork(program, {
       execArgv: ['--max-semi-space-size=32', '--import', typeScriptLoader],
@@ -35,7 +40,7 @@ export class LoadProcess {
     })
     const ended = new Promise<never>((_resolve, reject) => {
       child.once('exit', (code, signal) =>
-        reject(new Error(`the load generator ended (${signal ?? code}) without a result`)),
+        reject(new Error(`the load generator exited (${signal ?? code}) without a result`)),
       )
     })
     await Promise.race([once(child, 'message'), ended])
@@ -44,13 +49,13 @@ export class LoadProcess {
     return new LoadProcess(child, endWith(child, Promise.race([result, ended])))
   }
 
-  /** Ends an open loop and waits for its result. */
+  /** Stops an open loop and waits for its result. */
   async stop(): Promise<ProcessResult> {
     this.#child.send('stop')
     return this.result
   }
 
-  /** Ends the process, whatever it is doing. */
+  /** Kills the worker. */
   close(): void {
     this.#child.kill('SIGKILL')
   }

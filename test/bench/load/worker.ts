@@ -5,7 +5,7 @@ import { keepAlives } from './keep-alives.js'
 import { openLoop } from './open-loop.js'
 import { watchFanOut } from './watch-fan-out.js'
 
-// A process of the load generator: its parent sends a job with a port, and later perhaps `stop`.
+// A load generator worker. Its parent sends a job and a port, and may later send `stop`.
 let stop: () => void = () => {}
 const stopped = new Promise<void>((resolve) => {
   stop = resolve

@@ -18,9 +18,9 @@ import { h2load } from '../load/h2load.js'
 import { durationOf, openLoopOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
 import { median, type Outcome, type RunTime, type Step } from '../measurement.js'
-import { processorTimeMs } from './process-usage.js'
+import { cpuTimeMs } from './process-usage.js'
 
-/** What the steps start servers of, and what drives them. */
+/** The subject to start and the load generator to run against it. */
 export interface AccessBench {
   readonly subject: BenchSubject
   readonly generator: LoadGenerator
@@ -38,7 +38,7 @@ const root = { name: 'root', password: 'roots' }
 const ann = { name: 'ann', password: 'anns' }
 const putsPerSecond = 500
 const logInsPerSecond = 100
-/** With the default of 10, a hundred checks a second take more processors than a usual machine has. */
+/** At the default cost of 10, 100 logins per second need more CPUs than a typical machine has. */
 const bcryptCost = 4
 
 const tlsSteps: readonly Step<AccessBench>[] = [
@@ -46,36 +46,38 @@ const tlsSteps: readonly Step<AccessBench>[] = [
   { ...put, ...thousand },
   { ...range, ...hundred },
 ].map(({ name, label, ...call }) => ({
-  rows: [{ name: `${name}, over TLS, ${label}`, unit: 'calls/s' }],
+  rows: [{ name: `${name}, over TLS, ${label}`, unit: 'requests/s' }],
   measure: ({ subject }, time) =>
     onServer(subject, { tls: true }, async ({ port }) => [
       await h2load({ port, tls: true, ...call, ...time }),
     ]),
 }))
 
-/** The same puts by nobody and by a user, in turns, so that what else the machine does meets both. */
+/**
+ * Alternates unauthenticated and authenticated puts, so that machine noise affects both equally.
+ */
 const userStep: Step<AccessBench> = {
   rows: [
-    { name: `${put.name}, by a user, ${hundred.label}`, unit: 'calls/s' },
-    { name: 'processor time of a put, without users', unit: 'µs' },
-    { name: 'processor time of a put, by a user', unit: 'µs' },
+    { name: `${put.name}, authenticated, ${hundred.label}`, unit: 'requests/s' },
+    { name: 'CPU time per put, auth disabled', unit: 'µs' },
+    { name: 'CPU time per put, authenticated', unit: 'µs' },
   ],
   measure: ({ subject }, time) =>
-    onServer(subject, {}, async (nobodys) =>
-      onServer(subject, {}, async (anns) => {
-        const token = await turnOnAuth(anns)
-        const turns: { readonly byNobody: TimedPuts; readonly byUser: TimedPuts }[] = []
+    onServer(subject, {}, async (openServer) =>
+      onServer(subject, {}, async (authServer) => {
+        const token = await turnOnAuth(authServer)
+        const turns: { readonly anonymous: TimedPuts; readonly byUser: TimedPuts }[] = []
         for (let turn = 0; turn < 4; turn++) {
           turns.push({
-            byNobody: await timedPuts(nobodys, time),
-            byUser: await timedPuts(anns, time, token),
+            anonymous: await timedPuts(openServer, time),
+            byUser: await timedPuts(authServer, time, token),
           })
         }
-        // In the first turn the servers are still cold.
+        // Discard the first iteration, in which the servers are cold.
         const warm = turns.slice(1)
         return [
           { figure: median(warm.map(({ byUser }) => byUser.callsPerSecond)) },
-          { figure: median(warm.map(({ byNobody }) => byNobody.microseconds)) },
+          { figure: median(warm.map(({ anonymous }) => anonymous.microseconds)) },
           { figure: median(warm.map(({ byUser }) => byUser.microseconds)) },
         ]
       }),
@@ -84,29 +86,31 @@ const userStep: Step<AccessBench> = {
 
 const logInStep: Step<AccessBench> = {
   rows: [
-    { name: `${putsPerSecond} puts a second by a user, 99th percentile`, unit: 'ms' },
+    { name: `${putsPerSecond} puts/s, authenticated, p99`, unit: 'ms' },
     {
-      name: `${putsPerSecond} puts a second beside ${logInsPerSecond} log-ins a second`,
+      name: `${putsPerSecond} puts/s during ${logInsPerSecond} logins/s`,
       unit: 'ms',
     },
   ],
   measure: ({ subject, generator }, time) =>
     onServer(subject, { flags: ['--bcrypt-cost', `${bcryptCost}`] }, async (server) => {
       const token = await turnOnAuth(server)
-      const putsBeside = async (work: () => Promise<unknown>): Promise<Outcome> => {
+      const putsDuring = async (work: () => Promise<unknown>): Promise<Outcome> => {
         const calls = { kind: 'scattered puts', keys: 1_000 } as const
         const job = { ...openLoopOf(calls, putsPerSecond, durationOf(time)), token }
-        const { latency } = (await generator.beside(server.port, job, work)).load
-        return latency === undefined ? { omitted: 'no put' } : { figure: latency.p99Ms, latency }
+        const { latency } = (await generator.during(server.port, job, work)).load
+        return latency === undefined
+          ? { omitted: 'no put completed' }
+          : { figure: latency.p99Ms, latency }
       }
       return [
-        await putsBeside(() => pause(time.measureSeconds * 1000)),
-        await putsBeside(() => logIns(server, time)),
+        await putsDuring(() => pause(time.measureSeconds * 1000)),
+        await putsDuring(() => logIns(server, time)),
       ]
     }),
 }
 
-/** What TLS and users cost. Each step starts servers of its own. */
+/** Measures the cost of TLS and authentication. Each step starts its own servers. */
 export const accessSteps: readonly Step<AccessBench>[] = [...tlsSteps, userStep, logInStep]
 
 async function onServer<Result>(
@@ -124,7 +128,7 @@ async function onServer<Result>(
   }
 }
 
-/** Answers a token of a user who may write every key. */
+/** Enables authentication and returns the token of a user who can write every key. */
 async function turnOnAuth({ endpoint }: RunningServer): Promise<string> {
   const client = new RawClient(endpoint)
   try {
@@ -147,7 +151,7 @@ async function turnOnAuth({ endpoint }: RunningServer): Promise<string> {
 
 interface TimedPuts {
   readonly callsPerSecond: number
-  /** Of processor time, each put. */
+  /** CPU time per put. */
   readonly microseconds: number
 }
 
@@ -156,17 +160,18 @@ async function timedPuts(
   time: RunTime,
   token?: string,
 ): Promise<TimedPuts> {
-  const beforeMs = await processorTimeMs(pid)
+  const beforeMs = await cpuTimeMs(pid)
   const startedAt = performance.now()
-  // Nobody's token keeps the requests as long as a user's; without users a server does not look at it.
+  // A dummy token keeps the request size the same. The server ignores it while authentication is
+  // disabled.
   const access = { token: token ?? 'nobody.1' }
   const { figure } = await h2load({ port, ...put, ...hundred, ...time, ...access })
   const calls = (figure * (performance.now() - startedAt)) / 1000
-  const usedMs = (await processorTimeMs(pid)) - beforeMs
+  const usedMs = (await cpuTimeMs(pid)) - beforeMs
   return { callsPerSecond: figure, microseconds: (usedMs * 1000) / calls }
 }
 
-/** Starts log-ins at a steady rate, whatever the answers do. */
+/** Sends logins at a fixed rate, regardless of responses. */
 async function logIns({ endpoint }: RunningServer, time: RunTime): Promise<void> {
   const client = new RawClient(endpoint)
   try {

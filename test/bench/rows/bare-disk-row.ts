@@ -5,19 +5,17 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { Latencies } from '../load/latencies.js'
 import type { Outcome, Step } from '../measurement.js'
 
-/** About what a log keeps of a put of 256 bytes. */
+/** The approximate WAL record size of a 256-byte put. */
 const writeBytes = 400
 const fileBytes = 4 * 1024 * 1024
 
 /**
- * What a log could do at best at that moment: a file that is there already, written and synced (fdatasync) piece after
- * piece by this process. A piece that is due while one before it is written waits, and that counts.
+ * Measures the best latency that a WAL could achieve right now, with sequential writes and
+ * fdatasync on a preallocated file. Latency includes the time spent waiting for the previous write.
  */
 export function bareDiskStep(writesPerSecond: number): Step<unknown> {
   return {
-    rows: [
-      { name: `${writesPerSecond} synced writes a second of a bare file, longest`, unit: 'ms' },
-    ],
+    rows: [{ name: `${writesPerSecond} synced writes/s to a plain file, max latency`, unit: 'ms' }],
     measure: async (_subject, { measureSeconds }) => [
       await syncedWrites(measureSeconds, writesPerSecond),
     ],

@@ -10,7 +10,7 @@ import {
 } from '../load/messages.js'
 import type { Step } from '../measurement.js'
 
-/** A server with one key, and what drives it. */
+/** A server with one key, and its load generator. */
 export interface EmptyServer {
   readonly port: number
   readonly generator: LoadGenerator
@@ -34,7 +34,7 @@ const unaryCalls = [
 
 const oneKeySteps: CallStep[] = unaryCalls.flatMap(({ name, path, message }) =>
   shapes.map(({ connections, streams, label }) => ({
-    rows: [{ name: `${name}, ${label}`, unit: 'calls/s' }],
+    rows: [{ name: `${name}, ${label}`, unit: 'requests/s' }],
     measure: async ({ port }, time) => [
       await h2load({ port, path, message, connections, streams, ...time }),
     ],
@@ -42,7 +42,7 @@ const oneKeySteps: CallStep[] = unaryCalls.flatMap(({ name, path, message }) =>
 )
 
 const distinctKeySteps: CallStep[] = shapes.map(({ connections, streams, label }) => ({
-  rows: [{ name: `put, distinct keys, ${label}`, unit: 'calls/s' }],
+  rows: [{ name: `put, distinct keys, ${label}`, unit: 'requests/s' }],
   measure: async ({ port, generator }, time) => [
     await generator.measure(
       port,
@@ -53,7 +53,7 @@ const distinctKeySteps: CallStep[] = shapes.map(({ connections, streams, label }
 
 const gatewaySteps: CallStep[] = (['put', 'range'] as const).flatMap((call) =>
   shapes.slice(0, 3).map(({ label, ...shape }) => ({
-    rows: [{ name: `${call}, JSON over HTTP/1.1, ${label}`, unit: 'calls/s' }],
+    rows: [{ name: `${call}, JSON over HTTP/1.1, ${label}`, unit: 'requests/s' }],
     measure: async ({ port }, time) => [
       await h2loadJson({
         port,
@@ -67,7 +67,7 @@ const gatewaySteps: CallStep[] = (['put', 'range'] as const).flatMap((call) =>
 )
 
 const leaseGrantStep: CallStep = {
-  rows: [{ name: 'lease grant, 100 connections', unit: 'calls/s' }],
+  rows: [{ name: 'lease grant, 100 connections', unit: 'requests/s' }],
   measure: async ({ port }, time) => [
     await h2load({
       port,
@@ -81,7 +81,7 @@ const leaseGrantStep: CallStep = {
 }
 
 const keepAliveStep: CallStep = {
-  rows: [{ name: 'lease keepalive, 100 connections', unit: 'calls/s' }],
+  rows: [{ name: 'lease keepalive, 100 connections', unit: 'requests/s' }],
   async measure({ port, generator }, time) {
     const connections = 100
     await generator.measure(port, fillOf({ kind: 'lease grants' }, connections))
@@ -97,19 +97,19 @@ const keepAliveStep: CallStep = {
 }
 
 const watchStep: CallStep = {
-  rows: [{ name: 'watch, 1,000 watchers of one key, 10 puts under way', unit: 'events/s' }],
+  rows: [{ name: 'watch, 1,000 watchers of one key, 10 puts in flight', unit: 'events/s' }],
   measure: async ({ port, generator }, time) => [
     await generator.measure(port, {
       kind: 'fan out',
       connections: 10,
       watchersPerConnection: 100,
-      underWay: 10,
+      inFlight: 10,
       ...durationOf(time),
     }),
   ],
 }
 
-/** Everything that is driven on a server without data. */
+/** All benchmarks that run against an empty server. */
 export const callSteps: readonly CallStep[] = [
   ...oneKeySteps,
   ...distinctKeySteps,

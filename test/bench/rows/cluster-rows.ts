@@ -5,15 +5,14 @@ import type { Shape } from '../load/job.js'
 import { closedLoopOf, fillOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
 import { type Measurement, median, type Step } from '../measurement.js'
-import { processorTimeMs } from './process-usage.js'
+import { cpuTimeMs } from './process-usage.js'
 import { portOf, type ThreeMembers } from './three-members.js'
 
 type ClusterStep = Step<ThreeMembers>
 
 interface ClusterSizes {
-  /** How many puts a member missed that comes back. */
+  /** The number of puts that a member misses in the catch-up benchmark. */
   readonly missedPuts: number
-  /** How often the leader is killed. */
   readonly leaderKills: number
 }
 
@@ -35,13 +34,13 @@ const catchUpTimeoutMs = 600_000
 const firstWriteTimeoutMs = 60_000
 const betweenTriesMs = 5
 
-/** Everything that is driven on three members. */
+/** All benchmarks that run against three members. */
 export function clusterSteps({ missedPuts, leaderKills }: ClusterSizes): readonly ClusterStep[] {
   return [
     startStep,
     ...shapes.map((shape) => sameCallStep(put, 'the leader', shape)),
     ...shapes.map(distinctPutStep),
-    processorTimeStep,
+    cpuTimeStep,
     sameCallStep(put, 'a follower', hundred),
     sameCallStep(range, 'the leader', hundred),
     sameCallStep(range, 'a follower', hundred),
@@ -61,7 +60,7 @@ function sameCallStep(
   { label, connections, streams }: (typeof shapes)[number],
 ): ClusterStep {
   return {
-    rows: [{ name: `${name}, at ${place}, ${label}`, unit: 'calls/s' }],
+    rows: [{ name: `${name}, at ${place}, ${label}`, unit: 'requests/s' }],
     measure: async (members, time) => [
       await driven(members, place, (port) =>
         h2load({ port, path, message, connections, streams, ...time }),
@@ -73,7 +72,7 @@ function sameCallStep(
 function distinctPutStep({ label, ...shape }: Shape & { readonly label: string }): ClusterStep {
   const calls = { kind: 'ascending puts', first: 0 } as const
   return {
-    rows: [{ name: `put, distinct keys, at the leader, ${label}`, unit: 'calls/s' }],
+    rows: [{ name: `put, distinct keys, at the leader, ${label}`, unit: 'requests/s' }],
     measure: async (members, time) => [
       await driven(members, 'the leader', (port) =>
         members.generator.measure(port, closedLoopOf(calls, shape, time)),
@@ -82,9 +81,9 @@ function distinctPutStep({ label, ...shape }: Shape & { readonly label: string }
   }
 }
 
-const processorTimeStep: ClusterStep = {
+const cpuTimeStep: ClusterStep = {
   rows: ['the leader', 'a follower'].map((place) => ({
-    name: `processor time of ${place} for a put, distinct keys, ${hundred.label}`,
+    name: `CPU time per put on ${place}, distinct keys, ${hundred.label}`,
     unit: 'µs',
   })),
   async measure(members, time) {
@@ -94,9 +93,9 @@ const processorTimeStep: ClusterStep = {
       const job = closedLoopOf({ kind: 'ascending puts', first }, hundred, time)
       await members.generator.measure(portOf(leader), job)
       const { raftIndex } = await members.status(leader)
-      return { puts: raftIndex, usedMs: await Promise.all(pids.map(processorTimeMs)) }
+      return { puts: raftIndex, usedMs: await Promise.all(pids.map(cpuTimeMs)) }
     }
-    // The first load makes the members warm.
+    // The first run warms up the members.
     const before = await putFrom(0)
     const after = await putFrom(before.puts)
     return after.usedMs.map((usedMs, at) => ({
@@ -105,7 +104,10 @@ const processorTimeStep: ClusterStep = {
   },
 }
 
-/** Measures at one place. @throws Error when another member leads afterwards */
+/**
+ * Measures at the leader or at a follower.
+ * @throws Error if the leader changed during the measurement
+ */
 async function driven(
   members: ThreeMembers,
   place: Place,
@@ -114,11 +116,11 @@ async function driven(
   const leader = await members.leader()
   const seat = place === 'the leader' ? leader : await members.follower()
   const measured = await measure(portOf(seat))
-  if ((await members.leader()) !== leader) throw new Error('the leader changed under the load')
+  if ((await members.leader()) !== leader) throw new Error('the leader changed under load')
   return measured
 }
 
-/** From the start of a member that missed puts until it has applied what the others have. */
+/** Measures the time from restarting a lagging member until it has caught up. */
 function catchUpStep(missed: number): ClusterStep {
   return {
     rows: [
@@ -149,7 +151,7 @@ function catchUpStep(missed: number): ClusterStep {
 
 function leaderKillStep(kills: number): ClusterStep {
   return {
-    rows: [{ name: `leader killed until the first write, median of ${kills}`, unit: 'ms' }],
+    rows: [{ name: `leader killed, time to first write, median of ${kills}`, unit: 'ms' }],
     async measure(members) {
       const outagesMs: number[] = []
       for (let kill = 1; kill <= kills; kill++) {
@@ -164,14 +166,14 @@ function leaderKillStep(kills: number): ClusterStep {
   }
 }
 
-/** Tries at every member, again and again; when the first put was answered. */
+/** Keeps writing to every member, and returns the time of the first acknowledgement. */
 async function firstWriteAt(members: ThreeMembers): Promise<number> {
   const giveUpAt = performance.now() + firstWriteTimeoutMs
   let writtenAt: number | undefined
   while (writtenAt === undefined) {
     if (performance.now() > giveUpAt) throw new Error('no write after the leader was killed')
     for (const seat of members.running) {
-      // Not waited for: what reaches a member that still believes in the dead leader is lost with it.
+      // Not awaited: a request forwarded to the dead leader is lost.
       void members.put(seat).then((written) => {
         if (written) writtenAt ??= performance.now()
       })

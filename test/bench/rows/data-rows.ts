@@ -22,12 +22,15 @@ const repeatedRangeSizes = [
 const mostWatchers = 10_000
 const mostLeases = 10_000
 
-/** What is measured when half of `keys` are there. */
+/** Benchmarks that run when half of `keys` are loaded. */
 export function halfwaySteps(keys: number): readonly DataStep[] {
   return [restartStep(Math.floor(keys / 2))]
 }
 
-/** What is measured when `keys` are there: first what only reads; puts once more behind the compaction. */
+/**
+ * Benchmarks that run when all `keys` are loaded. Reads come first, and puts are repeated after the
+ * compaction.
+ */
 export function dataSteps(keys: number): readonly DataStep[] {
   return [
     restartStep(keys),
@@ -36,7 +39,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     ...putSteps(keys, ''),
     compactionStep(keys),
     ...rewrittenRangeSteps(keys),
-    ...putSteps(keys, ', behind a compaction'),
+    ...putSteps(keys, ', after compaction'),
     watchStep(Math.min(mostWatchers, keys)),
     metricsStep(Math.min(mostWatchers, keys)),
     keepAliveStep(Math.min(mostLeases, keys)),
@@ -87,7 +90,10 @@ function rangeSteps(keys: number): DataStep[] {
   return [...scattered, ...repeated, ...counts]
 }
 
-/** The keys were loaded in their order, and put again in another one: now neighbouring keys lie far apart on the disk. */
+/**
+ * The keys were loaded in order and then rewritten in another order, so adjacent keys are now far
+ * apart on disk.
+ */
 function rewrittenRangeSteps(keys: number): DataStep[] {
   return [10, 1_000]
     .filter((size) => size <= keys)
@@ -98,8 +104,8 @@ function rewrittenRangeSteps(keys: number): DataStep[] {
 }
 
 function repeatedRangeStep(size: number, connections: number): DataStep {
-  const name = `range of ${count(size)} keys, always the same, ${plural(connections)}`
-  // Of as many keys as it takes there is one range.
+  const name = `range of ${count(size)} keys, repeated, ${plural(connections)}`
+  // With `keys` equal to `size`, there is only one possible range.
   return rangesStep(name, { keys: size, size, countOnly: false }, connections)
 }
 
@@ -114,7 +120,7 @@ function rangesStep(
   connections: number,
 ): DataStep {
   return {
-    rows: [{ name, unit: 'calls/s' }],
+    rows: [{ name, unit: 'requests/s' }],
     measure: async ({ port, generator }, time) => [
       await generator.measure(
         port,
@@ -130,7 +136,7 @@ function putSteps(keys: number, when: string): DataStep[] {
     { connections: 10, streams: 100, label: '10 connections x 100 streams' },
   ]
   return shapes.map(({ label, ...shape }) => ({
-    rows: [{ name: `put, distinct keys over ${count(keys)}, ${label}${when}`, unit: 'calls/s' }],
+    rows: [{ name: `put, distinct keys over ${count(keys)}, ${label}${when}`, unit: 'requests/s' }],
     measure: async ({ port, generator }, time) => [
       await generator.measure(port, closedLoopOf({ kind: 'scattered puts', keys }, shape, time)),
     ],
@@ -151,7 +157,7 @@ function watchStep(watchers: number): DataStep {
         kind: 'fan out',
         connections,
         watchersPerConnection: Math.ceil(watchers / connections),
-        underWay: 1,
+        inFlight: 1,
         ...durationOf(time),
       }),
     ],
@@ -160,7 +166,7 @@ function watchStep(watchers: number): DataStep {
 
 function metricsStep(watchers: number): DataStep {
   return {
-    rows: [{ name: `/metrics beside ${count(watchers)} watchers`, unit: 'ms' }],
+    rows: [{ name: `/metrics with ${count(watchers)} watchers`, unit: 'ms' }],
     async measure({ endpoint }, time) {
       const client = new RawClient(endpoint)
       try {
@@ -183,13 +189,13 @@ function metricsStep(watchers: number): DataStep {
 async function scrape(endpoint: string): Promise<void> {
   const response = await fetch(`http://${endpoint}/metrics`)
   const text = await response.text()
-  if (!response.ok) throw new Error(`/metrics answered ${response.status}: ${text}`)
+  if (!response.ok) throw new Error(`/metrics returned ${response.status}: ${text}`)
 }
 
-/** As many renewals a second as there are leases. */
+/** Renews each lease once per second. */
 function keepAliveStep(leases: number): DataStep {
   return {
-    rows: [{ name: `lease keepalive, ${count(leases)} a second offered`, unit: 'calls/s' }],
+    rows: [{ name: `lease keepalive, ${count(leases)}/s offered`, unit: 'requests/s' }],
     async measure({ port, generator }, time) {
       await generator.measure(port, fillOf({ kind: 'lease grants' }, leases))
       return [

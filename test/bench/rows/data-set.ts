@@ -3,7 +3,7 @@ import type { LoadGenerator } from '../load/generator.js'
 import { fillOf } from '../load/jobs.js'
 import type { Measurement } from '../measurement.js'
 
-/** A server with many keys, which can be stopped and started. */
+/** A restartable server with a large data set. */
 export class DataSet {
   readonly generator: LoadGenerator
   readonly subject: BenchSubject
@@ -51,7 +51,7 @@ export class DataSet {
     return measured
   }
 
-  /** Stops and starts the server; answers the milliseconds from its start to a linearizable range. */
+  /** Restarts the server. Returns the time in ms from launch to the first linearizable range. */
   async restart(): Promise<number> {
     await this.#server.stop()
     const started = performance.now()

@@ -22,23 +22,26 @@ import { memoryGrowthMib } from './process-usage.js'
 const putsPerSecond = 500
 const longestJobMs = 3_600_000
 
-/** Work that takes long on a large data set: what it takes, and what puts beside it notice. */
+/**
+ * A long-running job on a large data set, measured by its duration and its effect on concurrent
+ * puts.
+ */
 interface LongJob {
   readonly name: string
-  /** A job that has a row of its own for how long it takes. */
+  /** Whether the job's duration gets its own row. */
   readonly timed: boolean
   prepare?(data: DataSet): Promise<unknown>
-  /** Answers milliseconds where it is timed, or why it cannot be done. */
+  /** Returns the duration in ms if the job is timed, or the reason it cannot run. */
   run(data: DataSet, time: RunTime): Promise<number | { readonly omitted: string }>
   cleanUp?(data: DataSet): Promise<unknown>
 }
 
-/** They begin with what the disk gives to a log at that time. */
+/** The first step measures raw disk latency as a baseline. */
 export function longJobSteps(keys: number): readonly Step<DataSet>[] {
   const all = keys.toLocaleString('en-US')
   const ranged = Math.min(10_000, keys)
   const jobs: LongJob[] = [
-    { name: 'nothing', timed: false, run: (_data, time) => pause(time.measureSeconds * 1000, 0) },
+    { name: 'idle time', timed: false, run: (_data, time) => pause(time.measureSeconds * 1000, 0) },
     { name: `counts of ${all} keys`, timed: false, run: rangesOf(keys, keys, true) },
     {
       name: `ranges of ${ranged.toLocaleString('en-US')} keys`,
@@ -51,25 +54,26 @@ export function longJobSteps(keys: number): readonly Step<DataSet>[] {
   ]
   return [
     bareDiskStep(putsPerSecond),
-    ...jobs.map((job) => besideStep(job, keys)),
+    ...jobs.map((job) => underLoadStep(job, keys)),
     restoreStep(all),
   ]
 }
 
-/** The one of them that removes what others compare. */
+/** Separate from the other long jobs, because it removes history that they depend on. */
 export function compactionStep(keys: number): Step<DataSet> {
-  return besideStep(compaction(keys), keys)
+  return underLoadStep(compaction(keys), keys)
 }
 
-function besideStep(job: LongJob, keys: number): Step<DataSet> {
-  const puts = { name: `${putsPerSecond} puts a second beside ${job.name}, longest`, unit: 'ms' }
+function underLoadStep(job: LongJob, keys: number): Step<DataSet> {
+  const puts = { name: `${putsPerSecond} puts/s during ${job.name}, max latency`, unit: 'ms' }
   return {
     rows: [...(job.timed ? [{ name: job.name, unit: 'ms' }] : []), puts],
     async measure(data, time) {
       await job.prepare?.(data)
-      // The first half, so that a deletion at the end stays one of old keys.
+      // Write only the first half, so that the delete job at the end of the key space still removes
+      // old keys.
       const calls = { kind: 'scattered puts', keys: Math.floor(keys / 2) } as const
-      const { result, load } = await data.generator.beside(
+      const { result, load } = await data.generator.during(
         data.port,
         openLoopOf(calls, putsPerSecond, durationOf(time)),
         () => job.run(data, time),
@@ -93,7 +97,7 @@ function rangesOf(keys: number, size: number, countOnly: boolean): LongJob['run'
   }
 }
 
-/** One after the other for the time of a row; the mean. */
+/** Repeats HashKV for the measurement time and returns the mean duration. */
 async function hashes(data: DataSet, time: RunTime): Promise<number | { omitted: string }> {
   return withClient(data, async (client) => {
     const started = performance.now()
@@ -126,7 +130,7 @@ async function saveSnapshot({ endpoint }: DataSet, path: string): Promise<void> 
 function restoreStep(keys: string): Step<DataSet> {
   return {
     rows: [
-      { name: `memory that a snapshot of ${keys} keys takes`, unit: 'MiB' },
+      { name: `memory used by a snapshot of ${keys} keys`, unit: 'MiB' },
       { name: `restore of a snapshot of ${keys} keys`, unit: 'ms' },
       { name: `first start from a snapshot of ${keys} keys`, unit: 'ms' },
     ],
@@ -166,7 +170,10 @@ function deletion(keys: number): LongJob {
   }
 }
 
-/** What there was is removed before, and every key put once more, so that there is as much to remove as there are keys. */
+/**
+ * Compacts and then rewrites every key first, so that the measured compaction removes one revision
+ * per key.
+ */
 function compaction(keys: number): LongJob {
   return {
     name: `compaction of ${keys.toLocaleString('en-US')} revisions, physical`,

@@ -5,11 +5,11 @@ const sampleIntervalMs = 50
 
 export interface ResidentMemory {
   readonly anonymousMib: number
-  /** Pages of mapped files, which the system may drop. */
+  /** Pages of mapped files, which the kernel can reclaim. */
   readonly fileBackedMib: number
 }
 
-/** What a process of this machine holds; needs Linux. */
+/** Returns a process's resident memory. Linux only. */
 export async function residentMemory(pid: number): Promise<ResidentMemory> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8')
   return { anonymousMib: mib(status, 'RssAnon'), fileBackedMib: mib(status, 'RssFile') }
@@ -17,19 +17,19 @@ export async function residentMemory(pid: number): Promise<ResidentMemory> {
 
 function mib(status: string, field: string): number {
   const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1]
-  if (kib === undefined) throw new Error(`no ${field} in a process's status`)
+  if (kib === undefined) throw new Error(`${field} not found in the process status`)
   return Number(kib) / 1024
 }
 
-/** What a process has used of all processors; needs Linux, whose unit here is a hundredth of a second. */
-export async function processorTimeMs(pid: number): Promise<number> {
+/** Returns a process's total CPU time, with 10 ms resolution. Linux only. */
+export async function cpuTimeMs(pid: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, 'latin1')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [user, system] = [fields[11], fields[12]].map(Number)
   return ((user ?? Number.NaN) + (system ?? Number.NaN)) * 10
 }
 
-/** Runs `work`, and answers by how much the anonymous memory of a process grew meanwhile, at most (MiB). */
+/** Returns the peak growth of a process's anonymous memory during `work`, in MiB. */
 export async function memoryGrowthMib(pid: number, work: () => Promise<unknown>): Promise<number> {
   const before = (await residentMemory(pid)).anonymousMib
   let most = before

@@ -20,7 +20,7 @@ interface Member {
   readonly client: RawClient
 }
 
-/** A cluster of three members with one key, on the loopback interface. */
+/** A three-member cluster on the loopback interface, with one key. */
 export class ThreeMembers implements AsyncDisposable {
   readonly generator: LoadGenerator
   readonly #subject: BenchSubject
@@ -34,7 +34,10 @@ export class ThreeMembers implements AsyncDisposable {
     this.generator = generator
   }
 
-  /** Starts all at once; resolves when each has answered a linearizable range, and one leads. */
+  /**
+   * Starts all members concurrently. Resolves once each has served a linearizable range and there
+   * is a leader.
+   */
   static async start(
     subject: BenchSubject,
     folder: string,
@@ -52,7 +55,7 @@ export class ThreeMembers implements AsyncDisposable {
     }
   }
 
-  /** Milliseconds from the start of all until each had answered a linearizable range. */
+  /** The time in ms from launch until every member had served a linearizable range. */
   get startedMs(): number {
     return this.#startedMs
   }
@@ -61,7 +64,7 @@ export class ThreeMembers implements AsyncDisposable {
     return [...this.#running.keys()]
   }
 
-  /** The one that leads, when all that run say so. */
+  /** Waits until all running members agree on the leader, and returns it. */
   async leader(): Promise<Seat> {
     let leader: Seat | undefined
     const look = async () => {
@@ -71,7 +74,7 @@ export class ThreeMembers implements AsyncDisposable {
       leader = this.running[at]
       return leaders.size === 1 && leader !== undefined
     }
-    await waitFor('one leader, and everybody knows it', look, timeoutMs)
+    await waitFor('all members agree on the leader', look, timeoutMs)
     if (leader === undefined) throw new Error('no leader')
     return leader
   }
@@ -95,19 +98,19 @@ export class ThreeMembers implements AsyncDisposable {
     return this.#member(seat).client.call(MaintenanceService.status, StatusRequest.create())
   }
 
-  /** Puts the first key; true: it was acknowledged. */
+  /** Puts the first key and returns whether the put was acknowledged. */
   async put(seat: Seat): Promise<boolean> {
     const request = PutRequest.decode(putMessage(0))
     return 'response' in (await this.#member(seat).client.unary(KvService.put, request))
   }
 
-  /** Starts one that does not run; resolves when it says that it serves. */
+  /** Starts a stopped member and waits until it is ready. */
   async start(seat: Seat): Promise<void> {
     const server = await this.#subject.startOneOf(this.#seats, seat)
     this.#running.set(seat, { server, client: new RawClient(seat.endpoint) })
   }
 
-  /** kill -9. */
+  /** Sends SIGKILL. */
   async kill(seat: Seat): Promise<void> {
     const { server, client } = this.#member(seat)
     this.#running.delete(seat)
@@ -134,7 +137,7 @@ export class ThreeMembers implements AsyncDisposable {
 
   #member(seat: Seat): Member {
     const member = this.#running.get(seat)
-    if (member === undefined) throw new Error(`${seat.name} does not run`)
+    if (member === undefined) throw new Error(`${seat.name} is not running`)
     return member
   }
 }

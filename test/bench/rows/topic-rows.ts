@@ -11,14 +11,17 @@ import { waitFor } from '../../support/wait-for.js'
 import { h2load } from '../load/h2load.js'
 import { appendMessage } from '../load/messages.js'
 import { durationMs, repeated, type Step } from '../measurement.js'
-import { processorTimeMs, residentMemory } from './process-usage.js'
+import { cpuTimeMs, residentMemory } from './process-usage.js'
 import { portOf, type ThreeMembers } from './three-members.js'
 
 type TopicStep = Step<ThreeMembers>
 
 const name = 'orders'
 const timeoutMs = 60_000
-/** Groups rest after a few heartbeats, and V8 gives memory back when the process has been idle for a while. */
+/**
+ * Groups quiesce after a few heartbeats, and V8 releases memory once the process has been idle for
+ * a while.
+ */
 const settlingMs = 20_000
 
 const createStep: TopicStep = {
@@ -42,7 +45,7 @@ const createRateStep: TopicStep = {
 const manyPartitionsStep: TopicStep = {
   rows: [
     { name: '1,000 partitions: create', unit: 'ms' },
-    { name: '1,000 partitions: processor time of an idle member', unit: '% of a core' },
+    { name: '1,000 partitions: CPU usage of an idle member', unit: '% of a core' },
     { name: '1,000 partitions: resident memory of an idle member', unit: 'MiB' },
     { name: '1,000 partitions: delete', unit: 'ms' },
   ],
@@ -50,18 +53,21 @@ const manyPartitionsStep: TopicStep = {
     const pid = members.pidOf(await members.leader())
     const createMs = await durationMs(() => create(members, name, 1000))
     await pause(settlingMs)
-    const beforeMs = await processorTimeMs(pid)
+    const beforeMs = await cpuTimeMs(pid)
     await pause(measureSeconds * 1000)
-    const percent = ((await processorTimeMs(pid)) - beforeMs) / (measureSeconds * 10)
+    const percent = ((await cpuTimeMs(pid)) - beforeMs) / (measureSeconds * 10)
     const { anonymousMib, fileBackedMib } = await residentMemory(pid)
     const deleteMs = await durationMs(() => deleteTopic(members))
     return [createMs, percent, anonymousMib + fileBackedMib, deleteMs].map((figure) => ({ figure }))
   },
 }
 
-/** The member that dies leads the cluster too, so the new leaders can be recorded only after another election. */
+/**
+ * The killed member is also the cluster leader, so new partition leaders can be recorded only after
+ * another election.
+ */
 const failoverStep: TopicStep = {
-  rows: [{ name: 'member killed until its 100 partitions have new leaders', unit: 'ms' }],
+  rows: [{ name: 'member killed, time until its 100 partitions have new leaders', unit: 'ms' }],
   async measure(members) {
     await create(members, name, 300)
     const seat = await members.leader()
@@ -93,7 +99,7 @@ const appendSteps: TopicStep[] = [
   },
 }))
 
-/** Topics with three replicas on three members. Records have 256 bytes. */
+/** Topic benchmarks with three replicas on three members, and 256-byte records. */
 export const topicSteps: readonly TopicStep[] = [
   createStep,
   createRateStep,
