@@ -41,7 +41,7 @@ test.each([
   expect(await project.run(join(runtimeBin(name), name), ...args, 'lock.mjs')).toBe('ok\n')
 })
 
-test('the client entry loads no library', async () => {
+test('the client entry loads no dependencies', async () => {
   const code = `require('metastore-server/client'); console.log(Object.keys(require.cache).join('\\n'))`
   const loaded = (await project.run('node', '-e', code)).trim().split('\n')
   expect(loaded.filter((path) => !path.includes('/metastore-server/dist/'))).toEqual([])
@@ -82,7 +82,10 @@ test.each(['module', 'commonjs'])('a TypeScript program (%s) compiles and runs',
   )
 })
 
-/** Compiles a project as tsc does, and answers what is wrong. Our own tsc no longer knows `node10`. */
+/**
+ * Compiles a project as tsc does and returns the errors. The project's own tsc no longer supports
+ * `node10`.
+ */
 function compile(path: string): string[] {
   const libraries = join(project.path, 'lib')
   mkdirSync(libraries, { recursive: true })

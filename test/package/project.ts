@@ -26,16 +26,16 @@ export async function emptyProject(
   }
   return {
     ...folder,
-    /** Returns all that the command printed; rejects if it fails. */
+    /** Returns the command's output. Rejects if the command fails. */
     runOn,
     run: (command: string, ...args: string[]) => runOn('24', command, ...args),
-    /** Copies the contents of a folder beside this file into the project. */
+    /** Copies a fixture folder from this directory into the project. */
     add: (fixture: string, to = '') =>
       cpSync(join(import.meta.dirname, fixture), join(folder.path, to), { recursive: true }),
   }
 }
 
-/** Starts the installed command through its first line, as a shell does. */
+/** Starts the installed command through its shebang, as a shell does. */
 export async function startCommand(project: Project, command: string, nodeVersion = '24') {
   const url = `http://127.0.0.1:${await freePort()}`
   const server = await StartedProcess.start({

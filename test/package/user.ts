@@ -5,14 +5,20 @@ export const projectRoot = join(import.meta.dirname, '..', '..')
 
 export const nodeVersions = ['20', '22', '24', '26']
 
-/** The folder with the programs of a runtime that `.ci/install-runtimes` installed: `node-24`, `bun` or `deno`. */
+/**
+ * Returns the `bin` folder of a runtime installed by `.ci/install-runtimes`, such as `node-24`,
+ * `bun` or `deno`.
+ */
 export function runtimeBin(name: string): string {
   const bin = join(projectRoot, '.runtimes', name, 'bin')
   if (!existsSync(bin)) throw new Error(`${bin} is missing: run .ci/install-runtimes`)
   return bin
 }
 
-/** The environment of a user's shell with this Node: nothing that `npm run` or Vitest added. */
+/**
+ * Returns a user's shell environment for this Node version, without the variables added by `npm
+ * run` or Vitest.
+ */
 export function userEnvironment(nodeVersion = '24'): Record<string, string | undefined> {
   const added = /^(npm_(?!config_(registry|cafile)$)|VITEST|NODE_ENV$|INIT_CWD$|CI$)/
   const variables = Object.entries(process.env).filter(([name]) => !added.test(name))

@@ -2,9 +2,9 @@ import { rmSync } from 'node:fs'
 import type { TestProject } from 'vitest/node'
 
 /**
- * Vitest keeps the code that it has compiled in a temporary folder, and leaves it behind when a signal ends
- * the run. It listens to one signal only, and npm passes on each that the terminal has sent already: the
- * second would end the process before the folder is gone.
+ * Removes Vitest's temporary compile cache when a signal stops the run. Vitest handles only the
+ * first signal, and npm forwards a duplicate of the terminal's, which would kill the process before
+ * it has cleaned up.
  */
 export function setup({ tmpDir }: TestProject): void {
   process.once('exit', () => rmSync(tmpDir, { recursive: true, force: true, maxRetries: 10 }))

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { expect } from 'vitest'
 import { effort } from '../support/effort.js'
 
-/** Vitest runs this file before each test file; several of them share a process, which needs it once. */
+/** Vitest runs this file before each test file, but the setup is needed only once per process. */
 const marker = 'METASTORE_TEST_PROCESS'
 
 if (process.env[marker] !== String(process.pid)) {
@@ -16,9 +16,9 @@ if (process.env[marker] !== String(process.pid)) {
 }
 
 /**
- * Temporary files go into one folder, which goes with this process. Node ends at a signal without its
- * exit handlers, which delete that folder and kill the members that tests started: so signals, and the
- * loss of the runner, become an orderly exit.
+ * Puts temporary files in one folder that is deleted on exit. Node skips exit handlers on a signal,
+ * so signals and the loss of the runner are turned into a normal exit, which deletes the folder and
+ * kills the members started by tests.
  */
 function endOrderly(): void {
   const folder = mkdtempSync(join(tmpdir(), 'metastore-tests-'))
@@ -27,13 +27,13 @@ function endOrderly(): void {
   for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(1))
 }
 
-/** The short form of the random suites tries the same cases each time, so that nobody fails by bad luck. */
+/** Short runs of the random suites use a fixed seed, so that they never fail by chance. */
 function chooseSeed(): void {
   const seed = process.env.METASTORE_TEST_SEED ?? (effort < 1 ? '1' : undefined)
   if (seed !== undefined) fc.configureGlobal({ seed: Number(seed) })
 }
 
-/** Vitest compares buffers byte by byte, which took half the processor time of some suites. */
+/** Vitest compares buffers byte by byte, which would take half the CPU time of some suites. */
 function compareBytesAtOnce(): void {
   expect.addEqualityTesters([
     (left, right) =>

@@ -1,8 +1,11 @@
 const actions: (() => void)[] = []
 
-/** Calls `action` when this process exits, those that were added last first. Call what it returns to take it back. */
+/**
+ * Runs `action` when this process exits, in reverse order of registration. Returns a function that
+ * unregisters it.
+ */
 export function atExit(action: () => void): () => void {
-  // Before the folder goes that holds those of all tests.
+  // Run before the temporary folder shared by all tests is deleted.
   if (actions.length === 0) process.prependListener('exit', callAll)
   actions.push(action)
   return () => {

@@ -33,12 +33,15 @@ export function daysFromNow(days: number): Date {
   return new Date(Date.now() + days * dayMs)
 }
 
-/** A certificate for 127.0.0.1 and localhost that holds from yesterday to tomorrow, signed by itself. */
+/**
+ * Creates a self-signed certificate for 127.0.0.1 and localhost, valid from yesterday until
+ * tomorrow.
+ */
 export function selfSigned(wishes: Wishes = {}): Identity {
   return issue(wishes)
 }
 
-/** Signs certificates. */
+/** A certificate authority. */
 export class Authority {
   readonly identity: Identity
 
@@ -46,12 +49,12 @@ export class Authority {
     this.identity = issue({ commonName, hosts: [], isAuthority: true })
   }
 
-  /** As {@link selfSigned}, but signed by this authority. */
+  /** Like {@link selfSigned}, but signed by this CA. */
   issue(wishes: Wishes = {}): Identity {
     return issue({ ...wishes, issuer: this.identity })
   }
 
-  /** The list (CRL) that revokes these certificates, in its binary form. */
+  /** Returns a DER-encoded CRL that revokes these certificates. */
   revoke(...identities: readonly Identity[]): Buffer {
     const now = new Date()
     const content = new TBSCertList({
@@ -75,7 +78,7 @@ export class Authority {
   }
 }
 
-/** The same list as PEM. */
+/** Converts a CRL to PEM. */
 export function revocationPem(list: Buffer): string {
   return pem('X509 CRL', list)
 }

@@ -17,18 +17,18 @@ export const longElectionTimeoutMs = 5000
 export const longElectionTimeoutFlags = ['--election-timeout', `${longElectionTimeoutMs}`] as const
 
 export interface ClusterOptions {
-  /** Of all members, or of each in turn. */
+  /** One engine for all members, or one per member. */
   readonly engine: EngineName | readonly EngineName[]
-  /** Each member keeps its data in a folder of its own in here. */
+  /** The parent of the members' data directories. */
   readonly folder: string
-  /** Default: three of {@link takeSeats}. */
+  /** Defaults to the result of {@link takeSeats}. */
   readonly seats?: readonly Seat[]
-  /** Further flags for every member. */
+  /** Additional flags for every member. */
   readonly flags?: readonly string[]
   readonly readyTimeoutMs?: number
 }
 
-/** Where a member of a cluster is, whether or not it runs. */
+/** A member's name, addresses and data directory. */
 export interface Seat {
   readonly name: string
   readonly endpoint: string
@@ -47,7 +47,7 @@ export class ClusterProcesses implements StartedCluster {
     this.seats = seats
   }
 
-  /** Starts all members at once; resolves when all serve. */
+  /** Starts all members concurrently and waits until they are ready. */
   static async start(options: ClusterOptions): Promise<ClusterProcesses> {
     const cluster = new ClusterProcesses(
       options,
@@ -69,12 +69,12 @@ export class ClusterProcesses implements StartedCluster {
     return this.seats.map(({ endpoint }) => endpoint)
   }
 
-  /** The seats whose members were started and not ended by this object. */
+  /** The seats whose members this object has started and not yet stopped. */
   get running(): readonly Seat[] {
     return [...this.#running.keys()]
   }
 
-  /** Starts one member, for the first time or again; resolves when it serves. */
+  /** Starts or restarts one member and waits until it is ready. */
   async start(seat: Seat, change: Partial<MemberOptions> = {}): Promise<ServerProcess> {
     const { engine: engines, flags = [], readyTimeoutMs } = this.#options
     const engine = typeof engines === 'string' ? engines : engines[this.seats.indexOf(seat)]
@@ -96,13 +96,13 @@ export class ClusterProcesses implements StartedCluster {
     return member
   }
 
-  /** kill -9. */
+  /** Sends SIGKILL. */
   async kill(seat: Seat): Promise<void> {
     await this.member(seat).process.kill()
     this.#running.delete(seat)
   }
 
-  /** SIGTERM; answers the exit code. */
+  /** Sends SIGTERM and returns the exit code. */
   async stop(seat: Seat): Promise<number | null> {
     const { code } = await this.member(seat).process.stop()
     this.#running.delete(seat)
@@ -115,12 +115,12 @@ export class ClusterProcesses implements StartedCluster {
   }
 }
 
-/** A cluster of either kind. */
+/** A metastore or etcd cluster. */
 export interface StartedCluster extends AsyncDisposable {
   readonly endpoints: readonly string[]
 }
 
-/** The same of a real etcd; the program `etcd` must be installed. */
+/** Starts a cluster of real etcd members. `etcd` must be installed. */
 export async function startEtcdCluster(seats: readonly Seat[]): Promise<StartedCluster> {
   const initialCluster = initialClusterOf(seats)
   const starts = await Promise.allSettled(
@@ -138,7 +138,7 @@ export async function startEtcdCluster(seats: readonly Seat[]): Promise<StartedC
   return { endpoints: seats.map(({ endpoint }) => endpoint), [Symbol.asyncDispose]: dispose }
 }
 
-/** Places for three members on free ports, with their data in `folder`. */
+/** Allocates three seats on free ports, with data directories in `folder`. */
 export async function takeSeats(folder: string): Promise<readonly Seat[]> {
   const ports = await freePorts(2 * names.length)
   return names.map((name, index) => ({
@@ -149,7 +149,7 @@ export async function takeSeats(folder: string): Promise<readonly Seat[]> {
   }))
 }
 
-/** What a member is told of its place among `seats`, in the flags that etcd has too. */
+/** Returns the etcd-compatible flags that make `seat` a member of `seats`. */
 export function clusterFlags(seat: Seat, seats: readonly Seat[]): readonly string[] {
   return [
     ...['--listen-peer-urls', seat.peerUrl, '--initial-advertise-peer-urls', seat.peerUrl],

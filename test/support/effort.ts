@@ -1,17 +1,20 @@
 /**
- * How much random suites try: the whole number of their cases, unless METASTORE_TEST_EFFORT says
- * otherwise. `npm test` sets 0.1; 100 makes a long night of it.
+ * Scales the number of cases in random suites. Set by METASTORE_TEST_EFFORT: 1 by default, 0.1 in
+ * `npm test`, or 100 for an overnight run.
  */
 export const effort = readEffort(process.env.METASTORE_TEST_EFFORT ?? '1')
 
-/** So much of `whole` as the effort allows, and at least one. */
+/** Scales `whole` by the effort, with a minimum of 1. */
 export function cases(whole: number): number {
   return Math.max(1, Math.round(whole * effort))
 }
 
-/** Places in something of `length` at which to try the same: each of them, or some evenly spread where the effort is less. */
+/**
+ * Returns the offsets below `length` to test: all of them, or an evenly spaced subset at lower
+ * effort.
+ */
 export function places(length: number): readonly number[] {
-  // An odd step meets every bit, byte and block in time.
+  // An odd step eventually covers every alignment of bits, bytes and blocks.
   const step = Math.max(1, Math.round(1 / effort)) | 1
   return Array.from({ length: Math.ceil(length / step) }, (_, at) => at * step)
 }

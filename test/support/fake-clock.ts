@@ -5,7 +5,7 @@ interface Scheduled {
   readonly callback: () => void
 }
 
-/** A clock that stands still until a test calls {@link advance}. */
+/** A clock that moves only when a test calls {@link advance}. */
 export class FakeClock implements Clock {
   private readonly timers = new Set<Scheduled>()
   private currentMs = 0
@@ -26,7 +26,7 @@ export class FakeClock implements Clock {
     return { cancel: () => this.timers.delete(timer) }
   }
 
-  /** Moves the time on. Calls each timer that is due, in order, and waits until all promises have settled. */
+  /** Advances the time, fires the due timers in order, and waits for pending promises to settle. */
   async advance(byMs: number): Promise<void> {
     const endMs = this.currentMs + byMs
     for (;;) {
@@ -50,7 +50,7 @@ export class FakeClock implements Clock {
   }
 }
 
-/** Resolves when all promises have settled that do not wait for I/O or timers. */
+/** Resolves once all promises that do not wait for I/O or timers have settled. */
 export async function settled(): Promise<void> {
   await new Promise<void>((resolve) => setImmediate(resolve))
 }

@@ -14,7 +14,7 @@ export interface ReceivedFrame {
   readonly flags: number
   readonly streamId: number
   readonly payload: Buffer
-  /** Of a HEADERS frame that holds the whole header block. */
+  /** The decoded fields of a HEADERS frame that holds a complete header block. */
   readonly fields: readonly HeaderField[]
 }
 
@@ -26,10 +26,10 @@ export interface Response {
   readonly frameBytes: readonly number[]
 }
 
-/** An HTTP/2 client that sends the frames it is given, and keeps the frames that it receives until a test asks for them. */
+/** An HTTP/2 client that sends raw frames, and buffers received frames until a test reads them. */
 export class FrameClient {
   readonly socket: Socket
-  /** False for a client that changes HEADER_TABLE_SIZE, which its decoder does not know. */
+  /** Set to false when changing HEADER_TABLE_SIZE, which the decoder does not track. */
   decodesHeaders = true
   readonly #decoder = new HpackDecoder({ maxTableBytes: 4096, maxListBytes: 1 << 20 })
   readonly #unread: ReceivedFrame[] = []
@@ -48,7 +48,7 @@ export class FrameClient {
     })
   }
 
-  /** A connection on which nothing has been sent yet. */
+  /** Connects without sending anything. */
   static async connect(port: number): Promise<FrameClient> {
     const socket = connect({ port, host: '127.0.0.1', noDelay: true })
     const client = new FrameClient(socket)
@@ -56,14 +56,14 @@ export class FrameClient {
     return client
   }
 
-  /** A connection on which the client has sent its preface. */
+  /** Connects and sends the client preface. */
   static async open(port: number): Promise<FrameClient> {
     const client = await FrameClient.connect(port)
     client.send(connectionPreface)
     return client
   }
 
-  /** The same over TLS. `cert`: what the client trusts. */
+  /** Like {@link open}, over TLS. `cert` is the certificate to trust. */
   static async openOverTls(port: number, cert: string): Promise<FrameClient> {
     const options = { port, host: '127.0.0.1', ca: cert, ALPNProtocols: ['h2'] }
     const socket = connectTls(options)
@@ -77,7 +77,7 @@ export class FrameClient {
     this.socket.write(Buffer.concat(bytes))
   }
 
-  /** The next frame of a type, and on a stream if that is given. Waits for it, and hands out each frame once. */
+  /** Waits for and consumes the next frame of a type, optionally on a given stream. */
   next(type: number, streamId?: number): Promise<ReceivedFrame> {
     return this.#first(
       (frame) => frame.type === type && (streamId === undefined || frame.streamId === streamId),
@@ -85,14 +85,17 @@ export class FrameClient {
     )
   }
 
-  /** The frames of a type, and on a stream if that is given, which have come in and were not handed out by {@link next}. */
+  /**
+   * Returns the received frames of a type, optionally on a given stream, that {@link next} has not
+   * consumed.
+   */
   unread(type: number, streamId?: number): readonly ReceivedFrame[] {
     return this.#unread.filter(
       (frame) => frame.type === type && (streamId === undefined || frame.streamId === streamId),
     )
   }
 
-  /** Waits until the server has handled all that was sent before. */
+  /** Waits until the server has handled everything sent so far. */
   async settled(): Promise<void> {
     const text = `${this.#pings++}`.padStart(8, '0')
     this.send(ping(text))
@@ -118,7 +121,7 @@ export class FrameClient {
     }
   }
 
-  /** Expects GOAWAY with the code, and the end of the connection. */
+  /** Expects a GOAWAY with the code, and the connection to close. */
   async expectConnectionError(code: number): Promise<ReceivedFrame> {
     const frame = await this.next(frameTypes.goAway)
     expect(frame.payload.readUInt32BE(4), frame.payload.subarray(8).toString()).toBe(code)
@@ -126,7 +129,7 @@ export class FrameClient {
     return frame
   }
 
-  /** Expects RST_STREAM with the code, and that the connection goes on. */
+  /** Expects an RST_STREAM with the code, and the connection to stay open. */
   async expectStreamError(streamId: number, code: number): Promise<void> {
     const frame = await this.next(frameTypes.resetStream, streamId)
     expect(frame.payload.readUInt32BE(0)).toBe(code)

@@ -1,7 +1,7 @@
 import { HpackEncoder } from '../../src/http2/hpack/encoder.js'
 import { clientPreface, flags, frameTypes } from '../../src/http2/protocol.js'
 
-/** The bytes of a frame. */
+/** Encodes a frame. */
 export function frame(
   type: number,
   frameFlags: number,
@@ -43,7 +43,7 @@ export function headers(streamId: number, options: HeadersOptions = {}): Buffer 
   return frame(frameTypes.headers, ends, streamId, block(fields))
 }
 
-/** A whole request without a body. */
+/** A complete request without a body. */
 export function get(streamId: number, fields: readonly Field[] = post): Buffer {
   return headers(streamId, { fields, endStream: true })
 }
@@ -56,7 +56,7 @@ export function data(streamId: number, body: Buffer | string, endStream = false)
   return frame(frameTypes.data, endStream ? flags.endStream : 0, streamId, Buffer.from(body))
 }
 
-/** A part of a body with padding behind it. */
+/** A padded DATA frame. */
 export function paddedData(streamId: number, body: string, padding: number, end = false): Buffer {
   const payload = Buffer.concat([Buffer.from([padding]), Buffer.from(body), Buffer.alloc(padding)])
   return frame(frameTypes.data, flags.padded | (end ? flags.endStream : 0), streamId, payload)
@@ -113,10 +113,10 @@ export function uint32(value: number): Buffer {
   return bytes
 }
 
-/** What each client sends first (RFC 9113, 3.4). */
+/** The client connection preface (RFC 9113, 3.4). */
 export const connectionPreface = Buffer.concat([clientPreface, settings()])
 
-/** `count` frames, one after another. */
+/** Concatenates `count` frames. */
 export function times(count: number, make: (index: number) => Buffer): Buffer {
   return Buffer.concat(Array.from({ length: count }, (_, index) => make(index)))
 }

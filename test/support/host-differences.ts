@@ -1,12 +1,12 @@
 import type { HostKind } from './hosts.js'
 
-/** What clients meet at one host and at the other. */
+/** The behaviour that clients observe on each host. */
 interface HostDifference<Met> extends Readonly<Record<HostKind, Met>> {
-  /** Why it is not the same. */
+  /** The reason for the difference. */
   readonly why: string
 }
 
-/** How a call ends, as far as tests look: status, text and messages, or the status of HTTP alone. */
+/** The outcome of a request: the gRPC status, message and responses, or just the HTTP status. */
 type End = Readonly<Record<string, unknown>>
 
 const lenient = 'grpc-js does not look at this'
@@ -16,8 +16,8 @@ function difference<Met>(why: string, own: Met, grpcJs: Met): HostDifference<Met
 }
 
 /**
- * All that is not the same on both hosts. Tests of what both serve run on both, and look here for what
- * they expect; the README tells what of it a client of etcd would notice.
+ * Every known difference between the two gRPC hosts. Tests that run on both take their expectations
+ * from here. The docs list the differences that an etcd client can notice.
  */
 export const hostDifferences = {
   urlAsAuthority: difference<string | undefined>(

@@ -3,14 +3,14 @@ import { GrpcJsHost } from '../../src/rpc/grpc-js-host.js'
 import type { Host, HostOptions } from '../../src/rpc/host.js'
 import { Http2Host } from '../../src/rpc/http2-host.js'
 
-/** Every host there is, by its name for `--grpc-server`. */
+/** All values of `--grpc-server`. */
 export const hostKinds = ['own', 'grpc-js'] as const
 export type HostKind = (typeof hostKinds)[number]
 
-/** The host of members that are started without saying which: METASTORE_TEST_HOST, or our own. */
+/** The default host for test members: METASTORE_TEST_HOST, or the built-in one. */
 export const testHost: HostKind = readHost(process.env.METASTORE_TEST_HOST)
 
-/** `onInternalError` is called by our own host only: grpc-js does not report its errors. */
+/** Only the built-in host calls `onInternalError`, because grpc-js does not report its errors. */
 export function newHost(
   kind: HostKind,
   options: HostOptions,

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
 
 export interface IdleConnections extends Disposable {
-  /** How many the server has not closed. */
+  /** The number of connections that the server has not closed. */
   readonly open: number
 }
 

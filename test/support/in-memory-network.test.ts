@@ -16,7 +16,7 @@ function voteRequest(lastIndex: number): PeerMessage {
   return { type: 'pre-vote-request', from: 1n, to: 2n, term: 1, lastIndex, lastTerm: 1 }
 }
 
-/** Starts members 1 and 2. `received` has the messages that arrive. */
+/** Starts members 1 and 2. `received` collects the delivered messages. */
 function startTwo(receiver: Partial<PeerReceiver> = {}) {
   const clock = new SimulatedClock()
   const network = new InMemoryNetwork(clock.defer)
@@ -38,7 +38,7 @@ function startTwo(receiver: Partial<PeerReceiver> = {}) {
   return { clock, network, one, two, received, connections }
 }
 
-test('messages arrive in order and without a copy, in a later turn', async () => {
+test('messages arrive in order, uncopied, in a later event-loop turn', async () => {
   const { clock, one, received } = startTwo()
   const messages = [voteRequest(1), voteRequest(2)]
   one.send(messages)
@@ -57,7 +57,7 @@ test('messages above the limit are dropped', async () => {
   expect(received.length).toBe(4097)
 })
 
-test('members are told whom they can reach, at the start and after a partition', async () => {
+test('members are notified of reachable peers at startup and after a partition', async () => {
   const { clock, network, connections } = startTwo()
   await clock.advance(1)
   expect(connections.splice(0).sort()).toEqual(['1 to 2', '2 to 1'])
@@ -79,7 +79,7 @@ test('a cut drops messages in one direction only', async () => {
   expect(received.map(({ from }) => from)).toEqual([2n])
 })
 
-test('a request gets the response or the error of the other member', async () => {
+test('a request returns the response or error of the peer', async () => {
   const { clock, one, two } = startTwo()
   expect(`${await clock.complete(one.sendRequest(2n, payload, open))}`).toBe('a request of 1')
   expect(await codeOf(clock, one.sendRequest(9n, payload, open))).toBe('no-leader')
@@ -94,7 +94,7 @@ test('a request gets the response or the error of the other member', async () =>
   )
 })
 
-test('a request ends when it is canceled, when the connection is cut, and when the network closes', async () => {
+test('a request fails when it is canceled, the connection is cut or the network closes', async () => {
   const aborted: unknown[] = []
   const { clock, network, one } = startTwo({
     handleRequest: (_from, _request, signal) => {
@@ -117,7 +117,7 @@ test('a request ends when it is canceled, when the connection is cut, and when t
   expect(aborted.length).toBe(3)
 })
 
-test('a snapshot arrives chunk by chunk, and ends when the connection is cut', async () => {
+test('a snapshot arrives chunk by chunk, and fails when the connection is cut', async () => {
   const chunks: string[] = []
   const { clock, network, one } = startTwo({
     receiveSnapshot: async (_request, arriving) => {

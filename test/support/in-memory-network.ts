@@ -8,7 +8,7 @@ import { invariant, MetastoreError } from '../../src/base/errors.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../../src/node/index.js'
 import type { MemberId } from '../../src/raft/index.js'
 
-/** How many messages can wait for one member. More are dropped. */
+/** The queue limit per member. Further messages are dropped. */
 const maxWaitingMessages = 4096
 
 interface Waiting {
@@ -16,7 +16,7 @@ interface Waiting {
   readonly message: PeerMessage
 }
 
-/** A request or a snapshot that has not ended yet. */
+/** An in-flight request or snapshot. */
 interface Call {
   readonly from: MemberId
   readonly to: MemberId
@@ -24,20 +24,20 @@ interface Call {
 }
 
 /**
- * Connects Raft nodes in one process. Messages are passed without a copy. A test can cut the
- * connection from one member to another, which drops what is being sent.
+ * Connects Raft nodes in one process, passing messages without copying. A test can cut the
+ * connection from one member to another, which drops messages in flight.
  */
 export class InMemoryNetwork {
   readonly #transports = new Map<MemberId, InMemoryTransport>()
   readonly #cut = new Set<string>()
   readonly #calls = new Set<Call>()
 
-  /** `defer` runs a callback after all callbacks that the event loop has ready now. */
+  /** `defer` runs a callback after those that are already ready in the event loop. */
   constructor(
     readonly defer: (callback: () => void) => void = (callback) => void setImmediate(callback),
   ) {}
 
-  /** Creates the transport for a member that starts, and closes the one that it had before. */
+  /** Creates a transport for a starting member, and closes its previous one. */
   transport(memberId: MemberId): Transport {
     void this.#transports.get(memberId)?.close()
     const transport = new InMemoryTransport(this, memberId)
@@ -65,7 +65,7 @@ export class InMemoryNetwork {
     }
   }
 
-  /** Mends all connections. */
+  /** Restores all connections. */
   heal(): void {
     for (const from of this.#transports.keys()) {
       for (const to of this.#transports.keys()) this.mend(from, to)
@@ -93,7 +93,7 @@ export class InMemoryNetwork {
     this.#cancel(({ from, to }) => from === memberId || to === memberId)
   }
 
-  /** Ends with the response, or when the caller cancels it or the connection is cut. */
+  /** Resolves with the response. Rejects if the caller cancels or the connection is cut. */
   async call<T>(
     from: MemberId,
     to: MemberId,

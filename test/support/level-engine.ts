@@ -43,7 +43,10 @@ interface NativeBatch {
   _write(options: WriteOptions): Promise<void>
 }
 
-/** For `createDatabase`: each batch is passed to `write`, which calls `proceed` to write it. `length`: its rows. */
+/**
+ * Returns a `createDatabase` that passes each batch to `write`, which calls `proceed` to write it.
+ * `length` is the batch's row count.
+ */
 export function databaseWith(
   write: (proceed: Write, options: WriteOptions, length: number) => Promise<void>,
 ) {
@@ -75,9 +78,9 @@ export function databaseWith(
   }
 }
 
-/** Makes batches wait until the test lets them through. */
+/** Blocks batches until the test releases them. */
 export class BatchGate {
-  /** The batches that wait. The engine writes one at a time, so there is at most one. */
+  /** The blocked batches. The engine writes one at a time, so there is at most one. */
   readonly waiting: (() => void)[] = []
   open = true
 

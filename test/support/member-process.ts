@@ -11,13 +11,13 @@ export type EngineName = 'memory' | 'level'
 
 export const engineNames: readonly EngineName[] = ['memory', 'level']
 
-/** A server under test: a process with one address for clients, such as `127.0.0.1:32001`. */
+/** A server process under test, with one client address such as `127.0.0.1:32001`. */
 export interface ServerProcess extends AsyncDisposable {
   readonly endpoint: string
   readonly process: StartedProcess
 }
 
-/** Files in PEM. */
+/** Paths of PEM files. */
 export interface CertificateFiles {
   readonly cert: string
   readonly key: string
@@ -28,14 +28,14 @@ export interface MemberOptions {
   readonly entryPoint?: string
   readonly engine: EngineName
   readonly dataDirectory: string
-  /** Default: a free one. */
+  /** Defaults to a free port. */
   readonly port?: number
   readonly name?: string
-  /** Further flags of the command line; what they say twice, the later ones win. */
+  /** Additional command-line flags. If a flag is repeated, the last value wins. */
   readonly flags?: readonly string[]
-  /** Makes it speak TLS to clients. */
+  /** Enables client TLS. */
   readonly identity?: CertificateFiles
-  /** Further flags for Node itself. */
+  /** Additional flags for Node. */
   readonly nodeFlags?: readonly string[]
   /** The file descriptor limit of the process. Default: inherited. */
   readonly descriptorLimit?: number
@@ -44,7 +44,7 @@ export interface MemberOptions {
   readonly readyTimeoutMs?: number
 }
 
-/** Starts the built member on the loopback interface; resolves when it serves. */
+/** Starts the built server on the loopback interface and waits until it is ready. */
 export async function startMember(options: MemberOptions): Promise<ServerProcess> {
   const endpoint = `127.0.0.1:${options.port ?? (await freePort())}`
   const url = clientUrl(endpoint, options)
@@ -62,7 +62,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
       ...certificateFlags(options),
       ...(options.flags ?? []),
     ],
-    // Where the variable names authorities of a network, each start of Node would read them all.
+    // Otherwise, every Node process would load any extra CA certificates at startup.
     env: { NODE_EXTRA_CA_CERTS: '', ...options.environment },
     readyText,
     ...readyTimeout(options),
@@ -70,13 +70,13 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
   return serverProcess(endpoint, started)
 }
 
-/** Starts a real etcd in the same way; the program `etcd` must be installed. */
+/** Like {@link startMember}, for a real etcd. `etcd` must be installed. */
 export async function startEtcd(options: {
   readonly dataDirectory: string
-  /** As a member of a cluster of several; default: alone. */
+  /** Set for a member of a multi-member cluster. */
   readonly seat?: { readonly name: string; readonly endpoint: string; readonly peerUrl: string }
   readonly initialCluster?: string
-  /** Makes it speak TLS to clients. */
+  /** Enables client TLS. */
   readonly identity?: CertificateFiles
   readonly flags?: readonly string[]
   /** Default: 30 s. */

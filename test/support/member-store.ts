@@ -13,8 +13,8 @@ export const testLimits = { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 *
 type Changes = Pick<OpenStoreOptions, 'onBackgroundError'> & Partial<Omit<OpenStoreOptions, 'node'>>
 
 /**
- * Opens the store of member 7n, alone, volatile and on real time, which leads within a tenth of a
- * second; `changes` and those of its node take the place of any of that.
+ * Opens a volatile single-member store (ID 7n) on real time, which becomes the leader within 100
+ * ms. `changes` and the node options override these defaults.
  */
 export function openMemberStore(
   changes: Changes,
@@ -28,7 +28,7 @@ export function openMemberStore(
     random: seededRandom(1),
     electionTimeoutMs: 100,
     progressIntervalMs: 600_000,
-    // The least work that bcrypt allows.
+    // The minimum bcrypt cost.
     passwords: new BcryptPasswords(4),
     nextTurn: () => new Promise((resolve) => setImmediate(resolve)),
     ...changes,

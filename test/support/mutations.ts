@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 
-/** One damage to some bytes. */
+/** A single corruption of a buffer. */
 export interface Mutation {
   readonly at: number
   readonly kind: 'flip' | 'drop' | 'repeat' | 'insert'

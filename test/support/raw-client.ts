@@ -4,22 +4,22 @@ import type { MethodDescriptor } from '../../src/rpc/method.js'
 
 const callTimeoutMs = 20_000
 
-/** How a call failed: the name of its gRPC status, such as `OutOfRange`, and the text. */
+/** A failed request's gRPC status name, such as `OUT_OF_RANGE`, and message. */
 export interface Failure {
   readonly code: string
   readonly message: string
 }
 
-/** What came back from a call: one of the two. */
+/** The result of a request: a response or a failure. */
 export type Answer<Response> = { readonly response: Response } | { readonly failure: Failure }
 
-/** A gRPC client with nothing of its own: the methods and messages come from the generated code. */
+/** A thin gRPC client that uses the generated methods and messages. */
 export class RawClient {
   /** Sent with each unary call. */
   readonly metadata = new Metadata()
   readonly #client: Client
 
-  /** `endpoint`: host and port. Each client has a connection of its own. */
+  /** `endpoint` is `host:port`. Each client has its own connection. */
   constructor(endpoint: string) {
     this.#client = new Client(endpoint, credentials.createInsecure(), {
       'grpc.use_local_subchannel_pool': 1,
@@ -28,7 +28,7 @@ export class RawClient {
     })
   }
 
-  /** Calls a unary method and waits for its answer, by default 20 s at most. */
+  /** Calls a unary method and waits for the result. The default timeout is 20 s. */
   unary<Request, Response>(
     method: MethodDescriptor<Request, Response>,
     request: Request,
@@ -51,7 +51,7 @@ export class RawClient {
     })
   }
 
-  /** As {@link unary}, but a failure rejects. */
+  /** Like {@link unary}, but rejects on failure. */
   async call<Request, Response>(
     method: MethodDescriptor<Request, Response>,
     request: Request,
@@ -62,7 +62,7 @@ export class RawClient {
     throw new Error(`${method.path}: ${answer.failure.code}: ${answer.failure.message}`)
   }
 
-  /** Opens a stream of a method in which both sides send. */
+  /** Opens a bidirectional stream. */
   open<Request, Response>(
     method: MethodDescriptor<Request, Response>,
     metadata?: Metadata,
@@ -81,7 +81,7 @@ export class RawClient {
   }
 }
 
-/** A stream that keeps everything it received, in order. */
+/** A stream that records its responses in order. */
 export class RawStream<Request, Response> {
   readonly received: Response[] = []
   readonly #duplex: ClientDuplexStream<Request, Response>
@@ -101,7 +101,7 @@ export class RawStream<Request, Response> {
     })
   }
 
-  /** The status with which the stream ended; undefined while it is open. */
+  /** The stream's final status. Undefined while it is open. */
   get ended(): Failure | undefined {
     return this.#failure
   }
@@ -110,7 +110,7 @@ export class RawStream<Request, Response> {
     this.#duplex.write(request)
   }
 
-  /** Takes no more responses, so that the server has to hold back, until {@link resume}. */
+  /** Stops reading until {@link resume}, which applies backpressure to the server. */
   pause(): void {
     this.#duplex.pause()
   }
@@ -119,7 +119,7 @@ export class RawStream<Request, Response> {
     this.#duplex.resume()
   }
 
-  /** Tells the server that nothing more will be sent. */
+  /** Half-closes the stream. */
   end(): void {
     this.#duplex.end()
   }
@@ -129,8 +129,8 @@ export class RawStream<Request, Response> {
   }
 
   /**
-   * Waits until `condition` holds, looking after every response. True: it holds; false: the stream
-   * ended or `timeoutMs` passed without it.
+   * Checks `condition` after every response. Resolves to true once it holds, or to false if the
+   * stream closes or `timeoutMs` passes first.
    */
   until(condition: () => boolean, timeoutMs = callTimeoutMs): Promise<boolean> {
     return new Promise((resolve) => {
@@ -149,7 +149,7 @@ export class RawStream<Request, Response> {
     })
   }
 
-  /** Waits for the response at `index`, counted from 0. */
+  /** Waits for the response at the zero-based `index`. */
   async at(index: number): Promise<Response> {
     await this.until(() => this.received.length > index)
     const response = this.received[index]

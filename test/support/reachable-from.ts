@@ -1,4 +1,4 @@
-/** Whether `root` still refers to one of `sought`, through properties, maps and sets. */
+/** Whether any of `sought` is reachable from `root` through properties, maps and sets. */
 export function reachableFrom(root: object, sought: ReadonlySet<unknown>): boolean {
   const seen = new Set<unknown>()
   const open: unknown[] = [root]

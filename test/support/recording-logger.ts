@@ -6,7 +6,7 @@ export interface Line {
   readonly fields: LogFields | undefined
 }
 
-/** Keeps what is logged in `lines`. */
+/** Returns a logger that appends to `lines`. */
 export function recordingLogger(lines: Line[]): Logger {
   const at = (level: string) => (message: string, fields?: LogFields) => {
     lines.push({ level, message, fields })

@@ -1,7 +1,7 @@
 import type { WatchSink } from '../../src/watch/watch-stream.js'
 import { type Event, EventType, type WatchResponse } from '../../src/wire/index.js'
 
-/** Keeps all responses. Like a slow client, it cannot take more than `capacity` of them. */
+/** Records all responses. Like a slow client, it accepts at most `capacity` of them. */
 export class RecordingSink implements WatchSink {
   readonly responses: WatchResponse[] = []
   /** Responses with events that were sent although the sink was full. Further fragments of a response are allowed. */
@@ -20,13 +20,13 @@ export class RecordingSink implements WatchSink {
     return !this.isFull
   }
 
-  /** Lets the sink take `count` more responses. */
+  /** Lets the sink accept `count` more responses. */
   makeRoom(count: number): void {
     this.isFull = false
     this.capacity = this.responses.length + count
   }
 
-  /** Returns the responses since the last call, one line for each. */
+  /** Returns the responses since the last call, one line each. */
   news(): string[] {
     const fresh = this.responses.slice(this.shown)
     this.shown = this.responses.length

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import protobuf from 'protobufjs'
 import * as wire from '../../src/wire/index.js'
 
-/** A message as plain values under the names of the proto file; 64-bit numbers are bigints. */
+/** A message as plain values with its proto field names. 64-bit integers are bigints. */
 type Neutral = { readonly [field: string]: NeutralValue }
 type NeutralValue = Neutral | Buffer | string | number | bigint | boolean | readonly NeutralValue[]
 
@@ -11,11 +11,11 @@ export const protoDirectory = fileURLToPath(new URL('../../proto', import.meta.u
 
 const root = loadRoot()
 
-/** Every message of the proto files. */
+/** Every message type in the proto files. */
 export const messageTypes: readonly protobuf.Type[] = collect(root, protobuf.Type)
 export const services: readonly protobuf.Service[] = collect(root, protobuf.Service)
 
-/** What turns a message into bytes and back, classes written by hand included. */
+/** A generated or handwritten message codec. */
 export interface AnyCodec {
   encode(message: unknown): Buffer
   decode(bytes: Uint8Array): unknown
@@ -43,7 +43,10 @@ export function codecOf(type: protobuf.Type): AnyCodec {
   return codec
 }
 
-/** Random messages of a type: extremes and defaults included, at most one member of each oneof. */
+/**
+ * Generates random messages, including extreme and default values, with at most one field set per
+ * oneof.
+ */
 export function messages(type: protobuf.Type, depth = 4): fc.Arbitrary<Neutral> {
   const fields: { [name: string]: fc.Arbitrary<NeutralValue> } = {}
   for (const field of type.fieldsArray) {
@@ -57,7 +60,7 @@ export function messages(type: protobuf.Type, depth = 4): fc.Arbitrary<Neutral> 
     .map(([message, choice]) => withOneMemberEach(type, message as Neutral, choice))
 }
 
-/** The message as protobufjs wants it; fields at their default are left out. */
+/** Converts a message for protobufjs, omitting default values. */
 export function toProtobufjs(type: protobuf.Type, message: Neutral): protobuf.Message {
   const plain: { [name: string]: unknown } = {}
   for (const field of type.fieldsArray) {
@@ -68,7 +71,7 @@ export function toProtobufjs(type: protobuf.Type, message: Neutral): protobuf.Me
   return type.create(plain)
 }
 
-/** The message as our codecs have it. */
+/** Converts a message for our codecs. */
 export function toOurs(type: protobuf.Type, message: Neutral): unknown {
   const ours: { [name: string]: unknown } = {}
   for (const field of type.fieldsArray) {
@@ -86,7 +89,7 @@ export function toOurs(type: protobuf.Type, message: Neutral): unknown {
   return ours
 }
 
-/** 64-bit numbers that are ids and stay exact. */
+/** Whether a 64-bit field is an ID, which keeps full precision. */
 function isId(field: protobuf.Field): boolean {
   return /^(ID|lease|leader|watch_id|(broker|producer|target|cluster|member|replaced|joining|node|leader|group)_id|(member|target)ID)$/.test(
     field.name,
@@ -166,7 +169,10 @@ function values(field: protobuf.Field, depth: number): fc.Arbitrary<NeutralValue
   }
 }
 
-/** Ids: any. Others: what a double holds, and the ends, which encode to themselves again. */
+/**
+ * IDs can have any value. Other fields get values that a double represents exactly, plus the
+ * extremes, which also round-trip.
+ */
 function numbers64(field: protobuf.Field): fc.Arbitrary<bigint> {
   const isSigned = field.type === 'int64'
   const min = isSigned ? -(2n ** 63n) : 0n
@@ -184,7 +190,7 @@ function withOneMemberEach(type: protobuf.Type, message: Neutral, choice: number
     const chosen = present[choice % Math.max(present.length, 1)]
     for (const field of present) if (field !== chosen) delete kept[field.name]
   }
-  // An event without a key-value is not a thing our class can say.
+  // Our Event class cannot represent an event without a key-value.
   if (nameOf(type) === 'mvccpb.Event') kept.kv ??= {}
   return kept
 }

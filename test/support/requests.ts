@@ -20,7 +20,7 @@ export const deleteOp = (key: string, rangeEnd = ''): RequestOp =>
 export const txnOp = (init: Partial<TxnRequest>): RequestOp =>
   RequestOp.create({ requestTxn: TxnRequest.create(init) })
 
-/** Returns the error code of a call that has to fail. */
+/** Returns the error code of a request that must fail. */
 export async function refusal(call: Promise<unknown>): Promise<ErrorCode> {
   try {
     await call
@@ -30,7 +30,7 @@ export async function refusal(call: Promise<unknown>): Promise<ErrorCode> {
   throw new Error('the call was not refused')
 }
 
-/** A create request with texts as keys. */
+/** A watch create request with string keys. */
 export interface WatchFields
   extends Partial<Omit<WatchCreateRequest, 'key' | 'rangeEnd' | 'watchId'>> {
   readonly key?: string

@@ -6,11 +6,13 @@ import { type Line, recordingLogger } from './recording-logger.js'
 export interface ServedMember extends AsyncDisposable {
   readonly member: Member
   readonly url: string
-  /** All that it has logged. */
+  /** Everything the member has logged. */
   readonly lines: readonly Line[]
 }
 
-/** A member in this process, by the flags of the command line. Without `--data-dir` it keeps nothing. */
+/**
+ * Starts an in-process member from command-line flags. Without `--data-dir`, nothing is persisted.
+ */
 export async function serveMember(...flags: readonly string[]): Promise<ServedMember> {
   const words = ['--engine', 'memory', '--grpc-server', testHost, ...flags]
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })

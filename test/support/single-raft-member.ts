@@ -9,7 +9,7 @@ import {
   type RaftOptions,
 } from '../../src/raft/index.js'
 
-/** Options of member 1n, the only voter of a new group, except for `changes`. */
+/** Returns options for member 1n as the only voter of a new group, overridden by `changes`. */
 export function raftOptions(changes: Partial<RaftOptions> = {}): RaftOptions {
   return {
     id: 1n,
@@ -25,7 +25,10 @@ export function raftOptions(changes: Partial<RaftOptions> = {}): RaftOptions {
   }
 }
 
-/** Does the driver's work until none is left. Returns the applied entries, and adds the sent messages to `sent`. */
+/**
+ * Drives the core until it is idle. Returns the applied entries, and appends outgoing messages to
+ * `sent`.
+ */
 export function work(raft: Raft, sent: Message[] = []): Entry[] {
   const applied: Entry[] = []
   while (raft.hasReady()) {
@@ -44,7 +47,7 @@ export function work(raft: Raft, sent: Message[] = []): Entry[] {
   return applied
 }
 
-/** A member that has campaigned: the leader, when it is the only voter. */
+/** Returns a member that has campaigned, which makes it the leader if it is the only voter. */
 export function leader(changes: Partial<RaftOptions> = {}): Raft {
   const raft = new Raft(raftOptions(changes))
   raft.campaign()

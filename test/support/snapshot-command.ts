@@ -1,11 +1,14 @@
 import { runCommand } from '../../src/server/command.js'
 
-/** Runs `metastore snapshot …` as on a terminal. Answers the exit code and what was printed. */
+/** Runs `metastore snapshot …` as if from a terminal. Returns the exit code and output. */
 export async function snapshotCommand(...words: string[]): Promise<[number, string]> {
   return interruptedSnapshotCommand(() => {}, ...words)
 }
 
-/** The same. `onSignal` gets what the command does at each signal that it listens to. */
+/**
+ * Like {@link snapshotCommand}, but passes each signal handler that the command installs to
+ * `onSignal`.
+ */
 export async function interruptedSnapshotCommand(
   onSignal: (name: string, listener: () => void) => void,
   ...words: string[]

@@ -1,6 +1,6 @@
 import { runCommand } from '../../src/server/command.js'
 
-/** `metastore mirror …` as a shell runs it, until it is stopped. */
+/** A running `metastore mirror …` command. */
 export class StartedMirror implements AsyncDisposable {
   readonly ended: Promise<number>
   printed = ''

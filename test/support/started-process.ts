@@ -9,26 +9,26 @@ export interface ProcessOptions {
   readonly args: readonly string[]
   readonly env?: Readonly<Record<string, string>>
   readonly cwd?: string
-  /** `pipe`: an input that stays open, for {@link StartedProcess.write}; default: none. */
+  /** `pipe` keeps stdin open for {@link StartedProcess.write}. By default, there is no input. */
   readonly stdin?: 'pipe'
-  /** What the process prints, on either stream, when it can be used. */
+  /** Text on stdout or stderr that signals readiness. */
   readonly readyText: string
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
 }
 
-/** How a process ended: its exit code, or the signal that killed it. */
+/** The exit code or terminating signal of a process. */
 export interface ProcessEnd {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
 }
 
 /**
- * A real process that a test started. It never outlives the test's own process; a test ends it
- * earlier by {@link kill} or {@link stop}.
+ * A child process started by a test. It never outlives the test process. Use {@link kill} or
+ * {@link stop} to terminate it earlier.
  */
 export class StartedProcess implements AsyncDisposable {
-  /** Resolves when the process has ended and its output is complete. */
+  /** Resolves once the process has exited and its output is complete. */
   readonly ended: Promise<ProcessEnd>
   readonly #child: ChildProcess
   readonly #outputListeners = new Set<() => void>()
@@ -62,8 +62,8 @@ export class StartedProcess implements AsyncDisposable {
   }
 
   /**
-   * Starts a process and waits until it has printed `readyText`.
-   * @throws Error with the output when it ends before, or is not ready in time (then killed)
+   * Starts a process and waits until it prints `readyText`.
+   * @throws Error with the output if the process exits first, or times out and is killed
    */
   static async start(options: ProcessOptions): Promise<StartedProcess> {
     const started = new StartedProcess(options)
@@ -77,7 +77,7 @@ export class StartedProcess implements AsyncDisposable {
     throw new Error(`${commandLine}: not ready\n${started.output}`)
   }
 
-  /** Runs a process that is expected to end by itself within 30 s. */
+  /** Runs a process that must exit within 30 s. */
   static async run(
     options: Omit<ProcessOptions, 'readyText'>,
   ): Promise<ProcessEnd & { readonly output: string }> {
@@ -96,24 +96,24 @@ export class StartedProcess implements AsyncDisposable {
     return this.#end === undefined
   }
 
-  /** The last mebibyte that it printed, both streams in the order they came. */
+  /** The last 1 MiB of interleaved stdout and stderr. */
   get output(): string {
     return this.#output
   }
 
-  /** Writes to its standard input, which has to be a pipe. */
+  /** Writes to stdin, which must be a pipe. */
   write(text: string): void {
     if (this.#child.stdin === null) throw new Error('it was started without an input')
     this.#child.stdin.write(text)
   }
 
-  /** kill -9: no goodbye. Idempotent. */
+  /** Sends SIGKILL. Idempotent. */
   async kill(): Promise<ProcessEnd> {
     if (this.running) this.#child.kill('SIGKILL')
     return this.ended
   }
 
-  /** Asks it to end (SIGTERM by default), and kills it where it does not in time (10 s by default). */
+  /** Sends `signal`, then SIGKILL if the process has not exited after `timeoutMs`. */
   async stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = 10_000): Promise<ProcessEnd> {
     if (this.running) this.#child.kill(signal)
     const timer = setTimeout(() => void this.kill(), timeoutMs)

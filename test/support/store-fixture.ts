@@ -10,10 +10,10 @@ import { waitFor } from './wait-for.js'
 
 export type StoreKind = 'volatile memory' | 'memory' | 'level'
 export const storeKinds: readonly StoreKind[] = ['volatile memory', 'memory', 'level']
-/** One for each engine: enough for reads, to which it is all the same whether there is a log. */
+/** One kind per engine. That is enough for reads, which do not depend on the WAL. */
 export const storeKindsOfReads: readonly StoreKind[] = ['memory', 'level']
 
-/** A store with real files, or with none, that can be restarted. */
+/** A restartable store, on disk or in memory. */
 export class StoreFixture {
   static async create(kind: StoreKind, limits: Partial<StoreLimits> = {}): Promise<StoreFixture> {
     const fixture = new StoreFixture(kind, await temporaryFolder('store'), limits)
@@ -22,9 +22,9 @@ export class StoreFixture {
   }
 
   #store: ReplicatedStore | undefined
-  /** Errors in the background. There should be none. */
+  /** Background errors. There should be none. */
   readonly backgroundErrors: unknown[] = []
-  /** The number of open views of the engine. */
+  /** The number of open engine views. */
   openViews = 0
 
   private constructor(
@@ -74,17 +74,17 @@ export class StoreFixture {
     }
   }
 
-  /** Waits for this number of open views. The store may need others for a short time. */
+  /** Waits until `count` views are open. The store may briefly open others. */
   async hasOpenViews(count: number): Promise<void> {
     await waitFor(`${count} open views`, () => this.openViews === count)
   }
 
-  /** Tells the cluster about the member, which gives the cluster a version. */
+  /** Publishes the member, which sets the cluster version. */
   async publish(): Promise<void> {
     await this.#store?.publish({ id: 7n, name: 'one', peerUrls: [], clientUrls: [] })
   }
 
-  /** `limits`: in place of those it had. */
+  /** `limits` replaces the previous limits. */
   async restart(limits = this.limits): Promise<void> {
     await this.store.close()
     this.limits = limits
@@ -97,7 +97,7 @@ export class StoreFixture {
   }
 }
 
-/** A watch stream that records its events as texts. */
+/** A watch stream that records its events as strings. */
 export class RecordedWatches {
   readonly responses: WatchResponse[] = []
   readonly stream: WatchStream

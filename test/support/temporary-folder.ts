@@ -6,13 +6,13 @@ import { atExit } from './at-exit.js'
 
 export interface TemporaryFolder extends AsyncDisposable {
   readonly path: string
-  /** Deletes the folder with all it holds. Idempotent. */
+  /** Deletes the folder and its contents. Idempotent. */
   remove(): Promise<void>
 }
 
 /**
- * A new empty folder in `parent` whose name begins with `metastore-` and `purpose`. It goes with this
- * process where nobody removed it before.
+ * Creates an empty folder in `parent`, prefixed with `metastore-` and `purpose`. It is deleted on
+ * process exit at the latest.
  */
 export async function temporaryFolder(
   purpose: string,

@@ -49,7 +49,7 @@ export class EchoMachine implements StateMachine {
   }
 }
 
-/** A transport that records what is sent. The test delivers what is received. */
+/** A transport that records outgoing messages. The test delivers incoming ones. */
 export class TestTransport implements Transport {
   readonly sent: PeerMessage[] = []
   closed = false
@@ -102,14 +102,14 @@ export async function startNode(options: Partial<RaftNodeOptions> = {}, onDisk =
   return { node, clock, disk, machine, fatal, options: all }
 }
 
-/** Starts a node and waits until it leads. */
+/** Starts a node and waits until it is the leader. */
 export async function startLeader(options: Partial<RaftNodeOptions> = {}, onDisk = false) {
   const started = await startNode(options, onDisk)
   await started.clock.complete(started.node.readIndex())
   return started
 }
 
-/** The error code that the promise rejects with, or its value. Simulated time passes meanwhile. */
+/** Advances simulated time until the promise settles. Returns its value or error code. */
 export async function codeOf(clock: SimulatedClock, promise: Promise<unknown>): Promise<unknown> {
   try {
     return await clock.complete(promise)

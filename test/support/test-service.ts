@@ -20,7 +20,9 @@ import type { Interceptor } from '../../src/rpc/interceptor.js'
 import type { CallKind, MethodDescriptor, ResponseSink, Route } from '../../src/rpc/method.js'
 import { type HostKind, newHost } from './hosts.js'
 
-/** The messages of the test service are texts. Those that begin with `garbage` stand for bytes that do not parse. */
+/**
+ * The test service's messages are strings. Those starting with `garbage` simulate unparsable bytes.
+ */
 export const textCodec: Codec<string> = {
   name: 'test.Text',
   encode(message) {
@@ -43,7 +45,7 @@ export function textMethod(name: string, kind: CallKind): MethodDescriptor<strin
   return { path: `/test.Text/${name}`, kind, request: textCodec, response: textCodec }
 }
 
-/** An error whose text begins with a number gets that as its status code, any other gets UNKNOWN (2). */
+/** Uses a leading number in the error message as the status code. Defaults to UNKNOWN (2). */
 export function errorToStatus(thrown: unknown): CallStatus {
   const message = messageOf(thrown)
   if (message === 'context deadline exceeded') return { code: 4, message }
@@ -54,11 +56,11 @@ export interface Running {
   readonly host: Host
   readonly port: number
   readonly client: TextClient
-  /** Closes client and host. */
+  /** Closes the client and the host. */
   close(): Promise<void>
 }
 
-/** A host with limits that tests can exceed. */
+/** Creates a host with limits low enough for tests to exceed. */
 export function makeHost(
   kind: HostKind,
   routes: readonly Route[],
@@ -97,7 +99,7 @@ function rethrow(error: unknown): void {
   throw error
 }
 
-/** A client of grpc-js for methods whose messages are texts. */
+/** A grpc-js client for methods with string messages. */
 export class TextClient {
   readonly #client: Client
 
@@ -138,7 +140,7 @@ export class TextClient {
   }
 }
 
-/** All responses of a call, and how it ended. */
+/** Collects a call's responses and final status. */
 export async function collect(
   call: ClientDuplexStream<string, string>,
 ): Promise<{ responses: string[]; status: number; message: string }> {
@@ -158,12 +160,15 @@ export function deferred<T = void>(): { promise: Promise<T>; resolve: (value: T)
   return { promise, resolve }
 }
 
-/** Responses of 1,000 bytes that begin with their number. */
+/** Returns a 1,000-byte response that starts with its index. */
 export function numbered(index: number): string {
   return `${index}`.padStart(6, '0').padEnd(1000, '.')
 }
 
-/** Sends `total` responses, and waits each time the sink is full. `onFull` hears how many were sent by then. */
+/**
+ * Sends `total` responses, waiting whenever the sink is full. `onFull` receives the number sent so
+ * far.
+ */
 export function sendNumbered(
   sink: ResponseSink<string>,
   total: number,
@@ -192,7 +197,7 @@ function toText(bytes: Buffer): string {
   return bytes.toString()
 }
 
-/** A call on node:http2, for what gRPC clients do not do. */
+/** Opens a request with node:http2, to test behaviour that gRPC clients cannot produce. */
 export function openRaw(
   session: ClientHttp2Session,
   path: string,
@@ -207,7 +212,7 @@ export function openRaw(
   })
 }
 
-/** A message with its prefix, as it is in the body of a call. */
+/** Encodes a length-prefixed gRPC message. */
 export function framed(text: string): Buffer {
   const message = toBytes(text)
   const head = Buffer.alloc(5)
@@ -215,7 +220,7 @@ export function framed(text: string): Buffer {
   return Buffer.concat([head, message])
 }
 
-/** The status of a call that has ended without a message, from its headers. */
+/** Reads the status of a trailers-only response. */
 export function statusOf(headers: IncomingHttpHeaders): { code: number; message: string } {
   const message = String(headers['grpc-message'] ?? '')
   return { code: Number(headers['grpc-status']), message: decodeURIComponent(message) }

@@ -1,9 +1,9 @@
 import { type ConnectionOptions, connect } from 'node:tls'
 
-/** What became of a connection: the server speaks HTTP/2 with the client, or has closed it. */
+/** Whether the server started speaking HTTP/2 or closed the connection. */
 export type Reception = 'served' | 'closed'
 
-/** Connects over TLS, and waits until the server says something or closes the connection. */
+/** Connects over TLS and waits until the server sends data or closes the connection. */
 export function connectTls(port: number, options: ConnectionOptions): Promise<Reception> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: '127.0.0.1', ALPNProtocols: ['h2'], ...options })

@@ -3,7 +3,7 @@ import type { Store } from '../../src/store/index.js'
 import { PermissionType } from '../../src/wire/index.js'
 import { bytes } from './requests.js'
 
-/** Users root and ann, who may read and write what starts with `a`, and authentication on. */
+/** Enables authentication with two users: root, and ann, who can read and write the prefix `a`. */
 export async function turnOnAuth(store: Store): Promise<void> {
   const { auth } = store
   const noPassword = { password: '', hashedPassword: '' }
@@ -20,7 +20,7 @@ export async function turnOnAuth(store: Store): Promise<void> {
   await auth.change({ enable: {} })
 }
 
-/** Lets a role read and write a key, or those before `rangeEnd` too. */
+/** Grants a role read and write permission for a key, or for the range up to `rangeEnd`. */
 export async function grant(
   { auth }: Store,
   name: string,

@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 const pollIntervalMs = 5
 
 /**
- * Looks at a condition outside this process until it holds.
- * @throws Error naming `description` after `timeoutMs`
+ * Polls an external condition until it holds.
+ * @throws Error containing `description` after `timeoutMs`
  */
 export async function waitFor(
   description: string,

@@ -7,7 +7,7 @@ export function varint(value: bigint | number): number[] {
   return [...bytes, Number(rest)]
 }
 
-/** A field with its value's bytes as they are. */
+/** Encodes a field from raw value bytes. */
 export function field(id: number, wireType: number, value: Iterable<number>): Buffer {
   return Buffer.from([...varint(id * 8 + wireType), ...value])
 }
@@ -20,7 +20,7 @@ export function bytesField(id: number, value: Uint8Array): Buffer {
   return Buffer.concat([field(id, 2, varint(value.length)), value])
 }
 
-/** Fields of every wire type under numbers that no message uses, groups in groups included. */
+/** Fields of every wire type, including nested groups, with numbers that no message uses. */
 export const unknownFields: fc.Arbitrary<Buffer> = fc
   .array(fc.letrec<{ field: Buffer }>((tie) => ({ field: unknownField(tie('field')) })).field, {
     maxLength: 4,

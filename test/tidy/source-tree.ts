@@ -5,20 +5,20 @@ import { type ParseResult, parseSync } from 'rolldown/utils'
 export const projectRoot = resolve(import.meta.dirname, '..', '..')
 
 export interface NamedImport {
-  /** The name in the module it comes from; `*` for a namespace. */
+  /** The name in the source module, or `*` for a namespace. */
   readonly name: string
-  /** The file it comes from, from the project's root; undefined for packages. */
+  /** The source file, relative to the project root. Undefined for packages. */
   readonly from: string | undefined
   readonly specifier: string
-  /** `export … from`: passes the name on under `exportedAs`. */
+  /** The exported name, if this is a re-export. */
   readonly exportedAs: string | undefined
   readonly typeOnly: boolean
-  /** `import('…')`: loaded when it is needed, not before the importing file runs. */
+  /** Whether this is a dynamic `import('…')`. */
   readonly late?: boolean
 }
 
 export interface SourceFile {
-  /** From the project's root, with forward slashes. */
+  /** Relative to the project root, with forward slashes. */
   readonly path: string
   readonly text: string
   readonly imports: readonly NamedImport[]
@@ -37,7 +37,9 @@ export function readSources(folder: string): SourceFile[] {
   return listFiles(folder, (name) => /\.tsx?$/.test(name)).map(readSource)
 }
 
-/** Those of `names` that stand for themselves somewhere: not as a property after a dot or a declared member. */
+/**
+ * Returns the `names` that are used as plain identifiers, not as properties or declared members.
+ */
 export function freeNames({ path, text }: SourceFile, names: readonly string[]): string[] {
   const written = names.filter((name) => text.includes(name))
   if (written.length === 0) return []
@@ -54,7 +56,7 @@ interface SyntaxNode {
   readonly [field: string]: unknown
 }
 
-/** Calls `see` for each node of a syntax tree, with the node around it. */
+/** Calls `see` with each node of a syntax tree and its parent. */
 function visit(tree: object, see: (node: SyntaxNode, parent: SyntaxNode) => void): void {
   const enter = (value: unknown, parent: SyntaxNode): void => {
     if (typeof value !== 'object' || value === null) return

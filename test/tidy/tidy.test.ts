@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
 
-/** Each room, from the ground up, and the rooms it may import. */
+/** The modules that each module may import, from the lowest layer up. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
   wire: ['base'],
@@ -68,8 +68,8 @@ const tests = readSources('test')
 const scripts = readSources('scripts')
 const written = [...sources, ...tests, ...scripts].filter(({ path }) => !isGenerated(path))
 
-describe('the house', () => {
-  test('imports point only downwards between rooms', () => {
+describe('the source tree', () => {
+  test('modules import only from lower layers', () => {
     const wrong = sources.flatMap((source) => {
       const room = roomOf(source.path)
       const allowed = room === undefined ? undefined : mayImport[room]
@@ -82,7 +82,7 @@ describe('the house', () => {
     expect(wrong).toEqual([])
   })
 
-  test('every room is known and nothing outside src is imported from src', () => {
+  test('every module is listed, and src imports nothing outside src', () => {
     const known = new Set(Object.keys(mayImport))
     const strangers = sources.filter(({ path }) => {
       const room = roomOf(path)
@@ -94,7 +94,7 @@ describe('the house', () => {
     expect([strangers.map(({ path }) => path), outside]).toEqual([[], []])
   })
 
-  test('only the startup of a member imports the readers of old formats', () => {
+  test('only member startup imports the readers of old formats', () => {
     const imports = sources
       .filter(({ path }) => roomOf(path) !== 'migrations')
       .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
@@ -102,16 +102,16 @@ describe('the house', () => {
     expect(imports).toEqual([['src/server/member.ts', 'src/migrations/index.ts']])
   })
 
-  test('no file imports itself through others', () => {
+  test('there are no import cycles', () => {
     expect(findCycles([...sources, ...scripts, ...tests])).toEqual([])
   })
 
-  test(`no written file is longer than ${maxFileLines} lines`, () => {
+  test(`no handwritten file is longer than ${maxFileLines} lines`, () => {
     const long = written.filter(({ text }) => text.split('\n').length > maxFileLines + 1)
     expect(long.map(({ path }) => path)).toEqual([])
   })
 
-  test('no clock, timer or randomness in pure rooms', () => {
+  test('pure modules use no clock, timer or randomness', () => {
     const impure = sources
       .filter(({ path }) => pureRooms.includes(roomOf(path) ?? ''))
       .flatMap((source) => [
@@ -124,7 +124,7 @@ describe('the house', () => {
     expect(impure).toEqual([])
   })
 
-  test('a start does not wait for packages that only some starts need', () => {
+  test('optional packages are not loaded at startup', () => {
     const rare = [
       ...['@grpc/grpc-js', '@grpc/proto-loader', 'yaml', 'pino-pretty'],
       ...['@bufbuild/protobuf', 'prom-client', 'node:http'],
@@ -135,7 +135,7 @@ describe('the house', () => {
     expect(packagesLoadedBy('src/main.ts')).not.toContain('pino')
   })
 
-  test('a line of the log names the file that writes it', () => {
+  test('each log entry names the file that writes it', () => {
     const wrong = sources.flatMap(({ path, text }) =>
       [...text.matchAll(/\bcaller: '([^']*)'/g)]
         .filter(([, caller]) => path !== `src/${caller}`)
@@ -144,7 +144,7 @@ describe('the house', () => {
     expect(wrong).toEqual([])
   })
 
-  test('no exported name that nobody uses', () => {
+  test('there are no unused exports', () => {
     expect(unusedExports(sources, [...tests, ...scripts])).toEqual([])
   })
 })
@@ -152,7 +152,7 @@ describe('the house', () => {
 describe('the tests', () => {
   const suites = tests.filter(({ path }) => path.endsWith('.test.ts'))
 
-  test('none is skipped, singled out or left for later', () => {
+  test('none is marked skip, only or todo', () => {
     const marked = suites.filter(({ text }) =>
       /\b(?:test|it|describe|suite)\s*\.\s*(?:only|skip|todo|fails|skipIf|runIf)\b|\bretry:/.test(
         text,
@@ -161,19 +161,19 @@ describe('the tests', () => {
     expect(marked.map(({ path }) => path)).toEqual([])
   })
 
-  test('none waits for time to pass', () => {
+  test('none sleeps', () => {
     const sleepers = suites.filter(
       (source) => freeNames(source, ['setTimeout', 'setInterval', 'sleep']).length > 0,
     )
     expect(sleepers.map(({ path }) => path)).toEqual([])
   })
 
-  test('none uses the waits of Vitest, whose one second is too short for a busy disk', () => {
+  test("none uses Vitest's waitFor helpers, whose 1 s timeout is too short for a busy disk", () => {
     const impatient = tests.filter(({ text }) => /\bvi\s*\.\s*wait(?:Until|For)\b/.test(text))
     expect(impatient.map(({ path }) => path)).toEqual([])
   })
 
-  test('only those that `npm test` leaves out measure time', () => {
+  test('only those excluded from `npm test` measure time', () => {
     const clocks = /\bperformance\.now\(|\bprocess\.(?:cpuUsage|hrtime)\b/
     const measuring = suites.filter(
       ({ path, text }) => !/\.(?:slow|timing)\.test\.ts$/.test(path) && clocks.test(text),
@@ -183,7 +183,7 @@ describe('the tests', () => {
 })
 
 describe('the project', () => {
-  test('names no path of a machine and no registry', () => {
+  test('contains no machine-specific paths or registry URLs', () => {
     const banned = [/\/work\/(?:main|shared)/, /\/home\/\w/, /registry\.npmjs|npmjs\.org/]
     const files = [
       ...listFiles('src', () => true),
@@ -199,7 +199,7 @@ describe('the project', () => {
     expect(guilty).toEqual([])
   })
 
-  test('a map of the code names only files that are there', () => {
+  test('code maps list only files that exist', () => {
     const maps = [...listFiles('src', isDocument), ...listFiles('test', isDocument)]
     const lost = maps.flatMap((map) => {
       const text = readFileSync(join(projectRoot, map), 'utf8')
@@ -246,7 +246,7 @@ function findCycles(files: readonly SourceFile[]): string[] {
   return cycles
 }
 
-/** The packages that a module imports, itself or by way of others, before it runs. */
+/** Returns the packages that a module imports statically, directly or transitively. */
 function packagesLoadedBy(path: string): Set<string> {
   const byPath = new Map(sources.map((source) => [source.path, source]))
   const packages = new Set<string>()

@@ -1,11 +1,11 @@
 import type { SourceFile } from './source-tree.js'
 
-/** Files whose exports are the package's own, which stand directly in `src`, or made by the generator for every message. */
+/** Whether the file is a package entry point (directly in `src`) or generated. */
 function isPublicFace(path: string): boolean {
   return /^src\/[^/]+$/.test(path) || path.includes('/generated/') || path === 'src/wire/index.ts'
 }
 
-/** Exports of `sources` that neither another source nor a user imports, as `file: name`. */
+/** Returns the exports of `sources` that no other source or consumer imports, as `file: name`. */
 export function unusedExports(
   sources: readonly SourceFile[],
   users: readonly SourceFile[],
@@ -33,7 +33,7 @@ export function unusedExports(
     .flatMap(({ path, exports, imports }) => [
       ...exports.map((name) => `${path}: ${name}`),
       ...imports
-        // A room's gate names the types that its signatures speak of.
+        // A module's index exports the types that its signatures use.
         .filter(
           ({ exportedAs, typeOnly }) => exportedAs !== undefined && exportedAs !== '*' && !typeOnly,
         )
@@ -42,7 +42,7 @@ export function unusedExports(
     .filter((each) => !used.has(each) && !describesOwnSignature(byPath, each))
 }
 
-/** A type may be exported for the sake of readers of the signatures beside it. */
+/** A type may be exported because it appears in a signature in the same file. */
 function describesOwnSignature(byPath: ReadonlyMap<string, SourceFile>, exported: string): boolean {
   const [path, name] = exported.split(': ')
   const text = byPath.get(path ?? '')?.text ?? ''

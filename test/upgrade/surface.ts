@@ -6,7 +6,10 @@ import { commandItems, httpItems } from './surface/running.js'
 
 const folder = join(import.meta.dirname, 'surfaces')
 
-/** Lists what a built checkout offers to programs, sorted. `expected`: items of other releases to look for as well. */
+/**
+ * Returns the sorted public surface of a built checkout. `expected` lists items from other releases
+ * to look for as well.
+ */
 export async function surfaceOf(
   builtCheckout: string,
   expected: readonly string[] = [],

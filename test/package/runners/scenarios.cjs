@@ -110,7 +110,7 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
       await expect(client.get('key')).rejects.toBeInstanceOf(MetastoreError)
     })
 
-    test('the server of the global setup is reachable', async () => {
+    test('the server from the global setup is reachable', async () => {
       const client = closing(connect(process.env.METASTORE_ENDPOINTS))
       await client.put('shared', 'value')
       expect(await client.get('shared')).toBe('value')

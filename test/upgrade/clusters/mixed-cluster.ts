@@ -13,7 +13,7 @@ import { waitFor } from '../../support/wait-for.js'
 import { builtRelease } from '../released-builds.js'
 import { logIn, succeeded } from './workloads.js'
 
-/** A server program and the flags that it gets. */
+/** A server program and its flags. */
 export interface Build {
   readonly entryPoint: string
   readonly flags: readonly string[]
@@ -42,7 +42,7 @@ export class MixedCluster implements AsyncDisposable {
     this.#engines = engines
   }
 
-  /** Starts no member yet. */
+  /** Does not start any members. */
   static async create(folder: string, engines: Three<EngineName>): Promise<MixedCluster> {
     return new MixedCluster((await takeSeats(folder)) as Three<Seat>, engines)
   }
@@ -69,12 +69,15 @@ export class MixedCluster implements AsyncDisposable {
       })
       this.#running.set(seat, member)
     })
-    // Waits for all, so that a failed start leaves no process that disposal does not know.
+    // Wait for every start, so that a failure leaves no untracked process.
     await Promise.allSettled(starts)
     await Promise.all(starts)
   }
 
-  /** SIGTERM. @throws Error unless the member was still running and exits with code 0 */
+  /**
+   * Sends SIGTERM.
+   * @throws Error unless the member was still running and exits with code 0
+   */
   async stop(seat: Seat): Promise<void> {
     const { process } = this.member(seat)
     const wasRunning = process.running
@@ -84,7 +87,7 @@ export class MixedCluster implements AsyncDisposable {
     throw new Error(`${seat.name} exited with code ${code}\n${process.output}`)
   }
 
-  /** kill -9, all at once. */
+  /** Sends SIGKILL to all `seats` at once. */
   async kill(...seats: readonly Seat[]): Promise<void> {
     const members = seats.map((seat) => this.member(seat))
     for (const seat of seats) this.#running.delete(seat)

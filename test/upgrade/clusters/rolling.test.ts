@@ -88,7 +88,7 @@ class Load implements AsyncDisposable {
   readonly #watchers: readonly Watcher[]
   readonly #keepers: readonly LeaseKeeper[]
   readonly #producers: readonly Producer[]
-  /** Each check adds one. */
+  /** Each check adds a user. */
   readonly #users = ['writer']
 
   private constructor(cluster: MixedCluster) {

@@ -17,9 +17,12 @@ import releases from '../releases.json' with { type: 'json' }
 import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
 import { Writer, writtenKeys } from './workloads.js'
 
-/** A member without a quorum serves at once, so that the test can look at it. */
+/** Lets a member without a quorum serve immediately, so that the test can inspect it. */
 const flags = ['--wait-cluster-ready-timeout', '10ms']
-/** With `--auto-replace`, a member that took an old peer for a sign of data loss would discard its data. */
+/**
+ * With `--auto-replace`, a member that mistook an old peer for a sign of data loss would discard
+ * its data.
+ */
 const current = currentBuild(...flags, '--auto-replace')
 const cannotBeMixed = /cannot be mixed with .*; stop all members, upgrade them/
 
@@ -44,32 +47,35 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
       await expectNothingLost(cluster, [first, second], history)
     })
 
-    test.each(engineNames)('rejects a mix in either majority, unharmed (%s)', async (engine) => {
-      await using folder = await temporaryFolder('mixed')
-      await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
-      const [a, b, c] = cluster.seats
-      await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
-      const history = await cluster.withClient(await cluster.leader(), writeHistory)
-      const ids = await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))
-      await using writer = new Writer(cluster.seats).start()
-      await writer.advance(10)
+    test.each(engineNames)(
+      'rejects mixed versions with either majority, without damage (%s)',
+      async (engine) => {
+        await using folder = await temporaryFolder('mixed')
+        await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
+        const [a, b, c] = cluster.seats
+        await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
+        const history = await cluster.withClient(await cluster.leader(), writeHistory)
+        const ids = await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))
+        await using writer = new Writer(cluster.seats).start()
+        await writer.advance(10)
 
-      await cluster.stop(a)
-      await cluster.start(current, a)
-      await expectIsolated(cluster, writer, { minority: a, majority: [b, c] })
-      await cluster.stop(b)
-      await cluster.start(current, b)
-      await expectIsolated(cluster, writer, { minority: c, majority: [a, b] })
-      // Fails if the last old member has crashed.
-      await cluster.stop(c)
-      await cluster.start(current, c)
+        await cluster.stop(a)
+        await cluster.start(current, a)
+        await expectIsolated(cluster, writer, { minority: a, majority: [b, c] })
+        await cluster.stop(b)
+        await cluster.start(current, b)
+        await expectIsolated(cluster, writer, { minority: c, majority: [a, b] })
+        // Fails if the last old member has crashed.
+        await cluster.stop(c)
+        await cluster.start(current, c)
 
-      await writer.advance(5)
-      await expectNothingLost(cluster, [writer], history)
-      expect(await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))).toEqual(ids)
-    })
+        await writer.advance(5)
+        await expectNothingLost(cluster, [writer], history)
+        expect(await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))).toEqual(ids)
+      },
+    )
 
-    test('keeps out an upgraded member that has lost its data', async () => {
+    test('rejects an upgraded member that has lost its data', async () => {
       await using folder = await temporaryFolder('emptied')
       await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
       const [a, b, c] = cluster.seats
@@ -82,7 +88,10 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
   },
 )
 
-/** The majority goes on, the other member gets nothing from it, and the upgraded members log why. */
+/**
+ * Expects the majority to keep serving, the other member to receive nothing, and the upgraded
+ * members to log why.
+ */
 async function expectIsolated(
   cluster: MixedCluster,
   writer: Writer,

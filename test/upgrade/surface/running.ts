@@ -6,7 +6,7 @@ import { freePort } from '../../../src/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
-/** Lists the commands and flags that the help texts name. */
+/** Lists the commands and flags in the help output. */
 export async function commandItems(checkout: string): Promise<string[]> {
   const help = async (...words: string[]) => {
     const args = [join(checkout, 'dist', 'main.js'), ...words, '--help']
