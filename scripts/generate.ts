@@ -1,6 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { flagsPage, flagsPagePath } from './generate/flags-page.js'
 import { generate, generatedDirectories } from './generate/generate.js'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
@@ -16,3 +17,4 @@ for (const [path, text] of files) {
   await mkdir(join(root, dirname(path)), { recursive: true })
   await writeFile(join(root, path), text)
 }
+await writeFile(join(root, flagsPagePath), flagsPage())

@@ -97,6 +97,14 @@ const unsupportedSwitches: ReadonlySet<string> = new Set([
 
 const falseTexts = ['0', 'f', 'F', 'false', 'FALSE', 'False']
 
+export const ignoredFlagNames: readonly string[] = [...ignored, ...ignoredSwitches].sort()
+
+/** All unsupported flags, each with the values that disable its feature. */
+export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
+  ...unsupported,
+  ...[...unsupportedSwitches].map((name) => [name, ['false']] as const),
+])
+
 /** The flags that need a value, and those that are true without one. */
 export const otherFlagNames: {
   readonly withValue: readonly string[]

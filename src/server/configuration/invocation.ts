@@ -116,7 +116,17 @@ export interface CommandLine {
   readonly help: boolean
 }
 
-const general = 'General:'
+/** Flags that are not settings, with their descriptions. */
+export const generalFlags = [
+  [
+    '--config-file <path>',
+    'YAML configuration file; if set, other flags and environment variables are ignored',
+  ],
+  ['--version', 'Print the version and exit'],
+  ['-h, --help', 'Print this help and exit'],
+] as const
+
+export const deprecatedFlagHelp = 'Has no effect; use --row-cache-bytes'
 
 const footer = `
 Every flag can be set as an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
@@ -193,23 +203,14 @@ function describeCommand(): Command {
     .configureHelp({ helpWidth: 100 })
   for (const name of settingNames) command.addOption(describeSetting(name))
   for (const name of Object.keys(deprecatedSettings)) {
-    command.addOption(
-      new Option(`--${name} <bytes>`, 'Has no effect; use --row-cache-bytes').helpGroup(
-        'Deprecated:',
-      ),
-    )
+    command.addOption(new Option(`--${name} <bytes>`, deprecatedFlagHelp).helpGroup('Deprecated:'))
   }
   for (const name of otherFlagNames.withValue) command.addOption(hidden(`--${name} <value>`))
   for (const name of otherFlagNames.switches) command.addOption(hidden(`--${name} [boolean]`))
+  for (const [flags, description] of generalFlags) {
+    command.addOption(new Option(flags, description).helpGroup('General:'))
+  }
   return command
-    .addOption(
-      new Option(
-        '--config-file <path>',
-        'YAML configuration file; if set, other flags and environment variables are ignored',
-      ).helpGroup(general),
-    )
-    .addOption(new Option('--version', 'Print the version and exit').helpGroup(general))
-    .addOption(new Option('-h, --help', 'Print this help and exit').helpGroup(general))
 }
 
 function hidden(flags: string): Option {

@@ -170,7 +170,10 @@ describe('one line says what is wrong, and where', () => {
       '--auth-token: must have options of the form name=value, where name is one of sign-method, pub-key, ' +
         'priv-key, ttl, not "jwt,sign-method=ES256,key=a"',
     ],
-    ['--auth-token jwt,ttl=1m,ttl=2m', '--auth-token: must not repeat ttl, not "jwt,ttl=1m,ttl=2m"'],
+    [
+      '--auth-token jwt,ttl=1m,ttl=2m',
+      '--auth-token: must not repeat ttl, not "jwt,ttl=1m,ttl=2m"',
+    ],
     [
       '--auth-token jwt,sign-method=ES256,ttl=5',
       '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
