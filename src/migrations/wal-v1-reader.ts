@@ -38,7 +38,7 @@ export async function readSegment(fileSystem: FileSystem, path: string): Promise
     return { path, header: decodeSegmentHeader(bytes), headerBytes: bytes.length, isFormat1 }
   } catch (error) {
     if (!hasCode(error, 'log-corrupt')) throw error
-    throw corruptAt(path, 0, 'the segment header has a wrong checksum')
+    throw corruptAt(path, 0, 'segment header checksum mismatch')
   }
 }
 
@@ -80,7 +80,7 @@ export function* readPayloads(
   onTornTail: (offset: number) => void,
 ): Generator<Buffer> {
   if (file.length !== header.segmentBytes) {
-    const reason = `the file was created with ${header.segmentBytes} bytes and has ${file.length}`
+    const reason = `file has ${file.length} bytes, expected ${header.segmentBytes}`
     throw corruptAt(path, Math.min(file.length, header.segmentBytes), reason)
   }
   let position = headerBytes
@@ -92,7 +92,7 @@ export function* readPayloads(
   }
   if (end !== undefined) {
     if (position === end) return
-    throw corruptAt(path, position, `the next segment says that writes reach offset ${end}`)
+    throw corruptAt(path, position, `invalid frame in data that was synced up to offset ${end}`)
   }
   if (isZero(file.subarray(position))) return
   upgradeFrameHeaders(file, position, header.salt)

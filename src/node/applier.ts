@@ -78,7 +78,7 @@ export class Applier {
 
   /** Continues after a snapshot that was installed. May only be called while idle. */
   reset(applied: LogPosition): void {
-    invariant(this.isIdle, 'a state is replaced when nothing is being applied')
+    invariant(this.isIdle, 'the applier is idle when the state is replaced')
     this.last = applied
   }
 
@@ -165,7 +165,7 @@ export class Applier {
   private finish(applied: readonly AppliedEntry[]): void {
     const last = applied.at(-1) ?? this.last
     const reached = this.options.stateMachine.appliedIndex === last.index
-    invariant(reached, 'the state machine has applied what it was given')
+    invariant(reached, 'the state machine has applied the whole batch')
     this.last = { index: last.index, term: last.term }
     for (const entry of applied) {
       if (!(entry instanceof PendingProposal)) continue

@@ -55,7 +55,7 @@ export async function bootstrap(
     const { applied } = recovered
     const term = snapshots.loaded?.metadata.term ?? applied.term
     if (term !== applied.term) {
-      const problem = `has term ${applied.term} at index ${applied.index}, the snapshot ${term}`
+      const problem = `has term ${applied.term} at index ${applied.index}, but the snapshot has term ${term}`
       throw new MetastoreError('log-corrupt', `write-ahead log is damaged: it ${problem}`)
     }
     return {

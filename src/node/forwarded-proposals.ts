@@ -42,9 +42,9 @@ export class ForwardedProposals {
   /** Handles a message. Returns why it is invalid, or undefined. */
   receive(message: ProposalsMessage): string | undefined {
     const ids = idsOf(message)
-    if (ids === undefined) return 'its proposals are not those of its sender'
+    if (ids === undefined) return 'proposal IDs do not match the sender'
     const { term, role } = this.options.raft.status()
-    if (message.term > term) return 'it is for a leader of a later term'
+    if (message.term > term) return 'addressed to the leader of a later term'
     if (!this.isFirst(message, ids)) return undefined
     const leads = role === 'leader' && message.term === term
     const problem = leads ? this.validate(message) : undefined

@@ -107,7 +107,7 @@ export class LogCompactor {
 
   private async *untilStopped(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
-      if (this.stopped) throw new Error('the node is closing')
+      if (this.stopped) throw new Error('the node is shutting down')
       yield chunk
     }
   }

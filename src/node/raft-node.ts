@@ -544,8 +544,8 @@ class MessageDispatcher {
   /** Returns why the message is invalid, or undefined. */
   private handleNodeMessage(message: NodeMessage): string | undefined {
     const { memberId, raft, proposals, forwardedProposals, reads, forwardedReads } = this.options
-    if (message.to !== memberId) return 'it is for another member'
-    if (message.from === memberId) return 'it claims to come from its receiver'
+    if (message.to !== memberId) return 'addressed to another member'
+    if (message.from === memberId) return 'sender and recipient are the same member'
     switch (message.type) {
       case 'proposals':
         return forwardedProposals.receive(message)
@@ -559,13 +559,13 @@ class MessageDispatcher {
         reads.handleResponse(message, raft.status().applied)
         return undefined
       case 'process-heartbeat':
-        return 'it belongs to no group'
+        return 'process heartbeat sent to a Raft group'
     }
   }
 
   /** Returns why the message is invalid, or undefined. */
   private handleRaftMessage(message: Message): string | undefined {
-    if (message.type === 'snapshot-request') return 'it came without its snapshot'
+    if (message.type === 'snapshot-request') return 'snapshot request without snapshot data'
     const { raft, limits, health } = this.options
     const problem = raft.validate(message)
     if (problem !== undefined) return problem

@@ -191,7 +191,7 @@ export class ReadyLoop {
    */
   private install(ready: Ready, install: () => Promise<void>): void {
     const { snapshot } = ready
-    invariant(snapshot !== undefined, 'what is installed is a snapshot')
+    invariant(snapshot !== undefined, 'the Ready to install has a snapshot')
     this.installing = true
     const finish = () => {
       this.installing = false

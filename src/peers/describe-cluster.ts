@@ -63,7 +63,7 @@ export function describeCluster(
       onLost: fail,
       onInternalError: (error) => fail(messageOf(error)),
     })
-    const timer = clock.schedule(timeoutMs, () => fail('no answer in time'))
+    const timer = clock.schedule(timeoutMs, () => fail('request timed out'))
     const call = connection.call(PeerService.describe.path, {}, listener)
     call?.send(PeerClusterRequest.encode(PeerClusterRequest.create(request)))
     call?.halfClose()

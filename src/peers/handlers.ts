@@ -96,7 +96,10 @@ export class PeerHandlers {
       await this.#receiveBatches(batches, from, sink)
     } catch (error) {
       if (hasCode(error, 'malformed-message')) {
-        this.#warnings.warn('a peer sent a malformed message', { ...claimsOf(context), error })
+        this.#warnings.warn('received a malformed message from a peer', {
+          ...claimsOf(context),
+          error,
+        })
       }
       throw error
     } finally {
@@ -203,7 +206,7 @@ export class PeerHandlers {
   /** An unexpected error is a fault of this member, so it is logged here. The peer only gets its text. */
   #errorFor(error: unknown, from: MemberId): PeerError {
     if (error instanceof MetastoreError) return { code: error.code, text: error.message }
-    this.#warnings.warn('failed to handle a request of a peer', { from: toHexId(from), error })
+    this.#warnings.warn('failed to handle a peer request', { from: toHexId(from), error })
     return { code: '', text: messageOf(error) }
   }
 }
@@ -211,7 +214,7 @@ export class PeerHandlers {
 function rejectionMessage(error: unknown): string {
   if (messageOf(error) === incompatibleCaller) return incompatiblePeer
   const reason = hasCode(error, 'cluster-mismatch') ? 'cluster ID mismatch' : messageOf(error)
-  return `refused a peer: ${reason}`
+  return `rejected a peer: ${reason}`
 }
 
 interface ReceivedBatch {

@@ -87,7 +87,7 @@ function nodeMessageToWire(
       wire.processHeartbeat = { run: message.run }
       return wire
     case 'snapshot-request':
-      invariant(false, 'a snapshot is sent on its own')
+      invariant(false, 'snapshots are not sent on the message stream')
   }
 }
 
@@ -97,7 +97,7 @@ function appendRequestToWire(message: OfType<'append-request'>): PeerAppendReque
   let index = previousIndex
   let term = previousTerm
   for (const entry of message.entries) {
-    invariant(entry.index === ++index && entry.term >= term, 'an append has gaps')
+    invariant(entry.index === ++index && entry.term >= term, 'appended entries are contiguous')
     const kind = entry.kind === 'normal' ? PeerEntryKind.NORMAL : PeerEntryKind.CONFIGURATION
     entries.push({ data: asBuffer(entry.data), termStep: entry.term - term, kind })
     term = entry.term

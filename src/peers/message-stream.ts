@@ -98,7 +98,7 @@ export class MessageStream implements ClientCallListener {
   onMessage(bytes: Buffer): void {
     const acknowledgement = decodeAcknowledgement(bytes)
     if (acknowledgement === undefined) {
-      this.#options.onEnd({ code: statusCodes.internal, message: 'a malformed acknowledgement' })
+      this.#options.onEnd({ code: statusCodes.internal, message: 'malformed acknowledgement' })
       return
     }
     this.#acknowledgedBytes = acknowledgement.receivedBytes

@@ -61,7 +61,7 @@ export class PeerNetwork {
 
   /** The transport of one group. To close it does not affect other groups. */
   transport(groupId: bigint): Transport {
-    invariant(!this.#closed && !this.#groups.has(groupId), 'one transport for each group')
+    invariant(!this.#closed && !this.#groups.has(groupId), 'each group has one transport')
     const group = new GroupTransport({
       groupId,
       settings: this.#settings,
@@ -253,7 +253,10 @@ class GroupTransport implements Transport {
 /** @throws MetastoreError `configuration-invalid` when `url` is not like `http://host:port` or `https://host:port` */
 export function parsePeerUrl(url: string): PeerAddress {
   if (!isPeerUrl(url)) {
-    throw new MetastoreError('configuration-invalid', `not a peer URL: ${quote(url)}`)
+    throw new MetastoreError(
+      'configuration-invalid',
+      `invalid peer URL ${quote(url)}: expected http://host:port or https://host:port`,
+    )
   }
   const parsed = new URL(url)
   const isSecure = parsed.protocol === 'https:'

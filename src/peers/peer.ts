@@ -157,13 +157,13 @@ export class Peer {
     const { clock, connectTimeoutMs } = this.#settings
     const address = this.#addresses[this.#failedAttempts % Math.max(this.#addresses.length, 1)]
     if (address === undefined) {
-      this.#failed('no address is known')
+      this.#failed('no known address')
       return
     }
     this.#state = 'connecting'
     this.#address = address
     this.#timer = clock.schedule(connectTimeoutMs, () => {
-      this.#failed('no answer in time')
+      this.#failed('connection timed out')
       this.isLate = true
     })
     try {
@@ -184,7 +184,7 @@ export class Peer {
       maxReceiveBytes: maxMessageBytes,
       onLost: (reason) => this.#failed(reason),
       onInternalError: (error) =>
-        this.#logger.error('an internal error closed the connection to a peer', { error }),
+        this.#logger.error('peer connection closed by an internal error', { error }),
     })
     this.#connection.unref()
     for (const stream of [this.#controlStream, this.#dataStream]) {

@@ -52,7 +52,7 @@ export class OutgoingSnapshot implements ClientCallListener {
     })
     const { path } = PeerService.sendSnapshot
     this.#call = this.#connection.call(path, callMetadata(settings, to), this)
-    if (this.#call === undefined) this.#lost('the connection was lost at once')
+    if (this.#call === undefined) this.#lost('connection closed before the transfer started')
     this.#signal = signal
     this.#onProgress = onProgress
     signal.addEventListener('abort', this)
@@ -157,7 +157,7 @@ export async function readSnapshotHeader(
   pieces: AsyncIterator<PeerSnapshotPiece>,
 ): Promise<PeerSnapshotHeader> {
   const { done, value } = await pieces.next()
-  if (done === true || value.header === undefined) throw malformed('a snapshot without a header')
+  if (done === true || value.header === undefined) throw malformed('missing snapshot header')
   return value.header
 }
 
@@ -172,16 +172,16 @@ export async function* readSnapshotData(
   let totalBytes = 0
   for (;;) {
     const { done, value } = await pieces.next()
-    if (done === true) throw damaged('it ends too soon')
+    if (done === true) throw damaged('unexpected end of stream')
     const { data: piece, end } = value
     if (end !== undefined) {
-      if (end.totalBytes !== totalBytes) throw damaged('some of it is missing')
+      if (end.totalBytes !== totalBytes) throw damaged('size mismatch')
       return
     }
-    if (piece === undefined) throw malformed('a piece of a snapshot without content')
+    if (piece === undefined) throw malformed('empty snapshot piece')
     checksum = crc32c(piece.data, checksum)
     totalBytes += piece.data.length
-    if (checksum !== piece.checksum) throw damaged('it has another checksum')
+    if (checksum !== piece.checksum) throw damaged('checksum mismatch')
     yield piece.data
   }
 }
@@ -191,5 +191,5 @@ function malformed(what: string): MetastoreError {
 }
 
 function damaged(how: string): MetastoreError {
-  return new MetastoreError('data-corrupt', `a snapshot was damaged on the way: ${how}`)
+  return new MetastoreError('data-corrupt', `snapshot corrupted in transit: ${how}`)
 }

@@ -47,7 +47,7 @@ export function proposeChange(
   const { leaderState, log, term } = member
   const refusal = refusalOf(member, data.byteLength)
   if (refusal !== undefined) return refusal
-  invariant(leaderState !== undefined, 'only a leader takes proposals')
+  invariant(leaderState !== undefined, 'only a leader accepts proposals')
   if (member.validateChanges) {
     if (leaderState.pendingChangeIndex > log.applied) return { outcome: 'change-pending' }
     if (changed(member.configuration, change) === undefined) return { outcome: 'change-invalid' }
@@ -222,5 +222,5 @@ export function decodeChange(data: Uint8Array): ConfigurationChange {
 }
 
 function unreadable(): MetastoreError {
-  return new MetastoreError('log-corrupt', 'a configuration change in the log cannot be read')
+  return new MetastoreError('log-corrupt', 'malformed configuration change in the log')
 }

@@ -39,11 +39,14 @@ export class RaftLog {
     this.#applied = applied
     for (const entry of stored.entries) {
       demand(entry.index === this.lastIndex + 1, `has a gap before index ${entry.index}`)
-      demand(entry.term >= this.lastTerm, `goes back to term ${entry.term} at index ${entry.index}`)
+      demand(
+        entry.term >= this.lastTerm,
+        `has a term that decreases to ${entry.term} at index ${entry.index}`,
+      )
       this.#push(entry)
     }
-    demand(applied >= stored.previous.index, `begins behind the applied index ${applied}`)
-    demand(this.#commit <= this.lastIndex, `does not reach the commit index ${this.#commit}`)
+    demand(applied >= stored.previous.index, `starts after the applied index ${applied}`)
+    demand(this.#commit <= this.lastIndex, `ends before the commit index ${this.#commit}`)
     this.#applying = applied
     this.#stable = this.lastIndex
     this.#writing = this.lastIndex
@@ -120,7 +123,7 @@ export class RaftLog {
 
   /** Adds an entry of this member's own, as the leader. */
   append(entry: Entry): void {
-    invariant(entry.term >= this.lastTerm, 'terms never go back along the log')
+    invariant(entry.term >= this.lastTerm, 'terms never decrease along the log')
     this.#push(entry)
   }
 
@@ -153,14 +156,14 @@ export class RaftLog {
 
   /** Does nothing when `index` is committed already. */
   commitTo(index: number): void {
-    invariant(index <= this.lastIndex, 'what is committed is in the log')
+    invariant(index <= this.lastIndex, 'the commit index is within the log')
     while (this.#commit < index) {
       this.#commit += 1
       const { byteLength } = this.#entries.at(this.#commit).data
       this.#uncommittedBytes -= byteLength
       this.#unappliedBytes += byteLength + entryOverheadBytes
     }
-    invariant(this.#uncommittedBytes >= 0, 'the count of uncommitted bytes fits the log')
+    invariant(this.#uncommittedBytes >= 0, 'the uncommitted byte count is not negative')
   }
 
   /** Whether there are entries or a snapshot that the driver has not been given to store yet. */
@@ -187,7 +190,7 @@ export class RaftLog {
   /** The write that ends with this entry or snapshot is durable. Entries that were replaced since then do not count. */
   stableTo(index: number, term: number): void {
     this.#stable = Math.max(this.#stable, this.#writes.complete(index, term))
-    invariant(this.#stable <= this.#writing, 'only what was handed out becomes stable')
+    invariant(this.#stable <= this.#writing, 'only entries passed to the driver become stable')
   }
 
   get hasEntriesToApply(): boolean {
@@ -213,8 +216,8 @@ export class RaftLog {
   }
 
   appliedTo(index: number): void {
-    invariant(index >= this.#applied, 'the applied index never goes back')
-    invariant(index <= this.#applying, 'only what was handed out is applied')
+    invariant(index >= this.#applied, 'the applied index never decreases')
+    invariant(index <= this.#applying, 'only entries passed to the driver are applied')
     for (let at = Math.max(this.#applied, this.#previous.index) + 1; at <= index; at++) {
       this.#unappliedBytes -= this.#entries.at(at).data.byteLength + entryOverheadBytes
     }
@@ -231,7 +234,7 @@ export class RaftLog {
 
   /** Replaces the whole log with a snapshot. */
   restore(snapshot: SnapshotMetadata): void {
-    invariant(snapshot.index > this.#commit, 'a snapshot never moves the commit index back')
+    invariant(snapshot.index > this.#commit, 'a snapshot never lowers the commit index')
     this.#writes.truncateFrom(this.#commit + 1)
     this.#stable = Math.min(this.#stable, this.#commit)
     this.#previous = { index: snapshot.index, term: snapshot.term }
@@ -290,12 +293,12 @@ export class EntryRing {
 
   at(index: number): Entry {
     const offset = index - this.#firstIndex
-    invariant(offset >= 0 && offset < this.#length, 'an entry asked for is held')
+    invariant(offset >= 0 && offset < this.#length, 'the requested entry is in the log')
     return this.#slots[(this.#start + offset) & (this.#slots.length - 1)] as Entry
   }
 
   push(entry: Entry): void {
-    invariant(entry.index === this.lastIndex + 1, 'indexes of the log have no gap')
+    invariant(entry.index === this.lastIndex + 1, 'log indexes are contiguous')
     if (this.#length === this.#slots.length) this.#resize(this.#slots.length * 2)
     this.#slots[(this.#start + this.#length) & (this.#slots.length - 1)] = entry
     this.#length += 1
@@ -303,7 +306,7 @@ export class EntryRing {
 
   /** Drops the entries before `index`. */
   dropBefore(index: number): void {
-    invariant(index <= this.lastIndex + 1, 'no more is dropped than is held')
+    invariant(index <= this.lastIndex + 1, 'the dropped range is within the log')
     const mask = this.#slots.length - 1
     for (; this.#firstIndex < index; this.#firstIndex++) {
       this.#slots[this.#start] = undefined
@@ -315,7 +318,7 @@ export class EntryRing {
 
   /** Drops the entry at `index` and all after it. */
   dropFrom(index: number): void {
-    invariant(index >= this.#firstIndex, 'no more is dropped than is held')
+    invariant(index >= this.#firstIndex, 'the dropped range is within the log')
     const mask = this.#slots.length - 1
     while (this.lastIndex >= index) {
       this.#length -= 1

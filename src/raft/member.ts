@@ -43,10 +43,10 @@ export class Member {
 
   constructor(options: RaftOptions) {
     invariant(options.id !== noMember, 'a member has an id')
-    invariant(options.heartbeatTicks >= 1, 'heartbeats take a tick or more')
+    invariant(options.heartbeatTicks >= 1, 'the heartbeat interval is at least one tick')
     invariant(
       options.electionTicks > options.heartbeatTicks,
-      'elections take longer than heartbeats',
+      'the election timeout exceeds the heartbeat interval',
     )
     this.id = options.id
     this.limits = options.limits
@@ -122,10 +122,7 @@ export class Member {
   }
 
   becomeFollower(term: number, leaderId: MemberId): void {
-    invariant(
-      this.#role !== 'leader' || term > this.#term,
-      'a leader makes way only for a higher term',
-    )
+    invariant(this.#role !== 'leader' || term > this.#term, 'a leader yields only to a higher term')
     this.#enterTerm(term)
     this.#changeRole('follower', leaderId)
   }
@@ -175,13 +172,13 @@ export class Member {
   }
 
   setConfiguration(configuration: Configuration, index: number): void {
-    invariant(index >= this.#configurationIndex, 'the configuration never goes back')
+    invariant(index >= this.#configurationIndex, 'the configuration index never decreases')
     this.#configuration = configuration
     this.#configurationIndex = index
   }
 
   voteFor(candidate: MemberId): void {
-    invariant(this.#vote === noMember || this.#vote === candidate, 'a member votes once in a term')
+    invariant(this.#vote === noMember || this.#vote === candidate, 'a member votes once per term')
     this.#vote = candidate
     this.#ticksWithoutLeader = 0
   }
@@ -201,7 +198,7 @@ export class Member {
   }
 
   #enterTerm(term: number): void {
-    invariant(term >= this.#term, 'the term never goes back')
+    invariant(term >= this.#term, 'the term never decreases')
     if (term > this.#term) this.#vote = noMember
     this.#term = term
   }

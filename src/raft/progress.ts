@@ -86,7 +86,7 @@ export class Progress {
     if (this.state === 'probe' && index !== this.next - 1) return
     this.#enter('probe')
     this.next = Math.max(Math.min(index, hint + 1), this.match + 1)
-    invariant(this.next > this.match, 'what matches is not sent again')
+    invariant(this.next > this.match, 'matched entries are not resent')
     if (this.next >= firstIndex) return
     this.#enter('snapshot')
     this.needsSnapshot = true
@@ -103,7 +103,7 @@ export class Progress {
   }
 
   snapshotSent(index: number): void {
-    invariant(this.state === 'snapshot', 'a snapshot goes only to who needs one')
+    invariant(this.state === 'snapshot', 'a snapshot is sent only to a member that needs one')
     this.needsSnapshot = false
     this.snapshotIndex = index
   }

@@ -154,7 +154,7 @@ export class Raft {
 
   /** Takes in a message for this member. Messages may be lost, delayed, reordered or repeated. */
   step(message: Message): void {
-    invariant(message.to === this.#member.id, 'a message reaches the one it is for')
+    invariant(message.to === this.#member.id, 'the message is addressed to this member')
     step(this.#member, message)
   }
 
@@ -308,7 +308,7 @@ export class Raft {
   #takeHardState(): HardState | undefined {
     if (!this.#hardStateChanged()) return undefined
     const { term, vote, log } = this.#member
-    invariant(log.commit >= this.#lastHardState.commit, 'the commit index never goes back')
+    invariant(log.commit >= this.#lastHardState.commit, 'the commit index never decreases')
     this.#lastHardState = { term, vote, commit: log.commit }
     return this.#lastHardState
   }

@@ -85,7 +85,7 @@ function sendAppend(member: Member, to: MemberId, progress: Progress): void {
   progress.compacted(log.firstIndex)
   const previousIndex = progress.next - 1
   const previousTerm = log.termAt(previousIndex)
-  invariant(previousTerm !== undefined, 'only what the log holds is sent')
+  invariant(previousTerm !== undefined, 'the entry preceding an append is in the log')
   const last = progress.maySendEntries ? log.lastIndex : previousIndex
   const entries = log.slice(progress.next, last, member.limits.maxAppendBytes)
   const request: AppendRequest = {
@@ -173,7 +173,10 @@ export function handleAppendResponse(
   message: AppendResponse,
   progress: Progress,
 ): void {
-  invariant(message.index <= member.log.lastIndex, 'a member answers only what the leader sent')
+  invariant(
+    message.index <= member.log.lastIndex,
+    'a response matches a request that the leader sent',
+  )
   if (message.reject) {
     const hint = member.log.findConflictByTerm(message.hintIndex, message.hintTerm)
     progress.rejected(message.index, hint.index, member.log.firstIndex)
@@ -189,7 +192,7 @@ export function handleAppendResponse(
  */
 export function advanceCommit(member: Member, leaderState: LeaderState): void {
   const index = leaderState.tracker.quorumMatchIndex()
-  invariant(index <= member.log.lastIndex, 'members match no more than the leader has')
+  invariant(index <= member.log.lastIndex, "the quorum match index is within the leader's log")
   // The next leader commits the removal of this one: see `handOverIfRemoved`.
   if (leaderState.ownRemovalIndex > 0 && index >= leaderState.ownRemovalIndex) return
   if (index > member.log.commit && index >= leaderState.termStartIndex) member.log.commitTo(index)
@@ -232,7 +235,7 @@ export function handleHeartbeatResponse(
 ): void {
   invariant(
     message.readRound <= leaderState.lastReadRound,
-    'a member answers only what the leader sent',
+    'a response matches a request that the leader sent',
   )
   progress.heartbeatAnswered(member.log.lastIndex)
   // An answer confirms all rounds up to its own.
@@ -265,9 +268,9 @@ export function sendSnapshot(
   const progress = tracker.get(to)
   if (progress?.state !== 'snapshot') return
   const { log, id: from, term } = member
-  invariant(snapshot.index <= log.applied, 'a snapshot holds what is applied')
+  invariant(snapshot.index <= log.applied, 'a snapshot contains only applied entries')
   const known = log.termAt(snapshot.index)
-  invariant(known === undefined || known === snapshot.term, 'a snapshot fits the log')
+  invariant(known === undefined || known === snapshot.term, 'the snapshot term matches the log')
   progress.snapshotSent(snapshot.index)
   member.outbox.send({ type: 'snapshot-request', from, to, term, snapshot })
 }

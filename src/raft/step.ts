@@ -121,18 +121,18 @@ const maxNumber = 2 ** 52
 /** The largest step to a higher term that is accepted, so that one wrong number cannot use up all terms. */
 const maxTermStep = 2 ** 32
 
-const outOfRange = 'it is out of range'
+const outOfRange = 'field out of range'
 
 /**
  * Checks a message from outside against the present state of `member`. Returns what is wrong with it when no working
  * member could have sent it; such a message would break the invariants of the core.
  */
 export function validate(member: Member, message: Message): string | undefined {
-  if (message.to !== member.id) return 'it is for another member'
-  if (message.from === member.id) return 'it claims to come from its receiver'
-  if (message.from === noMember) return 'it has no sender'
-  if (!areInRange(message.term)) return 'its term is out of range'
-  if (message.term - member.term > maxTermStep) return 'its term is out of reach'
+  if (message.to !== member.id) return 'addressed to another member'
+  if (message.from === member.id) return 'sender and recipient are the same member'
+  if (message.from === noMember) return 'missing sender'
+  if (!areInRange(message.term)) return 'term out of range'
+  if (message.term - member.term > maxTermStep) return 'term is too far ahead'
   switch (message.type) {
     case 'vote-request':
     case 'pre-vote-request':
@@ -156,7 +156,7 @@ export function validate(member: Member, message: Message): string | undefined {
     case 'timeout-now':
       return validateLeader(member, message)
     default:
-      return 'its type is unknown'
+      return 'unknown message type'
   }
 }
 
@@ -165,7 +165,7 @@ export function validate(member: Member, message: Message): string | undefined {
  * one that was added by a change that this member has not applied yet.
  */
 function validateResponder({ configuration }: Member, { from }: Message): string | undefined {
-  return isMember(configuration, from) ? undefined : 'its sender is no member'
+  return isMember(configuration, from) ? undefined : 'sender is not a member'
 }
 
 function validateFollowerResponse(member: Member, message: FollowerResponse): string | undefined {
@@ -175,20 +175,20 @@ function validateFollowerResponse(member: Member, message: FollowerResponse): st
     message.type === 'append-response'
       ? message.index <= log.lastIndex
       : message.readRound <= leaderState.lastReadRound
-  return sent ? undefined : 'it answers what was never sent'
+  return sent ? undefined : 'response to a request that was never sent'
 }
 
 function validateLeader(member: Member, { from, term }: Message): string | undefined {
   const { leaderId } = member
   if (term !== member.term || leaderId === noMember || leaderId === from) return undefined
-  return 'another member leads its term'
+  return 'another member is the leader of this term'
 }
 
 /**
  * What is wrong with a heartbeat that commits more than this member has. A leader commits here only what this member has
  * acknowledged, so the member has lost a part of its log.
  */
-export const entriesLost = 'it commits what this member has never had'
+export const entriesLost = 'commit index is beyond the end of the local log'
 
 function validateHeartbeat(member: Member, { term, commit }: HeartbeatRequest): string | undefined {
   const beyond = term >= member.term && commit > member.log.lastIndex
@@ -198,15 +198,16 @@ function validateHeartbeat(member: Member, { term, commit }: HeartbeatRequest): 
 function validateAppend(member: Member, message: AppendRequest): string | undefined {
   const { previousIndex, previousTerm, entries, commit, term } = message
   if (!areInRange(previousIndex, previousTerm, commit)) return outOfRange
-  if (previousTerm > term) return 'its entries are of a later term'
+  if (previousTerm > term) return 'entry term exceeds the message term'
   let index = previousIndex
   let lastTerm = previousTerm
   for (const entry of entries) {
     index += 1
-    if (entry.index !== index) return 'its entries have a gap'
-    if (!areInRange(entry.term) || entry.term < lastTerm) return 'its entries go back in term'
-    if (entry.term > term) return 'its entries are of a later term'
-    if (entry.kind === 'configuration' && !isReadable(entry)) return 'its change cannot be read'
+    if (entry.index !== index) return 'entry indexes are not contiguous'
+    if (!areInRange(entry.term) || entry.term < lastTerm) return 'entry terms decrease'
+    if (entry.term > term) return 'entry term exceeds the message term'
+    if (entry.kind === 'configuration' && !isReadable(entry))
+      return 'malformed configuration change'
     lastTerm = entry.term
   }
   return term < member.term ? undefined : validateAgainstCommitted(member, message)
@@ -220,14 +221,14 @@ function validateAgainstCommitted({ log }: Member, { previousIndex, entries }: A
   const firstUncommitted = entries[log.commit - previousIndex]
   const committedTerm = log.termAt(log.commit) ?? 0
   const goesBack = firstUncommitted !== undefined && firstUncommitted.term < committedTerm
-  return goesBack ? 'its entries go back behind what is committed' : undefined
+  return goesBack ? 'entry term is below the last committed term' : undefined
 }
 
 function validateSnapshot(message: SnapshotRequest): string | undefined {
   const { index, term, configuration } = message.snapshot
   if (!areInRange(index, term) || index === 0) return outOfRange
-  if (term > message.term) return 'its snapshot is of a later term'
-  return configuration.voters.length === 0 ? 'its snapshot has no voters' : undefined
+  if (term > message.term) return 'snapshot term exceeds the message term'
+  return configuration.voters.length === 0 ? 'snapshot has no voters' : undefined
 }
 
 function isReadable(entry: Entry): boolean {

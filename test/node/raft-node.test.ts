@@ -267,10 +267,10 @@ test('invalid messages are ignored and reported, and the member continues', asyn
   ])
   await group.clock.advance(5 * electionTimeoutMs)
   expect(group.dropped.sort()).toEqual([
-    'another member leads its term',
-    'it answers what was never sent',
-    'it came without its snapshot',
-    'it commits what this member has never had',
+    'another member is the leader of this term',
+    'commit index is beyond the end of the local log',
+    'response to a request that was never sent',
+    'snapshot request without snapshot data',
   ])
   expect(node.status()).toMatchObject({ term, state: 'leader' })
   expect(group.fatal).toEqual([])

@@ -132,7 +132,7 @@ test('missing sectors of a write that a later frame confirms are corruption, not
   const bytes = files.bytes(path)
   bytes.fill(0, 4096, 4096 + sectorBytes)
   await expect(openLog(files)).rejects.toThrow(
-    /0002\.log at offset 4096: it was on the disk before the write at offset \d+ began/,
+    /0002\.log at offset 4096: invalid frame followed by a valid frame at offset \d+/,
   )
 })
 

@@ -160,7 +160,7 @@ test('compaction removes whole segments, oldest first, and the log can be opened
   const { recovered } = await openLog(files, { applied: 30 })
   expect(plain(recovered.entries)).toEqual(plain(entries(31, 40, 2, 400)))
   expect(recovered.hardState).toEqual(hardState)
-  await expect(openLog(files, { applied: 3 })).rejects.toThrow(/the state reaches 3/)
+  await expect(openLog(files, { applied: 3 })).rejects.toThrow(/the applied index is 3/)
 })
 
 test('a log can be opened when entries of a removed segment had been replaced', async () => {
@@ -195,7 +195,7 @@ test('a log with a gap in its indexes is refused', async () => {
   await log.append(write({ entries: entries(4, 4) }))
   await log.close()
   await expect(openLog(files)).rejects.toThrow(
-    /000001\.log at offset \d+: entry 4 stands where 3 is the next one/,
+    /000001\.log at offset \d+: found entry 4, expected entry 3/,
   )
 })
 
@@ -207,7 +207,9 @@ test('a log with a missing segment is refused', async () => {
   }
   await log.close()
   await files.remove(segmentName(2))
-  await expect(openLog(files)).rejects.toThrow(/000003\.log at offset 0: .* 2, is missing/)
+  await expect(openLog(files)).rejects.toThrow(
+    /000003\.log at offset 0: preceding segment 2 is missing/,
+  )
 })
 
 test('a log that ends before the applied index is refused', async () => {

@@ -61,7 +61,7 @@ test('a transport that starts learns which peers are connected', async () => {
 
 test.each(['nonsense', 'ftp://127.0.0.1:1', 'http://'])('%s is not a peer URL', async (url) => {
   await using a = await TestPeer.start({ id: 1n })
-  expect(() => a.network.setPeers(new Map([[2n, [url]]]))).toThrow('not a peer URL')
+  expect(() => a.network.setPeers(new Map([[2n, [url]]]))).toThrow('invalid peer URL')
 })
 
 /** Waits until `peer` has refused a few calls. Returns what it logged. */

@@ -100,8 +100,8 @@ describe('a message', () => {
   test('cannot be sent when its entries have gaps', () => {
     const entries = [{ index: 9, term: 1, kind: 'normal' as const, data: Buffer.alloc(0) }]
     const append = { type: 'append-request' as const, ...raft, previousTerm: 1, commit: 0, entries }
-    expect(() => toWire({ ...append, previousIndex: 7 })).toThrow('an append has gaps')
-    expect(() => toWire({ ...append, previousIndex: 8, previousTerm: 2 })).toThrow('has gaps')
+    expect(() => toWire({ ...append, previousIndex: 7 })).toThrow('appended entries are contiguous')
+    expect(() => toWire({ ...append, previousIndex: 8, previousTerm: 2 })).toThrow('are contiguous')
   })
 })
 

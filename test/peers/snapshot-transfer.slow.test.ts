@@ -110,7 +110,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
     const pieces = new Pieces(10)
     await expect(a.transport.sendSnapshot(request, pieces, never)).rejects.toMatchObject({
       code: 'data-corrupt',
-      message: 'a snapshot was damaged on the way: it has another checksum',
+      message: 'snapshot corrupted in transit: checksum mismatch',
     })
     expect(pieces.released).toBe(true)
   })

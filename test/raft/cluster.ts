@@ -57,7 +57,7 @@ export class Cluster {
   deliver(message: Message): void {
     const { raft } = this.member(message.to)
     const problem = raft.validate(message)
-    if (problem !== undefined && problem !== 'its sender is no member') {
+    if (problem !== undefined && problem !== 'sender is not a member') {
       throw new Error(`a ${message.type} that a member sent is refused: ${problem}`)
     }
     raft.step(message)
@@ -362,9 +362,9 @@ export class SafetyChecks {
   #checkMonotonic(member: TestMember): void {
     const { term, commit, applied } = member.raft.status()
     const before = this.#seen.get(member.id) ?? { term: 0, commit: 0, applied: 0 }
-    demand(term >= before.term, 'the term never goes back')
-    demand(commit >= before.commit, 'the commit index never goes back')
-    demand(applied >= before.applied, 'the applied index never goes back')
+    demand(term >= before.term, 'the term never decreases')
+    demand(commit >= before.commit, 'the commit index never decreases')
+    demand(applied >= before.applied, 'the applied index never decreases')
     demand(applied <= commit, 'only committed entries are applied')
     this.#seen.set(member.id, { term, commit, applied })
   }

@@ -54,8 +54,8 @@ describe('the driver', () => {
   it('may only report entries as applied that it was given, and in order', () => {
     const raft = leader()
     raft.propose([{ data: Buffer.from('x') }])
-    expect(() => raft.applied(2)).toThrow('only what was handed out is applied')
-    expect(() => raft.applied(0)).toThrow('the applied index never goes back')
+    expect(() => raft.applied(2)).toThrow('only entries passed to the driver are applied')
+    expect(() => raft.applied(0)).toThrow('the applied index never decreases')
     expect(raft.applied(1)).toBeUndefined()
   })
 
@@ -105,7 +105,7 @@ describe('the driver', () => {
   it('may only give a member messages for that member', () => {
     const raft = leader()
     const message = { type: 'heartbeat-response', from: 2n, to: 3n, term: 1, readRound: 0 } as const
-    expect(() => raft.step(message)).toThrow('a message reaches the one it is for')
+    expect(() => raft.step(message)).toThrow('the message is addressed to this member')
   })
 })
 
@@ -137,11 +137,11 @@ describe('a start', () => {
     expect(start({ log, hardState: { ...hardState, commit: 7 }, applied: 4 })).toThrow(
       MetastoreError,
     )
-    expect(start({ log, hardState, applied: 7 })).toThrow('does not reach the commit index 7')
+    expect(start({ log, hardState, applied: 7 })).toThrow('ends before the commit index 7')
   })
 
   it('refuses a log that begins after the applied index', () => {
-    expect(start({ log, hardState, applied: 3 })).toThrow('begins behind the applied index 3')
+    expect(start({ log, hardState, applied: 3 })).toThrow('starts after the applied index 3')
   })
 
   it('refuses a log with a gap or with terms that go back', () => {
@@ -150,9 +150,13 @@ describe('a start', () => {
     const late = { ...log, entries: [entry(6, 1)] }
     expect(start({ log: late, hardState, applied: 4 })).toThrow('has a gap before index 6')
     const back = { ...log, entries: [entry(5, 2), entry(6, 1)] }
-    expect(start({ log: back, hardState, applied: 4 })).toThrow('goes back to term 1 at index 6')
+    expect(start({ log: back, hardState, applied: 4 })).toThrow(
+      'term that decreases to 1 at index 6',
+    )
     const older = { previous: { index: 4, term: 3 }, entries: [entry(5, 2)] }
-    expect(start({ log: older, hardState, applied: 4 })).toThrow('goes back to term 2 at index 5')
+    expect(start({ log: older, hardState, applied: 4 })).toThrow(
+      'term that decreases to 2 at index 5',
+    )
   })
 
   it('may vote in the last term of its log when the hard state is older, for a vote would have been stored', () => {

@@ -71,33 +71,33 @@ describe('a valid message', () => {
 
 describe('a message that no working member sends is refused', () => {
   const nonsense: Record<string, Message> = {
-    'it is for another member': { ...append, to: 3n },
-    'it claims to come from its receiver': { ...append, from: 1n },
-    'it has no sender': { ...append, from: 0n },
-    'its term is out of range': { ...append, term: Number.NaN },
-    'its term is out of reach': { ...voteRequest, term: 2 ** 51 },
-    'it is out of range': { ...voteRequest, lastIndex: -1 },
-    'its entries have a gap': { ...append, entries: [entry(4, 4)] },
-    'its entries go back in term': { ...append, entries: [entry(3, 4), entry(4, 3)] },
-    'its entries are of a later term': { ...append, entries: [entry(3, 6)] },
-    'its change cannot be read': { ...append, entries: [entry(3, 5, 'configuration')] },
-    'its entries go back behind what is committed': {
+    'addressed to another member': { ...append, to: 3n },
+    'sender and recipient are the same member': { ...append, from: 1n },
+    'missing sender': { ...append, from: 0n },
+    'term out of range': { ...append, term: Number.NaN },
+    'term is too far ahead': { ...voteRequest, term: 2 ** 51 },
+    'field out of range': { ...voteRequest, lastIndex: -1 },
+    'entry indexes are not contiguous': { ...append, entries: [entry(4, 4)] },
+    'entry terms decrease': { ...append, entries: [entry(3, 4), entry(4, 3)] },
+    'entry term exceeds the message term': { ...append, entries: [entry(3, 6)] },
+    'malformed configuration change': { ...append, entries: [entry(3, 5, 'configuration')] },
+    'entry term is below the last committed term': {
       ...{ ...append, previousIndex: 1, previousTerm: 1 },
       entries: [entry(2, 1), entry(3, 1)],
     },
-    'it commits what this member has never had': { ...heartbeat, commit: 5 },
-    'its snapshot is of a later term': {
+    'commit index is beyond the end of the local log': { ...heartbeat, commit: 5 },
+    'snapshot term exceeds the message term': {
       ...snapshotRequest,
       snapshot: { ...snapshot, term: 6 },
     },
-    'its snapshot has no voters': {
+    'snapshot has no voters': {
       ...snapshotRequest,
       snapshot: { ...snapshot, configuration: configurationOf([]) },
     },
-    'its sender is no member': {
+    'sender is not a member': {
       ...{ ...address, from: 9n, type: 'vote-response', reject: false },
     },
-    'its type is unknown': { ...address, type: 'gibberish' } as never,
+    'unknown message type': { ...address, type: 'gibberish' } as never,
   }
   for (const [problem, message] of Object.entries(nonsense)) {
     it(`because ${problem}`, () => expect(follower().validate(message)).toBe(problem))
@@ -115,16 +115,16 @@ describe('a message that no working member sends is refused', () => {
       hintTerm: 0,
     }
     expect(raft.validate(answer)).toBeUndefined()
-    expect(raft.validate({ ...answer, index: 6 })).toBe('it answers what was never sent')
+    expect(raft.validate({ ...answer, index: 6 })).toBe('response to a request that was never sent')
     const confirmation: Message = { ...to, type: 'heartbeat-response', readRound: 1 }
-    expect(raft.validate(confirmation)).toBe('it answers what was never sent')
+    expect(raft.validate(confirmation)).toBe('response to a request that was never sent')
   })
 
   it('when it comes from a second leader in the same term', () => {
     const second = { ...heartbeat, term: 6 }
-    expect(leader().validate(second)).toBe('another member leads its term')
+    expect(leader().validate(second)).toBe('another member is the leader of this term')
     const raft = follower()
     raft.step(heartbeat)
-    expect(raft.validate({ ...append, from: 3n })).toBe('another member leads its term')
+    expect(raft.validate({ ...append, from: 3n })).toBe('another member is the leader of this term')
   })
 })

@@ -65,7 +65,7 @@ export class SnapshotReceiver {
     const problem = raft.validate(request)
     if (problem !== undefined) {
       this.options.onDropped?.(request, problem)
-      throw new MetastoreError('malformed-message', `a snapshot was not accepted: ${problem}`)
+      throw new MetastoreError('malformed-message', `snapshot rejected: ${problem}`)
     }
     while (this.current !== undefined) await this.waitForCurrent(this.current, request, onProgress)
     if (this.stopped) throw new MetastoreError('server-stopped')
@@ -167,7 +167,7 @@ export class SnapshotReceiver {
     const installed = current.request.snapshot.index <= commit
     if (!installed || this.stopped || request.snapshot.index <= commit) return
     // The leader finds out what is still missing. Most often its log has it.
-    const message = 'a snapshot was not accepted: another one has just been installed'
+    const message = 'snapshot rejected: another snapshot was just installed'
     throw new MetastoreError('leader-changed', message)
   }
 

@@ -129,7 +129,7 @@ export class SnapshotStore {
       await this.publish(path, metadata.index, sizeBytes)
     } catch (error) {
       await fileSystem.remove(path).catch(() => {})
-      throw creationFailed(`making a snapshot in ${directory}`, error)
+      throw creationFailed(`creating a snapshot in ${directory}`, error)
     }
     return sizeBytes
   }
@@ -258,7 +258,7 @@ export class SnapshotReader {
     } catch (error) {
       await handle.close()
       if (!hasCode(error, 'log-corrupt')) throw error
-      throw corruptSnapshot(path, 0, 'its header cannot be read')
+      throw corruptSnapshot(path, 0, 'invalid header')
     }
   }
 
@@ -277,7 +277,7 @@ export class SnapshotReader {
   }
 
   get header(): SnapshotHeader {
-    if (this.read === undefined) throw this.corrupt('it has no header')
+    if (this.read === undefined) throw this.corrupt('missing header')
     return this.read
   }
 
@@ -304,11 +304,11 @@ export class SnapshotReader {
     for (;;) {
       const remaining = this.sizeBytes - this.position
       const header = await this.file.read(this.position, frameHeaderBytes)
-      if (header.length < frameHeaderBytes) throw this.corrupt('it ends too early')
+      if (header.length < frameHeaderBytes) throw this.corrupt('unexpected end of file')
       if (header.readUInt32LE(0) === 0) {
         const found = await this.file.read(this.position, endFrameBytes)
         const isValid = found.equals(this.chain.end()) && remaining === endFrameBytes
-        if (!isValid) throw this.corrupt('its end does not match what was read')
+        if (!isValid) throw this.corrupt('end frame does not match the data')
         return
       }
       yield await this.frame((chunk) => this.chain.header(chunk))
@@ -318,11 +318,11 @@ export class SnapshotReader {
   /** The bytes of the next frame. `headerOf` computes the header that they must have. */
   private async frame(headerOf: (bytes: Buffer) => Buffer): Promise<Buffer> {
     const header = await this.file.read(this.position, frameHeaderBytes)
-    if (header.length < frameHeaderBytes) throw this.corrupt('it ends too early')
+    if (header.length < frameHeaderBytes) throw this.corrupt('unexpected end of file')
     const length = header.readUInt32LE(0)
-    if (length > maxChunkBytes) throw this.corrupt('a length is too large')
+    if (length > maxChunkBytes) throw this.corrupt('frame length is too large')
     const bytes = await this.file.read(this.position + frameHeaderBytes, length)
-    if (!headerOf(bytes).equals(header)) throw this.corrupt('a checksum is wrong')
+    if (!headerOf(bytes).equals(header)) throw this.corrupt('checksum mismatch')
     this.position += frameHeaderBytes + length
     return bytes
   }
@@ -389,7 +389,7 @@ export function decodeSnapshotMetadata(bytes: Buffer): SnapshotMetadata {
     return takeSnapshot(reader)
   } catch (error) {
     if (!hasCode(error, 'log-corrupt')) throw error
-    throw new MetastoreError('data-corrupt', 'stored data is damaged: the metadata of its snapshot')
+    throw new MetastoreError('data-corrupt', 'stored data is damaged: invalid snapshot metadata')
   }
 }
 
@@ -411,7 +411,7 @@ function decodeSnapshotHeader(bytes: Buffer): SnapshotHeader {
 }
 
 function unknownVersion(version: number): MetastoreError {
-  const message = `snapshot format ${version} is not known here, only ${formatVersion}`
+  const message = `unsupported snapshot format ${version} (expected ${formatVersion})`
   return new MetastoreError('data-directory-unusable', message)
 }
 
@@ -480,18 +480,18 @@ export async function* decodeSnapshotStream(
   const chain = checksumChain(metadata)
   let ended = false
   for await (const frame of framesIn(buffers)) {
-    if (ended) throw damaged('something follows its end')
+    if (ended) throw damaged('unexpected data after the end frame')
     const chunk = frame.subarray(frameHeaderBytes)
     if (frame.readUInt32LE(0) === 0) {
       ended = frame.equals(chain.end())
-      if (!ended) throw damaged('its end does not match what came')
+      if (!ended) throw damaged('end frame does not match the data')
       continue
     }
     const header = chain.header(chunk)
-    if (!header.equals(frame.subarray(0, frameHeaderBytes))) throw damaged('a checksum is wrong')
+    if (!header.equals(frame.subarray(0, frameHeaderBytes))) throw damaged('checksum mismatch')
     yield chunk
   }
-  if (!ended) throw damaged('it was cut off')
+  if (!ended) throw damaged('unexpected end of stream')
 }
 
 function checksumChain(metadata: SnapshotMetadata): ChecksumChain {
@@ -522,15 +522,15 @@ async function* framesIn(buffers: AsyncIterable<Buffer>): AsyncGenerator<Buffer>
       wantedBytes = frameHeaderBytes
     }
   }
-  if (gatheredBytes > 0) throw damaged('it was cut off')
+  if (gatheredBytes > 0) throw damaged('unexpected end of stream')
 }
 
 function frameBytesOf(start: Buffer): number {
   const length = start.readUInt32LE(0)
-  if (length > maxChunkBytes) throw damaged('a chunk is too large')
+  if (length > maxChunkBytes) throw damaged('chunk is too large')
   return length === 0 ? endFrameBytes : frameHeaderBytes + length
 }
 
 function damaged(reason: string): MetastoreError {
-  return new MetastoreError('data-corrupt', `a snapshot was damaged on its way here: ${reason}`)
+  return new MetastoreError('data-corrupt', `snapshot corrupted in transit: ${reason}`)
 }

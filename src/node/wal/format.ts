@@ -217,17 +217,17 @@ export type Damage =
 export function classifyDamage(rest: Buffer, position: number, salt: number): Damage {
   const later = findLaterFrame(rest, position, salt)
   if (later !== undefined) {
-    const reason = `it was on the disk before the write at offset ${later} began`
+    const reason = `invalid frame followed by a valid frame at offset ${later}`
     return { kind: 'corrupt', reason }
   }
   const header = parseFrameHeader(rest, salt)
   const valid = header !== undefined && header.position === position
   const bytes = valid ? frameBytes(header.payloadBytes) : frameHeaderBytes
   if (bytes > rest.length) {
-    return { kind: 'corrupt', reason: 'a write reaches over the end of the segment' }
+    return { kind: 'corrupt', reason: 'frame extends past the end of the segment' }
   }
   if (lacksEnd(rest, bytes, valid) || lacksSector(rest, bytes, position)) return { kind: 'torn' }
-  return { kind: 'corrupt', reason: 'a whole write has a wrong checksum' }
+  return { kind: 'corrupt', reason: 'frame checksum mismatch' }
 }
 
 /** The offset of a valid frame after the damaged one; undefined if there is none. */

@@ -49,10 +49,10 @@ export async function listSegments(fileSystem: FileSystem, directory: string): P
     const segment = await readSegmentHeader(fileSystem, join(directory, name))
     const before = segments.at(-1)?.header.sequence ?? sequence - 1
     if (segment.header.sequence !== sequence) {
-      throw corruptAt(segment.path, 0, `its header belongs to segment ${segment.header.sequence}`)
+      throw corruptAt(segment.path, 0, `header belongs to segment ${segment.header.sequence}`)
     }
     if (sequence !== before + 1) {
-      throw corruptAt(segment.path, 0, `the segment before it, ${sequence - 1}, is missing`)
+      throw corruptAt(segment.path, 0, `preceding segment ${sequence - 1} is missing`)
     }
     segments.push(segment)
   }
@@ -76,7 +76,7 @@ export async function replayLog(
   const read = await replaySegments(fileSystem, segments, (payload) => {
     readRecords(new ByteReader(payload), replay)
     const { gap } = replay
-    return gap && `entry ${gap.found} stands where ${gap.expected} is the next one`
+    return gap && `found entry ${gap.found}, expected entry ${gap.expected}`
   })
   return { replay, ...read }
 }
@@ -120,12 +120,12 @@ async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<
     const whole = headerBytes === start.length ? start : await handle.read(headerBytes, 0)
     const header = decodeSegmentHeader(whole)
     if (fileBytes !== header.segmentBytes) {
-      const reason = `the file was made with ${header.segmentBytes} bytes and has ${fileBytes}`
+      const reason = `file has ${fileBytes} bytes, expected ${header.segmentBytes}`
       throw corruptAt(path, Math.min(fileBytes, header.segmentBytes), reason)
     }
     return { path, header, headerBytes }
   } catch (error) {
-    throw withLocation(error, path, 0, 'the header of the segment has a wrong checksum')
+    throw withLocation(error, path, 0, 'segment header checksum mismatch')
   } finally {
     await handle.close()
   }
@@ -150,9 +150,7 @@ class SegmentReader {
   async readTo(end: number): Promise<void> {
     while (this.position < end && (await this.readFrame())) {}
     if (this.position === end) return
-    throw this.corrupt(
-      `writes up to offset ${end} were on the disk before the next segment was made`,
-    )
+    throw this.corrupt(`invalid frame in data that was synced up to offset ${end}`)
   }
 
   /** Reads the last segment, which may end with a torn write. */
@@ -181,7 +179,7 @@ class SegmentReader {
     try {
       problem = this.readPayload(payload)
     } catch (error) {
-      throw withLocation(error, this.segment.path, this.position, 'a record cannot be read')
+      throw withLocation(error, this.segment.path, this.position, 'malformed record')
     }
     if (problem !== undefined) throw this.corrupt(problem)
     this.position += bytes

@@ -98,7 +98,7 @@ export function segmentHeaderBytes(start: Buffer): number {
   const bytes = start.readUInt32LE(12)
   const isUnknown = version !== formatVersion
   if (isUnknown && bytes === start.length && checksum(start) === storedSum(start)) {
-    const message = `log format ${version} is not known here, only ${formatVersion}`
+    const message = `unsupported WAL format ${version} (expected ${formatVersion})`
     throw new MetastoreError('data-directory-unusable', message)
   }
   if (bytes === 0 || bytes % headerUnitBytes !== 0) throw new MetastoreError('log-corrupt')
@@ -183,7 +183,7 @@ export class SegmentAllocator {
       await this.fileSystem.rename(this.temporaryPath, path)
     } catch (error) {
       await this.discard(file)
-      throw creationFailed(`making ${path}`, error)
+      throw creationFailed(`creating ${path}`, error)
     }
     try {
       await this.fileSystem.syncDirectory(this.directory)
@@ -234,7 +234,7 @@ export class SegmentAllocator {
       return { handle, sizeBytes }
     } catch (error) {
       await this.discard({ handle, sizeBytes })
-      throw creationFailed(`making ${this.temporaryPath}`, error)
+      throw creationFailed(`creating ${this.temporaryPath}`, error)
     }
   }
 

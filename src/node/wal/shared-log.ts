@@ -132,7 +132,7 @@ export class SharedLog {
       return header.memberId !== memberId || header.groupId !== sharedGroupId
     })
     if (stranger !== undefined) {
-      const message = `${stranger.path} belongs to another member or to a single group`
+      const message = `${stranger.path} belongs to another member or is not part of a shared log`
       throw new MetastoreError('data-directory-unusable', message)
     }
     if (segments.length === 0) {

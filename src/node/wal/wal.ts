@@ -248,7 +248,7 @@ function checkOwner({ path, header }: Segment, { groupId, memberId }: WriteAhead
 async function createLog(options: WriteAheadLogOptions) {
   const { directory, applied, groupId, memberId } = options
   if (applied > 0) {
-    const message = `write-ahead log is damaged: ${directory} holds none, the state reaches ${applied}`
+    const message = `write-ahead log is damaged: ${directory} has no segments, but the applied index is ${applied}`
     throw new MetastoreError('log-corrupt', message)
   }
   const configuration = { ...options.configuration, index: 0 }
@@ -275,7 +275,7 @@ async function continueLog(options: WriteAheadLogOptions, read: ReplayedLog) {
   const applied = replay.appliedPosition
   const mustReplace = installedSnapshot !== undefined && replay.lacks(installedSnapshot)
   if (applied === undefined && !mustReplace) {
-    const reason = `the log holds indexes ${replay.indexRange}, the state reaches ${options.applied}`
+    const reason = `the log covers indexes ${replay.indexRange}, but the applied index is ${options.applied}`
     throw corruptAt(last.path, position, reason)
   }
   const { entries, previous } = replay
@@ -303,7 +303,7 @@ function bytesAfter(applied: number, entries: readonly Entry[]): number {
 }
 
 async function replaceLog(log: LogStorage, snapshot: SnapshotMetadata | undefined) {
-  invariant(snapshot !== undefined, 'a snapshot takes the place of the log')
+  invariant(snapshot !== undefined, 'a snapshot is available to replace the log')
   const { index, term, configuration } = snapshot
   await log.append({
     snapshot,
