@@ -145,7 +145,7 @@ export class Channel {
         else this.#attempts++
         reject(new MetastoreError('unreachable', `cannot reach ${endpointOf(address)}: ${reason}`))
       }
-      const timer = this.#clock.schedule(connectTimeoutMs, () => fail('no answer in time'))
+      const timer = this.#clock.schedule(connectTimeoutMs, () => fail('connection timed out'))
       const connection = new ClientConnection({
         ...address,
         clock: this.#clock,
@@ -240,7 +240,8 @@ const codesByStatus: ReadonlyMap<number, ErrorCode> = new Map([
 /** The error with which a call ended. */
 export function errorOf({ code: status, message, refused }: CallEnd): MetastoreError {
   if (refused) return new MetastoreError('unreachable', message)
-  if (status === 0) return new MetastoreError('connection-lost', 'the server ended the call early')
+  if (status === 0)
+    return new MetastoreError('connection-lost', 'the server closed the stream without a response')
   const code = codesByText.get(message) ?? codesByStatus.get(status) ?? 'server-failed'
   return new MetastoreError(code, message)
 }

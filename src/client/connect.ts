@@ -79,10 +79,13 @@ export function remoteStoreOptions(
   const connection = tls && readTls(tls)
   const addresses = splitEndpoints(endpoints).map((endpoint) => parseEndpoint(endpoint, connection))
   if (!(timeoutMs > 0)) {
-    throw new MetastoreError('configuration-invalid', `timeoutMs: ${timeoutMs} is no time to wait`)
+    throw new MetastoreError(
+      'configuration-invalid',
+      `timeoutMs must be greater than 0, got ${timeoutMs}`,
+    )
   }
   if ((user === undefined) !== (password === undefined)) {
-    throw new MetastoreError('configuration-invalid', 'user and password: one needs the other')
+    throw new MetastoreError('configuration-invalid', 'user and password must be set together')
   }
   const login = user === undefined || password === undefined ? undefined : { user, password }
   return {
@@ -110,7 +113,7 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
     if (typeof entry === 'string') return entry.split(',').map((part) => part.trim())
     throw new MetastoreError(
       'configuration-invalid',
-      `endpoints: must be text such as "127.0.0.1:2379" or a list of such texts, not ${typeof entry}`,
+      `endpoints must be a string such as "127.0.0.1:2379" or an array of strings, not ${typeof entry}`,
     )
   })
   const nonEmpty = parts.filter((part) => part !== '')
@@ -133,13 +136,13 @@ function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): Se
   if (host === undefined || !(Number(port) > 0 && Number(port) < 65_536)) {
     throw new MetastoreError(
       'configuration-invalid',
-      `endpoint: ${quote(endpoint)} is not like 127.0.0.1:2379`,
+      `invalid endpoint ${quote(endpoint)}: expected host:port, such as 127.0.0.1:2379`,
     )
   }
   if (scheme === 'http' && tls !== undefined) {
     throw new MetastoreError(
       'configuration-invalid',
-      `endpoint: ${quote(endpoint)} is for plain text, and tls was given; use https://`,
+      `endpoint ${quote(endpoint)} uses http://, but the tls option is set; use https://`,
     )
   }
   return { host, port: Number(port), tls: tls ?? (scheme === 'https' ? {} : undefined) }

@@ -116,7 +116,7 @@ export class Mirror {
     if (kvs[0] !== undefined && !mayOverwrite) {
       throw new MetastoreError(
         'configuration-invalid',
-        `--overwrite: is needed, because the destination has keys already, such as ${excerpt(kvs[0].key.toString())}`,
+        `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}; pass --overwrite to replace them`,
       )
     }
   }
@@ -253,7 +253,7 @@ export class Mirror {
         () => undefined,
       )
       if (header !== undefined && !this.#isSameSource(header)) {
-        watch.ended(new MetastoreError('cluster-mismatch', 'the source has other data now'))
+        watch.ended(new MetastoreError('cluster-mismatch', 'the source was restored or replaced'))
       }
       if (!isClosed) timer = clock.schedule(sourceCheckIntervalMs, check)
     }

@@ -14,7 +14,7 @@ export interface ValueCodec<Value> {
 
 export const textValues: ValueCodec<string> = {
   encode: (value) => {
-    return textBytes(value, 'the value', '; json() and bytes() give clients for other values')
+    return textBytes(value, 'the value', '; use json() or bytes() for other value types')
   },
   decode: (bytes) => bytes.toString(),
 }
@@ -34,14 +34,17 @@ export function jsonValues<Value>(): ValueCodec<Value> {
     encode: (value) => {
       const text: string | undefined = JSON.stringify(value)
       if (text === undefined)
-        throw new TypeError(`JSON has no way to write a value of type ${typeof value}`)
+        throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
       return Buffer.from(text)
     },
     decode: (bytes) => {
       try {
         return JSON.parse(bytes.toString()) as Value
       } catch (error) {
-        throw new MetastoreError('value-unreadable', `the value is no JSON: ${messageOf(error)}`)
+        throw new MetastoreError(
+          'value-unreadable',
+          `the value is not valid JSON: ${messageOf(error)}`,
+        )
       }
     },
   }
@@ -51,7 +54,7 @@ type OptionRule = readonly [expected: string, holds: (value: unknown) => boolean
 
 const optionRules: Readonly<Record<string, OptionRule>> = {
   ttlSeconds: [
-    'a number above 0',
+    'a number greater than 0',
     (value) => typeof value === 'number' && isWhole(Math.ceil(value), 1),
   ],
   ifRevision: ['a revision or 0', (value) => isWhole(value, 0)],
@@ -69,11 +72,11 @@ function isWhole(value: unknown, least: number): boolean {
  */
 export function checkOptions(options: unknown, ...known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
-    throw new TypeError(`the options must be an object with ${known.join(', ')}`)
+    throw new TypeError(`options must be an object (valid options: ${known.join(', ')})`)
   }
   for (const [name, value] of Object.entries(options)) {
     if (!known.includes(name)) {
-      throw new TypeError(`${excerpt(name)}: is not an option here; there are ${known.join(', ')}`)
+      throw new TypeError(`unknown option ${excerpt(name)} (valid options: ${known.join(', ')})`)
     }
     const [expected, holds] = optionRules[name] ?? []
     if (value !== undefined && holds?.(value) === false) {
@@ -87,8 +90,10 @@ export function checkOptions(options: unknown, ...known: readonly string[]): voi
 /** @throws TypeError that names `what`, for anything but text, and for text that UTF-8 cannot encode */
 export function textBytes(text: unknown, what: string, hint = ''): Buffer {
   if (typeof text !== 'string') {
-    throw new TypeError(`${what} must be text, not ${text === null ? 'null' : typeof text}${hint}`)
+    throw new TypeError(
+      `${what} must be a string, not ${text === null ? 'null' : typeof text}${hint}`,
+    )
   }
-  if (/\p{Surrogate}/u.test(text)) throw new TypeError(`${what} must not hold a lone surrogate`)
+  if (/\p{Surrogate}/u.test(text)) throw new TypeError(`${what} must not contain a lone surrogate`)
   return Buffer.from(text)
 }

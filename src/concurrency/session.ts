@@ -92,7 +92,7 @@ class Session {
         const { ttl } = await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })
         if (signal.aborted) return
         if (ttl > 0) this.#renewed(sentAtMs, ttl)
-        else this.lose('the lease has ended')
+        else this.lose('the lease expired or was revoked')
       } catch {
         // The next renewal may succeed before the lease ends.
       }
@@ -166,7 +166,7 @@ export class Ownership {
     try {
       this.#watch = new Watch(this.#calls, request, { signal: this.lost })
       if ((await this.#watch.next()) !== undefined)
-        this.#session.lose('its key was deleted, or its lease has expired')
+        this.#session.lose('the lock or election key was deleted, or its lease expired')
     } catch {
       // Without the watch, the lease still tells.
     } finally {

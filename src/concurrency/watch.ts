@@ -101,8 +101,8 @@ export class Watch implements WatchListener {
     const key = this.#request.key?.toString() ?? ''
     return new MetastoreError(
       'compacted',
-      `the history that the watch of ${quote(key)} needs is compacted up to revision ${compactRevision}: ` +
-        'read the keys again and watch from there',
+      `the watch on ${quote(key)} needs history that has been compacted up to revision ${compactRevision}: ` +
+        'read the keys again and watch from the current revision',
     )
   }
 }

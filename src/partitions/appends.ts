@@ -34,7 +34,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
   gapBefore({ producerId, sequence }: AppendOrigin, records: Records): Error | undefined {
     if (producerId === 0n) return undefined
     if (sequence < 0) {
-      const message = `the appends of a producer are numbered from 0 on, so none is ${sequence}`
+      const message = `invalid sequence number ${sequence}: must be 0 or greater`
       return new MetastoreError('sequence-out-of-order', message)
     }
     const last = this.#last.get(producerId) ?? -1

@@ -40,8 +40,10 @@ export class Presence {
     options.transport.start({
       receive: (message) => this.#receive(message),
       connected: (peer) => this.#send([peer]),
-      receiveSnapshot: () => Promise.reject(new Error('a process takes no snapshot')),
-      handleRequest: () => Promise.reject(new Error('a process takes no request')),
+      receiveSnapshot: () =>
+        Promise.reject(new Error('the heartbeat group does not accept snapshots')),
+      handleRequest: () =>
+        Promise.reject(new Error('the heartbeat group does not accept requests')),
     })
   }
 

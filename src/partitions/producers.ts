@@ -68,7 +68,7 @@ export class Producers {
       return before ?? outOfOrder(id, sequence, next)
     }
     if (known === undefined && !this.#makeRoom(dateMs)) {
-      const message = `${maxProducers} producers have appended to the partition within a minute`
+      const message = `too many producers: ${maxProducers} appended to this partition in the last minute`
       return new MetastoreError('too-many-requests', message)
     }
     const offsets = [...(known?.offsets ?? []), offset].slice(-keptOffsets)
@@ -88,7 +88,7 @@ export class Producers {
 export function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError {
   const message =
     sequence > next
-      ? `append ${sequence} of producer ${id} comes before append ${next}`
-      : `append ${sequence} of producer ${id} was done long ago: only its last ${keptOffsets} can be repeated`
+      ? `sequence number ${sequence} of producer ${id} is out of order: expected ${next}`
+      : `sequence number ${sequence} of producer ${id} is too old: only the last ${keptOffsets} appends can be retried`
   return new MetastoreError('sequence-out-of-order', message)
 }

@@ -107,7 +107,7 @@ export class RecordFiles implements RecordStore {
         await this.#fileSystem.remove(this.#path(file))
       }
     } catch (error) {
-      throw asDiskError(`removing records of ${this.#directory}`, error)
+      throw asDiskError(`removing records from ${this.#directory}`, error)
     }
   }
 
@@ -242,7 +242,7 @@ export class RecordFiles implements RecordStore {
   }
 
   #corrupt(file: number, offset: number): MetastoreError {
-    const message = `stored data is damaged: ${this.#path(file)} cannot be read at offset ${offset}`
+    const message = `stored data is corrupt: cannot read ${this.#path(file)} at offset ${offset}`
     return new MetastoreError('data-corrupt', message)
   }
 }

@@ -284,7 +284,7 @@ export class Records {
   /** @throws MetastoreError `offset-out-of-range` */
   #checkOffset(offset: number): void {
     if (offset >= 0 && offset < this.#firstOffset) {
-      const message = `the partition begins at offset ${this.#firstOffset}: the records before it were removed`
+      const message = `the partition starts at offset ${this.#firstOffset}: earlier records were removed`
       throw new MetastoreError('offset-out-of-range', message)
     }
     if (Number.isSafeInteger(offset) && offset >= 0 && offset <= this.#endOffset) return

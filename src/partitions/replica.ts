@@ -542,10 +542,16 @@ export class Replica {
     const { leaderId } = this.#raft.status()
     const group = toHexId(this.#options.groupId)
     if (result.outcome === 'transferring') {
-      return new MetastoreError('not-leader', `leadership of partition group ${group} is moving`)
+      return new MetastoreError(
+        'not-leader',
+        `leadership transfer in progress for partition group ${group}`,
+      )
     }
-    const leader = leaderId === noMember ? 'nobody leads' : `member ${toHexId(leaderId)} leads`
-    return new MetastoreError('not-leader', `${leader} partition group ${group}`)
+    const leader = leaderId === noMember ? 'unknown' : `member ${toHexId(leaderId)}`
+    return new MetastoreError(
+      'not-leader',
+      `not the leader of partition group ${group} (leader: ${leader})`,
+    )
   }
 }
 

@@ -147,7 +147,7 @@ export class DiskStorage implements PartitionStorage {
 
   async open(group: FoundingGroup): Promise<StoredReplica> {
     if (this.#aside.has(group.id)) {
-      const message = `the data of another group with the id ${toHexId(group.id)} is put aside here`
+      const message = `cannot start partition group ${toHexId(group.id)}: quarantined data with the same ID exists on this member`
       throw new MetastoreError('partition-failed', message)
     }
     if (this.#removing.has(group.id)) await this.remove(group.id)

@@ -83,11 +83,11 @@ export class Catalog {
     { linearizable = false, ...options }: CallOptions & { readonly linearizable?: boolean },
   ): Promise<FoundTopic> {
     if (wanted.name === '' && wanted.topicId === 0) {
-      throw new MetastoreError('invalid-topic', 'neither the name nor the id of the topic is given')
+      throw new MetastoreError('invalid-topic', 'a topic name or ID is required')
     }
     const found = await this.find(wanted, linearizable, options)
     this.require(access, found?.record.name ?? wanted.name, options)
-    if (found === undefined) throw topicNotFound(wanted.name || `with the id ${wanted.topicId}`)
+    if (found === undefined) throw topicNotFound(wanted.name || `with ID ${wanted.topicId}`)
     return found
   }
 

@@ -76,7 +76,7 @@ async function heal(
     else if (topic.moves.size === 0) {
       onError(
         'replacing a broker',
-        `topic ${topic.name} has lost replicas, and too few replicas or brokers are left to replace them`,
+        `cannot replace the lost replicas of topic ${topic.name}: too few replicas or brokers remain`,
       )
     }
   }

@@ -56,7 +56,7 @@ export class Heartbeat {
         if (this.#closing.aborted) return
         // The lease has ended while this member was cut off: the next round grants another one.
         if (hasCode(error, 'lease-not-found')) this.#lease = 0n
-        else onError('the heartbeat of this broker', error)
+        else onError('sending the broker heartbeat', error)
         await pause(clock, retryDelayMs, this.#closing)
       }
     }

@@ -49,7 +49,7 @@ export function startMetadataBackup(options: MetadataBackupOptions): BackgroundT
       } catch (error) {
         if (closing.aborted) return
         counts.backupFailures++
-        onError('the backup of the records of topics', error)
+        onError('backing up topic metadata', error)
       }
       await pause(clock, checkMs, closing)
     }

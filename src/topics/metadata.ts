@@ -110,7 +110,7 @@ export class Metadata {
         await this.#watch()
       } catch (error) {
         if (this.#closing.aborted) return
-        onError('following the records of topics', error)
+        onError('watching topic metadata', error)
         await pause(clock, retryDelayMs, this.#closing)
       }
     }

@@ -173,10 +173,10 @@ export class PartitionCalls {
     const topic = metadata.topics.get(name)
     if (topic === undefined) throw topicNotFound(name)
     called.topicId ??= topic.id
-    if (called.topicId !== topic.id) throw topicNotFound(`${name} with the id ${called.topicId}`)
+    if (called.topicId !== topic.id) throw topicNotFound(`${name} with ID ${called.topicId}`)
     if (partition >= 0 && isKnown()) return groupIdOf(topic.id, partition)
     const last = topic.partitions.length - 1
-    const message = `topic ${excerpt(name)} has the partitions 0 to ${last}, and no partition ${partition}`
+    const message = `topic ${excerpt(name)} has no partition ${partition} (valid range: 0 to ${last})`
     throw new MetastoreError('topic-not-found', message)
   }
 }
@@ -186,7 +186,7 @@ export function topicNotFound(name: string): MetastoreError {
 }
 
 function leaderFailed(name: PartitionName): MetastoreError {
-  const message = `the leader of ${nameOf(name)} was lost, or has lost the others: the records may be appended or not`
+  const message = `the leader of ${nameOf(name)} failed or lost quorum: the records may or may not have been appended`
   return new MetastoreError('leader-failed', message)
 }
 

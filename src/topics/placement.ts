@@ -14,23 +14,21 @@ export interface TopicSpec {
 export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): void {
   checkName(name)
   if (partitions < 1 || partitions > maxPartitions) {
-    throw invalid(`a topic has 1 to ${maxPartitions} partitions, not ${partitions}`)
+    throw invalid(`the partition count must be between 1 and ${maxPartitions}, got ${partitions}`)
   }
   if (replicationFactor < 1) {
-    throw invalid(`a partition has at least 1 replica, not ${replicationFactor}`)
+    throw invalid(`the replication factor must be at least 1, got ${replicationFactor}`)
   }
 }
 
 /** The same names as in Kafka. @throws MetastoreError `invalid-topic` */
 function checkName(name: string): void {
-  if (name === '') throw invalid('the name of a topic is missing')
+  if (name === '') throw invalid('a topic name is required')
   if (name.length > maxNameLength) {
-    throw invalid(`the name of a topic has at most ${maxNameLength} characters`)
+    throw invalid(`the topic name is too long: the limit is ${maxNameLength} characters`)
   }
   if (!/^[A-Za-z0-9._-]+$/.test(name) || name === '.' || name === '..') {
-    throw invalid(
-      `a topic cannot be called ${quote(name)}: letters, digits, ".", "_" and "-" are allowed`,
-    )
+    throw invalid(`invalid topic name ${quote(name)}: use letters, digits, ".", "_" or "-"`)
   }
 }
 

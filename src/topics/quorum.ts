@@ -21,13 +21,13 @@ export async function describeQuorum(
   const failures: string[] = []
   const asked = allHostsOf(topic).map(async (id) => {
     const fail = (why: string) => failures.push(`broker ${toHexId(id)}: ${why}`)
-    if (!broker.reaches(id)) return fail('it cannot be reached')
+    if (!broker.reaches(id)) return fail('unreachable')
     const quorum = { topicId: topic.id, revision: topic.modRevision }
     return within(clock, timeoutMs, options.signal, async (signal) => {
       const answer = await broker.ask(id, { quorum }, signal)
       replicas.push(...DescribeQuorumResponse.decode(answer).replicas)
     }).then(
-      (isDone) => isDone || fail('no answer in time'),
+      (isDone) => isDone || fail('request timed out'),
       (error: unknown) => fail(messageOf(error)),
     )
   })

@@ -190,7 +190,7 @@ export class Reconciler {
       hostsOf(topic, partition).every(isOurs),
     )
     if (ready.length < missing.length)
-      this.#failed('starting a partition', 'one of its brokers is no member')
+      this.#failed('starting a partition', 'one of its brokers is not a cluster member')
     await Promise.all(ready.map(([id, assignment]) => this.#start(id, assignment)))
   }
 
@@ -215,7 +215,7 @@ export class Reconciler {
       if (topicIdOf(id) > metadata.revision) {
         logger
           .with({ caller: 'topics/reconciler.ts' })
-          .warn('a partition belongs to no known topic, and its data is put aside', {
+          .warn('quarantined the data of a partition that belongs to no known topic', {
             group: toHexId(id),
           })
         await groups.putAside(id)
@@ -250,7 +250,7 @@ export class Reconciler {
       .finally(() => this.#recording.delete(id))
       .then(
         () => this.#wake(),
-        (error: unknown) => this.#failed('recording the leader of a partition', error),
+        (error: unknown) => this.#failed('recording a partition leader', error),
       )
   }
 

@@ -18,12 +18,12 @@ const names = ['retention.ms', 'retention.bytes'] as const
  */
 export function readConfig(name: string, value: string): number | undefined {
   if (!names.some((known) => known === name)) {
-    throw invalid(`${quote(name)} cannot be configured: there are ${names.join(' and ')}`)
+    throw invalid(`unknown topic setting ${quote(name)}: expected ${names.join(' or ')}`)
   }
   if (value === '' || value === '-1') return undefined
   const number = Number(value)
   if (/^\d+$/.test(value) && Number.isSafeInteger(number)) return number
-  throw invalid(`${name} is a whole number, or -1, not ${quote(value)}`)
+  throw invalid(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
 }
 
 export interface CleanerOptions {

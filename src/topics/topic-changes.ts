@@ -132,7 +132,7 @@ export class TopicChanges {
     const spec = { name, partitions: wanted, replicationFactor: record.replicationFactor }
     checkTopic(spec)
     if (wanted < present) {
-      const message = `topic ${excerpt(name)} has ${present} partitions already, and keeps them`
+      const message = `topic ${excerpt(name)} already has ${present} partitions: the partition count cannot be reduced`
       throw new MetastoreError('invalid-topic', message)
     }
     const added = { ...spec, partitions: wanted - present, dryRun: false }
@@ -224,7 +224,7 @@ export class TopicChanges {
     const { name, replicationFactor } = spec
     const brokers = await this.#onlineBrokers(spec, options)
     if (brokers.length < replicationFactor) {
-      const message = `${replicationFactor} replicas take as many brokers that are online, and there are ${brokers.length}`
+      const message = `replication factor ${replicationFactor} exceeds the number of online brokers (${brokers.length})`
       throw new MetastoreError('too-few-brokers', message)
     }
     const partitions = placePartitions(spec, brokers, preferences(metadata.topics.values()))
@@ -402,7 +402,7 @@ export class TopicChanges {
         await broker.ask(id, { stopped: { topicId: record.id, revision } }, signal)
       }
       try {
-        if (!broker.reaches(id)) throw new MetastoreError('unreachable', 'it cannot be reached')
+        if (!broker.reaches(id)) throw new MetastoreError('unreachable', 'broker is unreachable')
         const isDone = await within(clock, deleteTimeoutMs, options.signal, ask)
         if (!isDone) throw new MetastoreError('request-timed-out')
       } catch (error) {
@@ -417,7 +417,7 @@ export class TopicChanges {
 /** @throws MetastoreError `topic-exists` */
 function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec: TopicSpec): void {
   if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
-  const message = `topic ${excerpt(name)} exists with ${partitions.length} partitions and ${replicationFactor} replicas of each`
+  const message = `topic ${excerpt(name)} already exists with ${partitions.length} partitions and replication factor ${replicationFactor}`
   throw new MetastoreError('topic-exists', message)
 }
 
@@ -432,7 +432,7 @@ function targetOf(
 ): readonly bigint[] {
   const what = `partition ${partition} of topic ${excerpt(name)}`
   if (partitions[partition] === undefined) {
-    throw new MetastoreError('topic-not-found', `there is no ${what}`)
+    throw new MetastoreError('topic-not-found', `${what} does not exist`)
   }
   if (replicas.length === 0) return partitions[partition]
   const ids = replicas.map(({ brokerId, name: broker }) => {
@@ -440,11 +440,11 @@ function targetOf(
       brokerId === 0n ? each.name === broker : each.brokerId === brokerId,
     )
     if (known !== undefined) return known.brokerId
-    const message = `${what} cannot move to ${excerpt(broker) || toHexId(brokerId)}, which is no broker`
+    const message = `cannot move ${what} to ${excerpt(broker) || toHexId(brokerId)}: not a registered broker`
     throw new MetastoreError('invalid-topic', message)
   })
   if (ids.length === replicationFactor && new Set(ids).size === ids.length) return ids
-  const message = `${what} has ${replicationFactor} replicas, which take as many different brokers`
+  const message = `${what} needs exactly ${replicationFactor} distinct brokers, one per replica`
   throw new MetastoreError('invalid-topic', message)
 }
 

@@ -154,7 +154,7 @@ export class Topics {
 
   #beginSoon(): void {
     if (this.#work !== undefined || this.#isClosed) return
-    this.#begin().catch((error: unknown) => this.#warn('opening the partitions', error))
+    this.#begin().catch((error: unknown) => this.#warn('opening partition storage', error))
   }
 
   #begin(): Promise<Work> {
@@ -192,6 +192,6 @@ export class Topics {
   }
 
   #warn(what: string, error: unknown): void {
-    this.#warnings.warn('a task for topics failed, and is tried again', { what, error })
+    this.#warnings.warn('topic background task failed; retrying', { what, error })
   }
 }

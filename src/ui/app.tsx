@@ -44,7 +44,7 @@ export function App() {
   return (
     <SurroundingsContext.Provider value={surroundings}>
       <button type="button" class="skip" onClick={() => document.querySelector('main')?.focus()}>
-        Skip to the content
+        Skip to content
       </button>
       <Head current={current}>
         {server.user === undefined ? (
@@ -61,7 +61,7 @@ export function App() {
       </Head>
       {problem !== undefined && !needsLogIn && (
         <p class="problem" role="alert">
-          {`No news from the server: ${problem}. Trying again …`}
+          {`Connection problem: ${problem}. Retrying…`}
         </p>
       )}
       <main tabIndex={-1}>
@@ -118,7 +118,7 @@ function LockButton({ isUnlocked, onClick }: { readonly isUnlocked: boolean; onC
     <button
       type="button"
       class="lock"
-      title={isUnlocked ? 'Protect the data from slips' : 'Allow changes on this page'}
+      title={isUnlocked ? 'Switch to read-only mode' : 'Enable editing'}
       onClick={onClick}
     >
       <Icon name={isUnlocked ? 'unlocked' : 'locks'} />

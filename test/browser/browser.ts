@@ -29,7 +29,7 @@ export function launchBrowser(): Promise<Browser> {
     join(folder, 'google-chrome'),
   ])
   const executablePath = paths.find((path) => existsSync(path))
-  if (executablePath === undefined) throw new Error('there is no chromium on the PATH')
+  if (executablePath === undefined) throw new Error('chromium not found on PATH')
   return chromium.launch({ executablePath, args: flags })
 }
 
@@ -55,7 +55,7 @@ export async function visit(
   })
   page.on('pageerror', (error) => complaints.push(error.message))
   page.on('dialog', (dialog) => {
-    complaints.push(`a dialog says ${dialog.message()}`)
+    complaints.push(`unexpected dialog: ${dialog.message()}`)
     void dialog.dismiss()
   })
   await page.goto(url)

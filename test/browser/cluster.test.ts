@@ -25,11 +25,11 @@ test('the first page says how the cluster is', async () => {
   await using served = await serveKeys({ a: '1', b: '2' }, '--name', 'north', ...tls)
   await using visitor = await visit(browser, served.url)
   const { page } = visitor
-  await page.getByRole('heading', { name: 'All is well' }).waitFor()
-  await page.getByText('north leads in term').waitFor()
-  await page.getByText('certificate for clients ends in 30 days').waitFor()
+  await page.getByRole('heading', { name: 'Healthy' }).waitFor()
+  await page.getByText('leader: north · term').waitFor()
+  await page.getByText('certificate for clients expires in 30 days').waitFor()
   await page.getByRole('definition').getByText('2', { exact: true }).waitFor()
-  const writes = page.getByRole('figure', { name: 'Writes a second' })
+  const writes = page.getByRole('figure', { name: 'Writes per second' })
   await writes.getByText('0', { exact: true }).waitFor()
   let isWriting = true
   const write = async () => {
@@ -52,11 +52,11 @@ test('the first page plots latencies, size, leases, and watchers with the slow o
   for (const key of ['large', 'calm']) stream.create({ key: bytes(key) })
   for (const fill of 'abc')
     await store.put({ key: bytes('large'), value: Buffer.alloc(2 ** 20, fill) })
-  await passTimeUntil(plot('Leases').getByRole('img', { name: 'at most 1 in' }))
-  await passTimeUntil(plot('Size').getByText(/^3.* MiB$/))
-  await passTimeUntil(plot('Watchers').getByText('1 behind'))
+  await passTimeUntil(plot('Leases').getByRole('img', { name: 'peak of 1 in' }))
+  await passTimeUntil(plot('DB size').getByText(/^3.* MiB$/))
+  await passTimeUntil(plot('Watchers').getByText('1 slow'))
   await plot('Watchers').getByText('2', { exact: true }).waitFor()
-  for (const name of ['Time to answer', 'Time to apply']) {
+  for (const name of ['Request latency', 'Apply latency']) {
     await passTimeUntil(plot(name).getByText(/[1-9].* [mµ]s$/))
   }
   stream.close()
@@ -70,19 +70,19 @@ test('the first page tells of an alarm for as long as it is raised', async () =>
   await using visitor = await visitWithClock(browser, served.url)
   const { page } = visitor
   await page.getByRole('heading', { name: 'Needs attention' }).waitFor()
-  await page.getByRole('alert').getByText('The quota is used up (north)').waitFor()
+  await page.getByRole('alert').getByText('Storage quota exceeded (north)').waitFor()
   await store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE })
-  await passTimeUntil(page.getByRole('heading', { name: 'All is well' }))
+  await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
 
 test('the first page names a member that does not answer', async () => {
   await using cluster = await MetastoreCluster.create(3)
   const { name, endpoints } = await cluster.leader()
   await using visitor = await visit(browser, `http://${endpoints[0]}`)
-  await visitor.page.getByText(`3 members. ${name} leads`).waitFor()
+  await visitor.page.getByText(`3 members · leader: ${name}`).waitFor()
   const lost = cluster.members.find((member) => member.name !== name)?.name ?? ''
   await cluster.kill(lost)
-  await visitor.page.getByRole('alert').getByText(`${lost} does not answer.`).waitFor()
+  await visitor.page.getByRole('alert').getByText(`${lost} is unreachable.`).waitFor()
   await visitor.page.getByRole('heading', { name: 'Needs attention' }).waitFor()
 })
 
@@ -94,7 +94,7 @@ test('what is typed outlives a restart of the server', async () => {
   const value = page.getByRole('textbox', { name: 'Value of key' })
   await value.fill('typed meanwhile')
   await before[Symbol.asyncDispose]()
-  const alert = page.getByRole('alert').getByText('No news from the server')
+  const alert = page.getByRole('alert').getByText('Connection problem')
   await alert.waitFor()
   const flags = ['--data-dir', folder.path, '--listen-client-urls', before.url]
   await using after = await serveKeys({}, ...flags)
@@ -114,10 +114,10 @@ test('a user logs in, and sees what he may read', async () => {
   await page.getByLabel('User').fill('ann')
   await page.getByLabel('Password').fill('wrong')
   await page.getByRole('button', { name: 'Log in' }).click()
-  await page.getByRole('alert').getByText('name or password is wrong').waitFor()
+  await page.getByRole('alert').getByText('invalid username or password').waitFor()
   await page.getByLabel('Password').fill('hers')
   await page.getByRole('button', { name: 'Log in' }).click()
-  await page.getByText('You may read:').waitFor()
+  await page.getByText('You have read access to:').waitFor()
   await page.getByRole('button', { name: 'a…' }).click()
   await page.getByRole('treeitem', { name: 'a/ 1' }).click()
   await page.getByRole('treeitem', { name: '1', exact: true }).click()
@@ -129,7 +129,7 @@ test('a user logs in, and sees what he may read', async () => {
   expect(await page.getByText('b/1').count()).toBe(0)
   await page.goBack()
   await page.getByRole('button', { name: 'Log out' }).click()
-  await page.getByRole('heading', { name: 'Who are you?' }).waitFor()
+  await page.getByRole('heading', { name: 'Log in' }).waitFor()
   expect(await page.getByText('for Ann').isVisible()).toBe(false)
 })
 
@@ -149,8 +149,8 @@ test('leases count down, and a lock says who has it', async () => {
   await expect.poll(async () => Number(await meter.getAttribute('value'))).toBeLessThan(first)
   await page.getByRole('button', { name: 'Revoke' }).click()
   expect((await store.leaseLeases()).leases).toHaveLength(1)
-  await page.getByRole('button', { name: 'Delete 1 too?' }).click()
-  await page.getByText('Nobody has one.').waitFor()
+  await page.getByRole('button', { name: 'Revoke and delete 1 key?' }).click()
+  await page.getByText('No leases.').waitFor()
   expect((await store.range({ key })).kvs).toEqual([])
 })
 
@@ -165,14 +165,14 @@ test('a lock says who holds it and who waits in which order, however many leases
   await using visitor = await visitWithClock(browser, `${served.url}/#/leases`)
   const { page } = visitor
   await page.getByText('100 of 123').waitFor()
-  const places = page.getByRole('list', { name: 'Queue of printer' }).getByRole('listitem')
+  const places = page.getByRole('list', { name: 'Queue for printer' }).getByRole('listitem')
   expect(await places.allTextContents()).toEqual([
-    'holds lease c',
-    'waits lease a',
-    'waits lease b',
+    'holder lease c',
+    'waiting lease a',
+    'waiting lease b',
   ])
   await store.leaseRevoke({ id: 0xcn })
-  await passTimeUntil(places.filter({ hasText: 'holds lease a' }))
+  await passTimeUntil(places.filter({ hasText: 'holder lease a' }))
 })
 
 test('a user sees the leases and elections of his keys, though there are others', async () => {
@@ -191,8 +191,8 @@ test('a user sees the leases and elections of his keys, though there are others'
   await page.getByLabel('Password').fill('hers')
   await page.getByRole('button', { name: 'Log in' }).click()
   await page.getByRole('link', { name: 'half/1' }).waitFor()
-  const queues = page.getByRole('list', { name: 'Queue of' })
-  expect(await queues.allTextContents()).toEqual(['leads worker'])
+  const queues = page.getByRole('list', { name: 'Queue for' })
+  expect(await queues.allTextContents()).toEqual(['leader worker'])
   expect(await page.getByRole('meter').count()).toBe(1)
   expect(await page.getByText('secret').count()).toBe(0)
 })
@@ -242,7 +242,7 @@ test('users get their roles and passwords on the page, and log in with them', as
   await page.getByRole('button', { name: 'New role' }).click()
   await dialog.getByLabel('Name').fill('readers')
   await dialog.getByRole('button', { name: 'Create' }).click()
-  await dialog.getByLabel('What it may do').last().selectOption('reads')
+  await dialog.getByLabel('Permission type').selectOption('read')
   await dialog.getByLabel('Key', { exact: true }).fill('a/')
   await dialog.getByRole('button', { name: 'Add' }).click()
   await dialog.getByRole('button', { name: 'Remove a/…' }).waitFor()
@@ -256,22 +256,22 @@ test('users get their roles and passwords on the page, and log in with them', as
     await dialog.getByLabel('Password').fill('first')
     await dialog.getByRole('button', { name: 'Create' }).click()
     await dialog.getByRole('checkbox', { name: role }).check()
-    await hear(`${name} has the role ${role} now.`)
+    await hear(`Granted role ${role} to ${name}.`)
     await done()
   }
   await page.getByRole('button', { name: 'New user' }).click()
   await dialog.getByLabel('Name').fill('ann')
   await dialog.getByLabel('Password').fill('other')
   await dialog.getByRole('button', { name: 'Create' }).click()
-  await hear('Not done: there is a user of this name already.')
+  await hear('Failed: a user with this name already exists.')
   await page.keyboard.press('Escape')
-  await page.getByRole('button', { name: 'Change user ann' }).click()
+  await page.getByRole('button', { name: 'Edit user ann' }).click()
   await dialog.getByLabel('New password').fill('second')
   await dialog.getByRole('button', { name: 'Change' }).click()
-  await hear('The password is changed.')
+  await hear('Password changed.')
   await done()
-  await page.getByRole('button', { name: 'Let users log in' }).click()
-  await page.getByRole('button', { name: 'Programs need a password then.' }).click()
+  await page.getByRole('button', { name: 'Enable authentication' }).click()
+  await page.getByRole('button', { name: 'All clients will need credentials.' }).click()
   await page.getByLabel('User', { exact: true }).fill('ann')
   await page.getByLabel('Password').fill('second')
   await page.getByRole('button', { name: 'Log in' }).click()
@@ -299,5 +299,5 @@ test('a topic shows who leads its partitions, what they have, and who lags behin
     leader.followers = [{ broker_id: leader.broker_id, lag: '1234' }]
     await route.fulfill({ json: answer })
   })
-  await page.getByText('north is 1,234 behind').waitFor()
+  await page.getByText('north (1,234 entries behind)').waitFor()
 })

@@ -6,7 +6,7 @@ import { MetastoreCluster } from '../../src/testing/metastore-cluster.js'
 import { launchBrowser, visit } from './browser.js'
 
 /** The picture in the README. */
-const readmePicture = fileURLToPath(new URL('../../src/ui/page.webp', import.meta.url))
+const readmePicture = fileURLToPath(new URL('../../docs/web-ui.webp', import.meta.url))
 
 const web = { host: 'web.example', port: 8080, workers: 4, cache: { seconds: 60 } }
 const seed = {
@@ -30,7 +30,7 @@ interface View {
 
 const history = { name: 'history', link: '#/history/config%2Fweb', text: '"workers": 3' }
 const views: readonly View[] = [
-  { name: 'overview', link: '#/', text: 'All is well' },
+  { name: 'overview', link: '#/', text: 'Healthy' },
   { name: 'key', link: '#/keys/config%2Fweb', text: '"workers": 4' },
   history,
   { name: 'keys', link: '#/keys', text: 'config/' },

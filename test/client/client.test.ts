@@ -61,13 +61,17 @@ describe.each(ways)('a client (%s)', (way) => {
       message: expect.stringContaining('"config/odd"'),
     })
     const untyped = client as Client<unknown>
-    await expect(untyped.put('k', { host: 'x' })).rejects.toThrow(/value must be text, not object/)
+    await expect(untyped.put('k', { host: 'x' })).rejects.toThrow(
+      /value must be a string, not object/,
+    )
     const anything = configs as Client<unknown>
     await expect(anything.put('k', undefined)).rejects.toThrow(TypeError)
-    await expect(client.get(5 as unknown as string)).rejects.toThrow('key must be text, not number')
+    await expect(client.get(5 as unknown as string)).rejects.toThrow(
+      'key must be a string, not number',
+    )
     const misnamed = { ttl: 1 } as PutOptions
     await expect(client.put('k', 'v', misnamed)).rejects.toThrow(
-      'ttl: is not an option here; there are ttlSeconds, ifRevision, signal',
+      'unknown option ttl (valid options: ttlSeconds, ifRevision, signal)',
     )
   })
 

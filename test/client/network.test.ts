@@ -164,7 +164,7 @@ describe('a client on the network', () => {
       { host: 'b', port: 2 },
       { host: 'c', port: 2379 },
     ])
-    expect(() => connect('a:1, b:x')).toThrow('"b:x" is not like')
+    expect(() => connect('a:1, b:x')).toThrow('invalid endpoint "b:x"')
   })
 
   test('explains an unset or empty environment variable', () => {
@@ -176,13 +176,13 @@ describe('a client on the network', () => {
 
   test('says what is wrong with an endpoint', () => {
     for (const wrong of ['host:port', 'host:0', 'host:70000', 'unix:/tmp/x', 'a:1 b:2']) {
-      expect(() => connect(wrong)).toThrow(`"${wrong}" is not like 127.0.0.1:2379`)
+      expect(() => connect(wrong)).toThrow(`invalid endpoint "${wrong}": expected host:port`)
     }
     expect(() => connect('http://host:2379', { tls: {} })).toThrow('use https://')
     expect(() => connect('host:2379', { tls: { ca: 'x', key: 'y' } })).toThrow('tls: ')
     expect(() => connect([])).toThrow('at least one')
     for (const wrong of [null, 2379, { hosts: 'a:1' }]) {
-      const notText = `must be text such as "127.0.0.1:2379" or a list of such texts, not ${typeof wrong}`
+      const notText = `must be a string such as "127.0.0.1:2379" or an array of strings, not ${typeof wrong}`
       expect(() => connect(wrong as unknown as string)).toThrow(notText)
     }
   })

@@ -59,7 +59,7 @@ describe('a partition', () => {
     const follower = members.at(members.ids.find((id) => id !== leader) ?? 0n)
     await expect(follower.append(topic, recordsOf('a'))).rejects.toMatchObject({
       code: 'not-leader',
-      message: `member ${leader.toString(16).padStart(16, '0')} leads partition group 0000000000000007`,
+      message: `not the leader of partition group 0000000000000007 (leader: member ${leader.toString(16).padStart(16, '0')})`,
     })
     await expect(follower.append(8n, recordsOf('a'))).rejects.toMatchObject({
       code: 'partition-not-found',
@@ -82,13 +82,15 @@ describe('a partition', () => {
         ),
       )
     }
-    expect(await append(1n, 'b', 1)).toBe('append 1 of producer 5 comes before append 0')
+    expect(await append(1n, 'b', 1)).toBe(
+      'sequence number 1 of producer 5 is out of order: expected 0',
+    )
     expect([await append(1n, 'a', 0), await append(1n, 'b', 1)]).toEqual([0, 1])
     await members.clock.complete(members.at(1n).transferLeadership(topic, 2n))
     expect([await append(2n, 'a', 0), await append(2n, 'b', 1)]).toEqual([0, 1])
     expect(textsOf((await members.at(2n).read(topic, 0)).records)).toEqual(['a', 'b'])
     for (let sequence = 2; sequence < 18; sequence++) await append(2n, 'c', sequence)
-    expect(await append(2n, 'b', 1)).toMatch(/was done long ago: only its last 16 can be repeated$/)
+    expect(await append(2n, 'b', 1)).toMatch(/is too old: only the last 16 appends can be retried$/)
   })
 
   test('keeps a negative sequence out of its log, and is not set back by a repeated one', async () => {
@@ -99,7 +101,7 @@ describe('a partition', () => {
     const answers = await members.clock.complete(Promise.all([0, 1, 0, 2].map(append)))
     expect(answers.map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 0, 2])
     const commit = leader.status(topic)?.commit
-    await expect(members.clock.complete(append(-1))).rejects.toThrow('are numbered from 0 on')
+    await expect(members.clock.complete(append(-1))).rejects.toThrow('must be 0 or greater')
     expect(leader.status(topic)?.commit).toBe(commit)
   })
 

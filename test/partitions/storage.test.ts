@@ -138,7 +138,7 @@ test('old records are removed everywhere, and a replica that was down does witho
   await members.clock.complete(leader.removeOld(topic, { maxAgeMs: 9_000 }))
   await members.clock.until(() => leader.status(topic)?.firstOffset === 1000)
   const before = members.clock.complete(leader.read(topic, 999))
-  await expect(before).rejects.toThrow('the partition begins at offset 1000')
+  await expect(before).rejects.toThrow('the partition starts at offset 1000')
   await appendNumbers(1010, 990)
   await members.clock.complete((await members.open(3n)).start({ id: topic, replicas }))
   for (const id of replicas) {

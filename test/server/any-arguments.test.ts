@@ -151,9 +151,9 @@ describe.each([
   })
 
   test.each([
-    [60, 'the options must be an object'],
-    [{ ttlSeconds: null }, 'ttlSeconds must be a number above 0'],
-    [{ ttlSeconds: '1h' }, 'ttlSeconds must be a number above 0'],
+    [60, 'options must be an object'],
+    [{ ttlSeconds: null }, 'ttlSeconds must be a number greater than 0'],
+    [{ ttlSeconds: '1h' }, 'ttlSeconds must be a number greater than 0'],
     [{ ifRevision: 'latest' }, 'ifRevision must be a revision or 0'],
     [{ signal: true }, 'signal must be an AbortSignal'],
   ])('puts nothing with the options %j', async (options, message) => {

@@ -138,7 +138,7 @@ test('copies a prefix over TLS as some user, and overwrites only if told to', as
   ]
   const refused = new StartedMirror(...flags)
   expect(await refused.ended).toBe(2)
-  expect(refused.printed).toContain('--overwrite: is needed, because the destination has keys')
+  expect(refused.printed).toContain('the destination already has keys')
   expect(await contentsOf(destination)).toEqual({ 'app/old': '0', mine: '3' })
   await using _mirror = new StartedMirror(...flags, '--overwrite')
   const copied = { 'app/a': '1', mine: '3' }

@@ -78,7 +78,7 @@ test('a role that is not declared is refused by name', async () => {
   await expect(createMetastore({ auth: { ...auth, users } })).rejects.toThrow(
     'auth.users.ann: role "ap" is not defined in auth.roles',
   )
-  expect(() => connect('127.0.0.1', { user: 'ann' })).toThrow('one needs the other')
+  expect(() => connect('127.0.0.1', { user: 'ann' })).toThrow('must be set together')
 })
 
 test('a client logs in again when its token no longer holds, and goes on with what it watches', async () => {

@@ -81,14 +81,16 @@ test('an append that is tried again does not reach the successor of its topic', 
 test('an append says whether its records may be appended when its time is over', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   topic.crash(2n, false)
-  await expect(topic.append('one', 1n, { producerId: 1n })).rejects.toThrow('may be appended')
+  await expect(topic.append('one', 1n, { producerId: 1n })).rejects.toThrow(
+    'may or may not have been appended',
+  )
   await expect(topic.append('two')).rejects.toThrow('partition 0 of topic orders has no leader')
 })
 
 test('an append that waits for a disk until its time is over may be appended', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   topic.disk(1n).hung = new Promise(() => {})
-  await expect(topic.append('one')).rejects.toThrow('may be appended')
+  await expect(topic.append('one')).rejects.toThrow('may or may not have been appended')
 })
 
 /** Leaves the partitions of member 1 without space, and lets them find out. */

@@ -33,7 +33,9 @@ test('a topic gets more partitions, and keeps those that it has', async () => {
   expect([topic?.partitions.length, warnings]).toEqual([3, []])
   expect(await cluster.at('b').append('growing', 2, 'new')).toBe(0)
   expect(await cluster.at('c').read('growing', 0)).toEqual(['kept'])
-  expect(await a.failure(grow(2))).toMatch(/^INVALID_ARGUMENT: topic growing has 3 partitions/)
+  expect(await a.failure(grow(2))).toMatch(
+    /^INVALID_ARGUMENT: topic growing already has 3 partitions/,
+  )
 })
 
 test('a partition moves to another broker with its records', async () => {
@@ -57,8 +59,8 @@ test('a partition moves to another broker with its records', async () => {
   expect((await a.describe('moving')).partitions[0]?.replicas.map(({ name }) => name)).toEqual([to])
   expect(await a.append('moving', 0, '3')).toBe(2)
   expect(await a.read('moving', 0)).toEqual(['1', '2', '3'])
-  expect(await a.failure(move('x'))).toContain('cannot move to x, which is no broker')
-  expect(await a.failure(move('a', 'b'))).toContain('has 1 replicas')
+  expect(await a.failure(move('x'))).toContain('to x: not a registered broker')
+  expect(await a.failure(move('a', 'b'))).toContain('needs exactly 1 distinct')
 })
 
 test('every replica says how its group is, and the preferred leaders can be elected', async () => {

@@ -39,14 +39,16 @@ test('R16: what makes no sense is refused before anything is written', async () 
   const { header } = await a.create('checked', 1, 1)
   const refused = (name: string, partitions: number, replicas: number) =>
     a.failure(a.create(name, partitions, replicas))
-  expect(await refused('x', 0, 1)).toContain('a topic has 1 to 10000 partitions, not 0')
-  expect(await refused('x', -3, 1)).toContain('not -3')
-  expect(await refused('x', 1, 0)).toContain('a partition has at least 1 replica, not 0')
-  expect(await refused('x', 1, 4)).toMatch(/^FAILED_PRECONDITION: 4 replicas take .* there are 3$/)
-  expect(await refused('', 1, 1)).toContain('the name of a topic is missing')
-  expect(await refused('x'.repeat(250), 1, 1)).toContain('at most 249 characters')
+  expect(await refused('x', 0, 1)).toContain('must be between 1 and 10000, got 0')
+  expect(await refused('x', -3, 1)).toContain('got -3')
+  expect(await refused('x', 1, 0)).toContain('replication factor must be at least 1, got 0')
+  expect(await refused('x', 1, 4)).toMatch(
+    /^FAILED_PRECONDITION: replication factor 4 exceeds .* online brokers \(3\)$/,
+  )
+  expect(await refused('', 1, 1)).toContain('a topic name is required')
+  expect(await refused('x'.repeat(250), 1, 1)).toContain('limit is 249 characters')
   for (const name of ['a/b', 'a b', '..', 'ü']) {
-    expect(await refused(name, 1, 1)).toMatch(/^INVALID_ARGUMENT: a topic cannot be called/)
+    expect(await refused(name, 1, 1)).toMatch(/^INVALID_ARGUMENT: invalid topic name/)
   }
   const planned = await a.create('planned', 2, 2, true)
   expect(planned.topic?.partitions.map(({ replicas }) => replicas.length)).toEqual([2, 2])
@@ -60,14 +62,14 @@ test('R18: a topic that exists is answered, and never made another one', async (
   expect((await cluster.at('b').create('once', 2, 3)).topic).toEqual(topic)
   const other = cluster.at('b').create('once', 3, 3)
   expect(await cluster.at('b').failure(other)).toBe(
-    'ALREADY_EXISTS: topic once exists with 2 partitions and 3 replicas of each',
+    'ALREADY_EXISTS: topic once already exists with 2 partitions and replication factor 3',
   )
 })
 
 test('R19: an unknown topic cannot be deleted', async () => {
   const a = cluster.at('a')
   const { revision } = cluster.members.member('a').store.header()
-  expect(await a.failure(a.delete(''))).toMatch(/^INVALID_ARGUMENT: neither the name nor the id/)
+  expect(await a.failure(a.delete(''))).toMatch(/^INVALID_ARGUMENT: a topic name or ID is required/)
   expect(await a.failure(a.delete('nothing'))).toBe('NOT_FOUND: topic nothing does not exist')
   expect(cluster.members.member('a').store.header().revision).toBe(revision)
 })
@@ -142,9 +144,9 @@ test('R26: a read beyond the end and an append of nothing are refused', async ()
   expect(await a.failure(a.read('bounds', 0, 2))).toMatch(/^OUT_OF_RANGE/)
   expect(await a.failure(a.read('bounds', 0, -1))).toMatch(/^OUT_OF_RANGE/)
   expect(await a.failure(a.append('bounds', 0))).toMatch(/^INVALID_ARGUMENT/)
-  const partition = 'NOT_FOUND: topic bounds has the partitions 0 to 0, and no partition'
-  expect(await a.failure(a.append('bounds', 1, 'x'))).toBe(`${partition} 1`)
-  expect(await a.failure(a.read('bounds', -1))).toBe(`${partition} -1`)
+  const partition = 'NOT_FOUND: topic bounds has no partition'
+  expect(await a.failure(a.append('bounds', 1, 'x'))).toBe(`${partition} 1 (valid range: 0 to 0)`)
+  expect(await a.failure(a.read('bounds', -1))).toBe(`${partition} -1 (valid range: 0 to 0)`)
 })
 
 test('R26: who follows a partition gets each record once, also those to come', async () => {

@@ -20,7 +20,7 @@ export const SurroundingsContext = createContext<Surroundings | undefined>(undef
 
 export function useSurroundings(): Surroundings {
   const surroundings = useContext(SurroundingsContext)
-  if (surroundings === undefined) throw new Error('used outside of the page')
+  if (surroundings === undefined) throw new Error('useSurroundings must be called inside App')
   return surroundings
 }
 

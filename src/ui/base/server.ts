@@ -40,7 +40,7 @@ export class Server {
       signal: signal ?? null,
     })
     const answer = await response.json().catch(() => {
-      throw new CallError(0, `the server answered ${response.status}, and no JSON`)
+      throw new CallError(0, `the server returned a non-JSON response (HTTP ${response.status})`)
     })
     if (response.ok) return answer
     throw new CallError(answer.code ?? 2, answer.message ?? '')
@@ -71,7 +71,7 @@ export class Server {
         ...(token === null ? {} : { headers: { authorization: token } }),
       })
     } catch {
-      throw new CallError(0, 'the server does not answer')
+      throw new CallError(0, 'the server is not responding')
     }
   }
 }

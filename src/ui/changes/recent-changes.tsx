@@ -17,7 +17,7 @@ export function RecentChanges() {
     <>
       <header class="title">
         <h1>Changes</h1>
-        <fieldset class="choice" aria-label="Which changes">
+        <fieldset class="choice" aria-label="Filter changes">
           <button type="button" aria-pressed={!isDeleted} onClick={() => setIsDeleted(false)}>
             All
           </button>
@@ -27,7 +27,9 @@ export function RecentChanges() {
         </fieldset>
       </header>
       {error !== undefined && <p class="hint">{error.message}</p>}
-      {isLoaded && changes.length === 0 && <p class="hint">Nothing that is not compacted yet.</p>}
+      {isLoaded && changes.length === 0 && (
+        <p class="hint">No changes since the last compaction.</p>
+      )}
       {changes.length > 0 && (
         <ol class="card changes">
           {changes.map((change) => (
@@ -50,7 +52,7 @@ export function RecentChanges() {
       )}
       {nextBefore !== undefined && (
         <button type="button" class="more" onClick={loadMore}>
-          Look further back
+          Load older changes
         </button>
       )}
     </>

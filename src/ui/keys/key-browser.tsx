@@ -34,7 +34,7 @@ export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout })
     return <Refused error={error} onChoose={onChoose} />
   }
   if (listing.isLoaded && rows.length === 0) {
-    return <p class="hint">{text === '' ? 'There are no keys yet.' : 'No key begins so.'}</p>
+    return <p class="hint">{text === '' ? 'No keys yet.' : 'No keys match this prefix.'}</p>
   }
   const toggle = ({ entry, isOpen }: Row) => {
     if (!(listing instanceof KeyTree)) return
@@ -76,7 +76,7 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
         <p role="status">{describeSearch(search, error)}</p>
         {position !== undefined && (
           <button type="button" onClick={isRunning ? () => search.stop() : run}>
-            {isRunning ? 'Stop' : 'Go on'}
+            {isRunning ? 'Stop' : 'Resume'}
           </button>
         )}
         {position !== undefined && position !== '' && (
@@ -99,9 +99,9 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
 function describeSearch({ rows, isRunning, position }: KeySearch, error: Error | undefined) {
   const count = `${formatCount(rows.length)} found`
   if (error !== undefined) return `${error.message}. ${count}.`
-  if (isRunning) return rows.length === 0 ? 'Searching …' : `Searching … ${count}`
-  if (position !== undefined) return `${count}, and not all is searched.`
-  return rows.length === 0 ? 'No key has this in its name or value.' : `${count}.`
+  if (isRunning) return rows.length === 0 ? 'Searching…' : `Searching… ${count}`
+  if (position !== undefined) return `${count} so far (search incomplete).`
+  return rows.length === 0 ? 'No keys or values match this search.' : `${count}.`
 }
 
 function Refused({ error, onChoose }: Pick<KeyBrowserProps, 'onChoose'> & { error: Error }) {

@@ -22,7 +22,7 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
   if (error !== undefined) return <p class="hint">{error.message}</p>
   if (!isLoaded) return null
   if (changes.length === 0 && nextBefore === undefined) {
-    return <p class="hint">Nothing is known of this key. Its history may be compacted.</p>
+    return <p class="hint">No history for this key. It may have been compacted.</p>
   }
   const index = Math.max(
     0,
@@ -31,7 +31,7 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
   const chosen = changes[index]
   return (
     <div class="history">
-      <ol aria-label="Changes of this key">
+      <ol aria-label="Key history">
         {changes.map((change) => (
           <li key={change.revision}>
             <button
@@ -47,7 +47,7 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
         {nextBefore !== undefined && (
           <li>
             <button type="button" onClick={loadMore}>
-              Look further back
+              Load older changes
             </button>
           </li>
         )}
@@ -67,7 +67,7 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
 
 export function describeChange({ put }: Change): string {
   if (put === undefined) return 'Deleted'
-  return put.version === '1' ? 'Created' : 'Changed'
+  return put.version === '1' ? 'Created' : 'Modified'
 }
 
 /** JSON is laid out in one way, so that only what it says makes a difference. Undefined: this is no text. */
@@ -92,21 +92,19 @@ function ShownChange({ name, latest, change, before, onRestored }: ShownChangePr
   const restore = async (value: Bytes) => {
     try {
       const isWritten = await writeKey(server, name, value, latest)
-      tell(
-        isWritten ? 'Restored.' : 'Somebody else has just changed this key. Nothing is restored.',
-      )
+      tell(isWritten ? 'Restored.' : 'Restore failed: the key was modified by another client.')
     } catch (error) {
-      tell(`Not restored: ${(error as Error).message}`)
+      tell(`Restore failed: ${(error as Error).message}`)
     }
     onRestored()
   }
   return (
     <div class="value">
       {after === undefined || original === undefined ? (
-        <p class="hint">{`${formatBytes(restored?.value.length ?? 0)} that are no text.`}</p>
+        <p class="hint">{`Binary value (${formatBytes(restored?.value.length ?? 0)})`}</p>
       ) : (
         <LazyEditor
-          label={`What revision ${change.revision} did to ${shown(name)}`}
+          label={`Diff of ${shown(name)} at revision ${change.revision}`}
           text={after}
           original={original}
           language={languageOf(after || original)}
@@ -115,7 +113,7 @@ function ShownChange({ name, latest, change, before, onRestored }: ShownChangePr
       {mayEdit && restored !== undefined && !isCurrent && (
         <div class="actions">
           <button type="button" class="main" onClick={() => restore(restored.value)}>
-            {change.put === undefined ? 'Bring it back' : 'Restore this value'}
+            {change.put === undefined ? 'Restore key' : 'Restore this value'}
           </button>
         </div>
       )}

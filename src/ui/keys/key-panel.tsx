@@ -29,7 +29,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
           <Icon name="left" />
         </a>
         <h1 class="mono">{withBreaks(shown(name))}</h1>
-        <nav class="choice" aria-label="What to show of the key">
+        <nav class="choice" aria-label="Key view">
           <a href={linkToKey(name)} aria-current={showsHistory ? undefined : 'page'}>
             Value
           </a>
@@ -60,12 +60,12 @@ function withBreaks(name: string) {
 }
 
 function Facts({ latest }: { readonly latest: Version }) {
-  if (latest.modRevision === '0') return <p class="quiet facts">There is no such key.</p>
+  if (latest.modRevision === '0') return <p class="quiet facts">This key does not exist.</p>
   return (
     <p class="quiet facts">
       <span>{formatBytes(latest.value.length)}</span>
       <span>version {formatCount(latest.version)}</span>
-      <span>changed at revision {formatCount(latest.modRevision)}</span>
+      <span>modified at revision {formatCount(latest.modRevision)}</span>
       {latest.lease !== '0' && <span>lease {formatId(latest.lease)}</span>}
     </p>
   )
@@ -82,14 +82,14 @@ function DeleteButton({ name, latest, onDone }: ChangeProps & { onDone(): void }
   const run = async () => {
     try {
       if (await deleteKey(server, name, latest)) {
-        tell(`${shown(name)} is deleted.`, async () => {
+        tell(`Deleted ${shown(name)}.`, async () => {
           const isBack = await writeKey(server, name, latest.value, absent)
-          if (!isBack) tell('Somebody else has made this key again.')
+          if (!isBack) tell('Undo failed: the key was re-created by another client.')
           onDone()
         })
-      } else tell('Somebody else has just changed this key. It is not deleted.')
+      } else tell('Delete failed: the key was modified by another client.')
     } catch (error) {
-      tell(`Not deleted: ${(error as Error).message}`)
+      tell(`Delete failed: ${(error as Error).message}`)
     }
     onDone()
   }
@@ -115,7 +115,7 @@ function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void })
         tell('Saved.')
       }
     } catch (error) {
-      tell(`Not saved: ${(error as Error).message}`)
+      tell(`Save failed: ${(error as Error).message}`)
     }
     onWritten()
   }
@@ -145,7 +145,7 @@ function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void })
       />
       {mayEdit && (
         <div class="actions">
-          {tidy !== undefined && <Action title="Tidy" run={() => change(tidy)} />}
+          {tidy !== undefined && <Action title="Format" run={() => change(tidy)} />}
           {draft !== undefined && <Action title="Discard" run={() => setDraft(undefined)} />}
           {(draft !== undefined || isNew) && (
             <Action
@@ -204,18 +204,18 @@ function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: Ove
   return (
     <div class="value overtaken">
       <p role="alert">
-        <strong>{`Somebody else has ${isGone ? 'deleted' : 'changed'} this key.`}</strong> Green is
-        yours, red is theirs. Nothing is overwritten until you choose.
+        <strong>{`Another client ${isGone ? 'deleted' : 'modified'} this key.`}</strong> Your value
+        is shown in green and the current value in red. Nothing is overwritten until you choose.
       </p>
       <LazyEditor
-        label={`Difference between the two values of ${shown(name)}`}
+        label={`Diff between your value and the current value of ${shown(name)}`}
         text={mine}
         original={theirs}
         language={languageOf(mine)}
       />
       <div class="actions">
-        <Action title="Take theirs" run={onTakeTheirs} />
-        <Action title="Save mine" isMain run={onKeepMine} />
+        <Action title="Discard my changes" run={onTakeTheirs} />
+        <Action title="Overwrite" isMain run={onKeepMine} />
       </div>
     </div>
   )
@@ -236,7 +236,7 @@ function Binary({ value }: { readonly value: Bytes }) {
           .join('\n')}
       </pre>
       {value.length > shownBytes && (
-        <p class="hint">{`The first ${formatBytes(shownBytes)} of ${formatBytes(value.length)}.`}</p>
+        <p class="hint">{`Showing the first ${formatBytes(shownBytes)} of ${formatBytes(value.length)}.`}</p>
       )}
     </div>
   )

@@ -9,9 +9,9 @@ import { KeyPanel } from './key-panel.js'
 type View = Layout | 'search'
 
 const views: readonly (readonly [View, string, string])[] = [
-  ['tree', 'Tree', 'Begins with …'],
-  ['list', 'List', 'Begins with …'],
-  ['search', 'Search', 'In names and values …'],
+  ['tree', 'Tree', 'Filter by prefix…'],
+  ['list', 'List', 'Filter by prefix…'],
+  ['search', 'Search', 'Search keys and values…'],
 ]
 
 export interface KeysProps {
@@ -61,12 +61,12 @@ export function Keys({ selected, showsHistory }: KeysProps) {
         {view !== 'search' && (
           <KeyBrowser key={`${view} ${settled}`} {...shownKeys} layout={view} />
         )}
-        {view === 'search' && settled === '' && <p class="hint">Type what to look for.</p>}
+        {view === 'search' && settled === '' && <p class="hint">Enter a search term.</p>}
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
       </section>
       {selected === undefined ? (
         <section class="panel empty">
-          <p>Choose a key to see its value.</p>
+          <p>Select a key to view its value.</p>
         </section>
       ) : (
         <KeyPanel key={selected} name={selected} showsHistory={showsHistory} />
@@ -114,7 +114,7 @@ function NewKey({ start, onClose }: { readonly start: string; onClose(): void })
       }}
     >
       <label>
-        Name of the new key
+        Key name
         <input
           required
           class="mono"
@@ -129,7 +129,7 @@ function NewKey({ start, onClose }: { readonly start: string; onClose(): void })
           Cancel
         </button>
         <button type="submit" class="main">
-          Go on
+          Continue
         </button>
       </div>
     </form>

@@ -35,8 +35,8 @@ export function LeasesPage() {
       </header>
       {count === 0 && (
         <p class="hint">
-          {server.user === undefined ? 'Nobody has one.' : 'No key that you may read has one.'} A
-          lease ends after its time unless somebody keeps it alive, and its keys go with it.
+          {server.user === undefined ? 'No leases.' : 'No leases on keys you can read.'} A lease
+          expires after its TTL unless a client keeps it alive. Its attached keys are then deleted.
         </p>
       )}
       {queues.length > 0 && <Queues {...found} />}
@@ -61,7 +61,7 @@ function Queues({ queues, hasMoreQueues }: Leases) {
         {queues.map(({ name, places, others }) => (
           <li key={name}>
             <strong class="mono">{shown(name)}</strong>
-            <ol aria-label={`Queue of ${shown(name)}`}>
+            <ol aria-label={`Queue for ${shown(name)}`}>
               {places.map((place, index) => (
                 <PlaceRow key={place.key} place={place} isFirst={index === 0} />
               ))}
@@ -69,7 +69,7 @@ function Queues({ queues, hasMoreQueues }: Leases) {
             </ol>
           </li>
         ))}
-        {hasMoreQueues && <li class="quiet">There are more. They are among the keys.</li>}
+        {hasMoreQueues && <li class="quiet">Browse the Keys page to see the rest.</li>}
       </ul>
     </section>
   )
@@ -78,10 +78,10 @@ function Queues({ queues, hasMoreQueues }: Leases) {
 /** A candidate of an election is shown by its value. The key of a lock has no value, so its lease is shown. */
 function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst: boolean }) {
   const { key, value, lease } = place
-  const role = value === '' ? 'holds' : 'leads'
+  const role = value === '' ? 'holder' : 'leader'
   return (
     <li>
-      <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? role : 'waits'}</span>{' '}
+      <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? role : 'waiting'}</span>{' '}
       <a class="mono" href={linkToKey(key)}>
         {value === '' ? `lease ${formatId(lease)}` : shown(value).slice(0, maxNameCharacters)}
       </a>
@@ -97,7 +97,7 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
     try {
       await revokeLease(server, id)
     } catch (error) {
-      tell(`Not revoked: ${(error as Error).message}`)
+      tell(`Revoke failed: ${(error as Error).message}`)
     }
     await onRevoked()
   }
@@ -108,13 +108,17 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
         min={0}
         max={Math.max(grantedSeconds, 1)}
         value={seconds}
-        aria-label={`Lease ${formatId(id)} ends in`}
+        aria-label={`Remaining TTL of lease ${formatId(id)}`}
       />
       <span class="quiet mono">{formatId(id)}</span>
       {mayEdit && (
         <ConfirmedButton
           title="Revoke"
-          question={keyCount === 0 ? 'Really?' : `Delete ${formatCount(keyCount)} too?`}
+          question={
+            keyCount === 0
+              ? 'Confirm revoke'
+              : `Revoke and delete ${formatCount(keyCount)} ${keyCount === 1 ? 'key' : 'keys'}?`
+          }
           run={revoke}
         />
       )}

@@ -53,8 +53,8 @@ export function Members({ status, members }: MembersProps) {
             <strong>{nameOf(member)}</strong>
             {member === leader && <span class="tag strong">leader</span>}
             {member.isLearner && <span class="tag">learner</span>}
-            {member.ID === status.header.member_id && <span class="tag">this page</span>}
-            {isSilent(member) && <span class="tag bad">no answer</span>}
+            {member.ID === status.header.member_id && <span class="tag">connected</span>}
+            {isSilent(member) && <span class="tag bad">unreachable</span>}
             {(member.clientURLs ?? []).map((url) => (
               <a key={url} class="mono" href={url} rel="noreferrer">
                 {url}
@@ -76,10 +76,10 @@ export function Members({ status, members }: MembersProps) {
 /** What needs somebody's attention, in words. */
 export function problemsOf(members: readonly KnownMember[]): string[] {
   return members.flatMap((member) => [
-    ...(isSilent(member) ? [`${nameOf(member)} does not answer.`] : []),
+    ...(isSilent(member) ? [`${nameOf(member)} is unreachable.`] : []),
     ...certificatesOf(member)
       .filter((certificate) => secondsLeft(certificate) < certificateWarningSeconds)
-      .map((certificate) => `On ${nameOf(member)}, the ${describeCertificate(certificate)}.`),
+      .map((certificate) => `${nameOf(member)}: ${describeCertificate(certificate)}.`),
   ])
 }
 
@@ -96,7 +96,7 @@ function factsOf(member: KnownMember, lastIndex: number): string[] {
   if (status === undefined) return []
   const lag = lastIndex - Number(status.raftAppliedIndex ?? 0)
   return [
-    `${formatBytes(Number(status.dbSize ?? 0))} of data`,
+    `DB size ${formatBytes(Number(status.dbSize ?? 0))}`,
     ...(lag > unworthyLag ? [`${formatCount(lag)} entries behind`] : []),
     ...certificatesOf(member).map(describeCertificate),
   ]
@@ -113,7 +113,7 @@ function secondsLeft({ valid_until }: CertificateStatus): number {
 function describeCertificate(certificate: CertificateStatus): string {
   const seconds = secondsLeft(certificate)
   const name = `certificate for ${certificate.shown_to}`
-  if (seconds <= 0) return `${name} has ended`
+  if (seconds <= 0) return `${name} has expired`
   const days = Math.floor(seconds / 86400)
-  return `${name} ends in ${days > 1 ? `${formatCount(days)} days` : formatSeconds(seconds)}`
+  return `${name} expires in ${days > 1 ? `${formatCount(days)} days` : formatSeconds(seconds)}`
 }

@@ -37,18 +37,18 @@ function Health({ status, members }: MembersProps) {
   const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members))
   const problems = [...alarms, ...problemsOf(members)]
   const leader = members.find(({ ID }) => ID === status.leader)
-  const lead = leader === undefined ? 'No leader' : `${nameOf(leader)} leads`
-  const size = members.length === 1 ? 'One member' : `${members.length} members`
+  const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
+  const size = members.length === 1 ? '1 member' : `${members.length} members`
   return (
     <section class={problems.length === 0 ? 'health good' : 'health bad'}>
-      <h1>{problems.length === 0 ? 'All is well' : 'Needs attention'}</h1>
+      <h1>{problems.length === 0 ? 'Healthy' : 'Needs attention'}</h1>
       {problems.map((problem) => (
         <p key={problem} role="alert">
           {problem}
         </p>
       ))}
       {/* The space is there before the members are known, so that nothing moves. */}
-      <p>{members.length === 0 ? '\u00a0' : `${size}. ${lead} in term ${status.raftTerm}.`}</p>
+      <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
     </section>
   )
 }
@@ -59,8 +59,8 @@ function describeAlarm(error: string, members: readonly Member[]): string {
   if (alarm === undefined) return error.replace(/^etcdserver: /, '')
   const member = members.find(({ ID }) => ID === id)
   const at = member === undefined ? '' : ` (${nameOf(member)})`
-  if (alarm === 'NOSPACE') return `The quota is used up${at}: new data is refused.`
-  if (alarm === 'CORRUPT') return `The members hold different data${at}: all changes are refused.`
+  if (alarm === 'NOSPACE') return `Storage quota exceeded${at}: new data is rejected.`
+  if (alarm === 'CORRUPT') return `Data inconsistency detected${at}: all writes are rejected.`
   return `Alarm ${alarm}${at}`
 }
 
@@ -69,22 +69,22 @@ function Plots({ samples }: { readonly samples: Samples }) {
   const slow = all.at(-1)?.slowWatchers ?? 0
   const values = (name: keyof Sample) => all.map((sample) => sample[name])
   return (
-    <section class="plots" aria-label="This member in the last two minutes">
-      <Plot title="Writes a second" values={values('writesPerSecond')} format={formatRate} />
-      <Plot title="Reads a second" values={values('readsPerSecond')} format={formatRate} />
+    <section class="plots" aria-label="Metrics for this member over the last two minutes">
+      <Plot title="Writes per second" values={values('writesPerSecond')} format={formatRate} />
+      <Plot title="Reads per second" values={values('readsPerSecond')} format={formatRate} />
       <Plot
         title="Watchers"
         values={values('watchers')}
         format={formatCount}
-        note={slow > 0 ? `${formatCount(slow)} behind` : undefined}
+        note={slow > 0 ? `${formatCount(slow)} slow` : undefined}
       />
       <Plot title="Leases" values={values('leases')} format={formatCount} />
       {samples.timesRequests && (
-        <Plot title="Time to answer" values={values('requestMs')} format={formatMs} />
+        <Plot title="Request latency" values={values('requestMs')} format={formatMs} />
       )}
-      <Plot title="Time to apply" values={values('applyMs')} format={formatMs} />
-      <Plot title="Sync of the log" values={values('syncMs')} format={formatMs} />
-      <Plot title="Size" values={values('sizeBytes')} format={formatBytes} />
+      <Plot title="Apply latency" values={values('applyMs')} format={formatMs} />
+      <Plot title="WAL fsync latency" values={values('syncMs')} format={formatMs} />
+      <Plot title="DB size" values={values('sizeBytes')} format={formatBytes} />
     </section>
   )
 }
@@ -99,11 +99,11 @@ function Storage({ status }: { readonly status: Status }) {
   const quota = Number(status.dbSizeQuota ?? 0)
   return (
     <section class="card">
-      <h2>Data</h2>
+      <h2>Storage</h2>
       <dl>
         {keys !== undefined && <Fact name="Keys" value={formatCount(keys)} />}
         <Fact name="Revision" value={formatCount(revision)} />
-        <Fact name="Size here" value={formatBytes(size)} />
+        <Fact name="DB size (this member)" value={formatBytes(size)} />
         <Fact name="Quota" value={quota === 0 ? 'none' : formatBytes(quota)} />
         <Fact name="API" value={`etcd ${status.version}`} />
       </dl>

@@ -48,7 +48,7 @@ export function Plot({ title, values, format, note }: PlotProps) {
         viewBox={`0 0 ${places - 1} ${height}`}
         preserveAspectRatio="none"
         role="img"
-        aria-label={`${title}: at most ${format(most)} in the last two minutes`}
+        aria-label={`${title}: peak of ${format(most)} in the last two minutes`}
         onPointerMove={point}
         onPointerLeave={() => setPointedAt(undefined)}
       >

@@ -24,11 +24,11 @@ export function Topics() {
     <>
       <header class="title">
         <h1>Topics</h1>
-        {more && <p class="quiet">{`The first ${formatCount(topics.length)}`}</p>}
+        {more && <p class="quiet">{`Showing the first ${formatCount(topics.length)}`}</p>}
       </header>
       {topics.length === 0 && (
         <p class="hint">
-          There are none. <code>metastore topic create orders</code> makes one.
+          No topics yet. Create one with <code>metastore topic create orders</code>.
         </p>
       )}
       {topics.length > 0 && (
@@ -110,8 +110,10 @@ function Partitions({ topic }: { readonly topic: string }) {
 }
 
 function describeReplica(broker: Broker, lag = 0): string {
-  if (!broker.is_online) return `${nameOf(broker)} is offline`
-  return lag < noticeableLag ? nameOf(broker) : `${nameOf(broker)} is ${formatCount(lag)} behind`
+  if (!broker.is_online) return `${nameOf(broker)} (offline)`
+  return lag < noticeableLag
+    ? nameOf(broker)
+    : `${nameOf(broker)} (${formatCount(lag)} entries behind)`
 }
 
 function nameOf({ name, broker_id }: Broker): string {

@@ -22,7 +22,7 @@ export function LogIn({ server, onDone }: { readonly server: Server; onDone(): v
         logIn()
       }}
     >
-      <h1>Who are you?</h1>
+      <h1>Log in</h1>
       <label>
         User
         <input

@@ -14,7 +14,11 @@ export function ReadableKeys({ onChoose }: { onChoose(prefix: Bytes): void }) {
   )
   return (
     <div class="hint">
-      <p>{permissions.length === 0 ? 'You may not read these keys.' : 'You may read:'}</p>
+      <p>
+        {permissions.length === 0
+          ? 'You do not have permission to read these keys.'
+          : 'You have read access to:'}
+      </p>
       <ul class="readable">
         {permissions.map((permission) => {
           const prefix = prefixOf(permission)

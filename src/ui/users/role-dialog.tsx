@@ -17,7 +17,7 @@ export function RoleDialog({
   }
   return (
     <Dialog title={`Role ${name}`} onClose={onClose}>
-      <ul class="permissions" aria-label="What it may do">
+      <ul class="permissions" aria-label="Permissions">
         {permissions.map((permission) => (
           <li key={`${permission.key} ${permission.end}`}>
             <PermissionText permission={permission} />
@@ -30,13 +30,13 @@ export function RoleDialog({
             </button>
           </li>
         ))}
-        {permissions.length === 0 && <li class="quiet">It may do nothing yet.</li>}
+        {permissions.length === 0 && <li class="quiet">No permissions yet.</li>}
       </ul>
       <NewPermission onAdd={(perm) => change('role/grant', { name, perm }, 'Added.')} />
       {said}
       <DialogEnd
         title="Delete role"
-        run={() => change('role/delete', { role: name }, `${name} is deleted.`)}
+        run={() => change('role/delete', { role: name }, `Deleted ${name}.`)}
       />
     </Dialog>
   )
@@ -60,7 +60,7 @@ function NewPermission({ onAdd }: { onAdd(permission: object): Promise<boolean> 
       }}
     >
       <select
-        aria-label="What it may do"
+        aria-label="Permission type"
         value={access}
         onChange={({ currentTarget }) => setAccess(currentTarget.value)}
       >
@@ -71,12 +71,12 @@ function NewPermission({ onAdd }: { onAdd(permission: object): Promise<boolean> 
         ))}
       </select>
       <select
-        aria-label="Which keys"
+        aria-label="Match type"
         value={String(isPrefix)}
         onChange={({ currentTarget }) => setIsPrefix(currentTarget.value === 'true')}
       >
-        <option value="true">keys that begin with</option>
-        <option value="false">the key</option>
+        <option value="true">keys with prefix</option>
+        <option value="false">single key</option>
       </select>
       <input
         class="mono"

@@ -21,7 +21,7 @@ export function useChange(onChanged: () => void) {
       setOutcome({ text: done, failed: false })
       return true
     } catch (error) {
-      setOutcome({ text: `Not done: ${(error as Error).message}.`, failed: true })
+      setOutcome({ text: `Failed: ${(error as Error).message}.`, failed: true })
       return false
     } finally {
       onChanged()
@@ -51,8 +51,8 @@ export function UserDialog({
   const [password, setPassword] = useState('')
   const setRole = (role: string, isGranted: boolean) =>
     isGranted
-      ? change('user/grant', { user: name, role }, `${name} has the role ${role} now.`)
-      : change('user/revoke', { name, role }, `${name} no longer has the role ${role}.`)
+      ? change('user/grant', { user: name, role }, `Granted role ${role} to ${name}.`)
+      : change('user/revoke', { name, role }, `Revoked role ${role} from ${name}.`)
   return (
     <Dialog title={`User ${name}`} onClose={onClose}>
       <fieldset>
@@ -75,7 +75,7 @@ export function UserDialog({
         class="line"
         onSubmit={async (event) => {
           event.preventDefault()
-          if (await change('user/changepw', { name, password }, 'The password is changed.')) {
+          if (await change('user/changepw', { name, password }, 'Password changed.')) {
             setPassword('')
           }
         }}
@@ -86,7 +86,7 @@ export function UserDialog({
       {said}
       <DialogEnd
         title="Delete user"
-        run={() => change('user/delete', { name }, `${name} is deleted.`)}
+        run={() => change('user/delete', { name }, `Deleted ${name}.`)}
       />
     </Dialog>
   )
@@ -103,7 +103,7 @@ export function DialogEnd({ title, run }: DialogEndProps) {
     <div class="actions spread">
       <ConfirmedButton
         title={title}
-        question="Really?"
+        question="Confirm delete"
         run={async (event) => {
           if (await run()) closeDialog(event)
         }}

@@ -6,7 +6,7 @@ export interface User {
   readonly roles: readonly string[]
 }
 
-export const accessNames = { READ: 'reads', WRITE: 'writes', READWRITE: 'reads and writes' }
+export const accessNames = { READ: 'read', WRITE: 'write', READWRITE: 'read/write' }
 
 export interface Permission {
   readonly access: keyof typeof accessNames

@@ -30,7 +30,7 @@ export function Users() {
       <div class="columns">
         <section class="card">
           <CardHead title="Users" kind="user" onOpen={onOpen} />
-          {users.length === 0 && <p class="quiet">There are none.</p>}
+          {users.length === 0 && <p class="quiet">No users.</p>}
           <dl>
             {users.map((user) => (
               <UserRow key={user.name} user={user} onOpen={onOpen} />
@@ -39,7 +39,7 @@ export function Users() {
         </section>
         <section class="card">
           <CardHead title="Roles" kind="role" onOpen={onOpen} />
-          {roles.length === 0 && <p class="quiet">There are none.</p>}
+          {roles.length === 0 && <p class="quiet">No roles.</p>}
           <dl>
             {roles.map((role) => (
               <RoleRow key={role.name} role={role} onOpen={onOpen} />
@@ -96,7 +96,7 @@ function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRulePro
     try {
       await server.call(path)
     } catch (error) {
-      tell(`Not changed: ${(error as Error).message}.`)
+      tell(`Update failed: ${(error as Error).message}.`)
     }
     onChanged()
   }
@@ -105,17 +105,21 @@ function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRulePro
     <div class="note">
       <p>
         {isEnabled ? (
-          'Everybody has to log in.'
+          'Authentication is enabled.'
         ) : (
           <>
-            <strong>Everybody may do everything,</strong> because nobody has to log in.
+            <strong>Authentication is disabled.</strong> Every client has full access.
           </>
         )}
       </p>
       {mayChange && (
         <ConfirmedButton
-          title={isEnabled ? 'Let everybody in' : 'Let users log in'}
-          question={isEnabled ? 'Without a password?' : 'Programs need a password then. Go on?'}
+          title={isEnabled ? 'Disable authentication' : 'Enable authentication'}
+          question={
+            isEnabled
+              ? 'Allow access without a password?'
+              : 'All clients will need credentials. Continue?'
+          }
           run={() => turn(isEnabled ? 'auth/disable' : 'auth/enable')}
         />
       )}
@@ -151,7 +155,7 @@ function Name({ kind, name, onOpen }: OpenerProps & Opened) {
         <button
           type="button"
           class="link"
-          aria-label={`Change ${kind} ${name}`}
+          aria-label={`Edit ${kind} ${name}`}
           onClick={() => onOpen({ kind, name })}
         >
           {name}
@@ -181,7 +185,7 @@ function RoleRow({ role: { name, permissions }, onOpen }: OpenerProps & { readon
     <div>
       <Name kind="role" name={name} onOpen={name === 'root' ? undefined : onOpen} />
       <dd>
-        {name === 'root' && 'everything'}
+        {name === 'root' && 'full access'}
         {permissions.map((permission) => (
           <PermissionText key={`${permission.key} ${permission.end}`} permission={permission} />
         ))}
