@@ -1,12 +1,15 @@
 import type { Metastore } from './server/metastore.js'
 import { startForRun } from './testing/run-server.js'
 
-/** Jest gives a set-up nothing to keep it in, and calls it again for each run of its watch mode. */
+/**
+ * Module state, because Jest has nowhere else to keep it and calls the setup again for each
+ * watch-mode run.
+ */
 let server: Metastore | undefined
 
 /**
- * For `globalSetup` in Jest's configuration: starts one server for the whole run, which ends with Jest. Tests find it
- * in the variable `METASTORE_ENDPOINTS`. In watch mode each run has its own.
+ * Jest `globalSetup` that starts one server for the whole run and stops it when Jest exits. Tests
+ * read its address from `METASTORE_ENDPOINTS`. In watch mode, each run gets a new server.
  */
 // biome-ignore lint/style/noDefaultExport: Jest takes nothing else
 export default async function setup(): Promise<void> {

@@ -3,12 +3,12 @@ import { startForRun } from './testing/run-server.js'
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** Where the server of this run is reached, such as `127.0.0.1:35251`. */
+    /** Endpoints of this run's server, such as `127.0.0.1:35251`. */
     metastoreEndpoints: string[]
   }
 }
 
-/** What is used of Vitest's project. */
+/** The subset of Vitest's project API that the setup uses. */
 export interface VitestProject {
   provide(key: 'metastoreEndpoints', value: string[]): void
   /** Absent before Vitest 3. */
@@ -16,8 +16,9 @@ export interface VitestProject {
 }
 
 /**
- * For `globalSetup` in Vitest's configuration: starts one server for the whole run. Tests find it with
- * `inject('metastoreEndpoints')`, or in the variable `METASTORE_ENDPOINTS`. In watch mode each run finds it empty.
+ * Vitest `globalSetup` that starts one server for the whole run. Tests get its address from
+ * `inject('metastoreEndpoints')` or `METASTORE_ENDPOINTS`. In watch mode, the server is reset
+ * before each run.
  */
 export async function setup(project: VitestProject): Promise<() => Promise<void>> {
   const server = await startForRun()

@@ -15,8 +15,8 @@ export function addressOf(url: Pick<HostUrl, 'host'>): string {
 }
 
 /**
- * Checks that the member can listen on all its addresses. So a start with an address in use fails before it changes any
- * data.
+ * Checks that all listen addresses can be bound, so that a port conflict fails startup before any
+ * data is modified.
  * @throws MetastoreError `address-unusable`
  */
 export async function checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void> {
@@ -50,9 +50,9 @@ async function machineAddress(types: readonly DatagramType[]): Promise<string> {
   return all.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1'
 }
 
-/** The address that this machine uses for the default route. Undefined when there is no such route. */
+/** Returns the source address of the default route, or undefined if there is none. */
 async function sourceAddress(type: DatagramType): Promise<string | undefined> {
-  // Imported late, because few members need it.
+  // Imported lazily because few members need it.
   const { createSocket } = await import('node:dgram')
   const socket = createSocket(type)
   try {

@@ -7,23 +7,29 @@ import type { Store } from '../store/index.js'
 import { type ChangeAuth, PermissionType, UserAddOptions } from '../wire/index.js'
 import { configurationError } from './configuration/index.js'
 
-/** Users and roles that a server has from its first start on. Who has no user may then do nothing. */
+/** Users and roles to create on first start. Unauthenticated requests are then rejected. */
 export interface AuthOptions {
-  /** By name. `root` is always there and may do everything; without a password nobody can log in as root. */
+  /**
+   * Users by name. `root` always exists and has all permissions; password login as root requires
+   * setting its password.
+   */
   readonly users: Readonly<Record<string, UserOptions>>
-  /** By name. */
+  /** Roles by name. */
   readonly roles?: Readonly<Record<string, RoleOptions>>
-  /** Work for the hash of a password, from 4, which is fast enough for tests, to 31. Default: 10. */
+  /** bcrypt cost for password hashes, from 4 (fast enough for tests) to 31. Default: 10. */
   readonly bcryptCost?: number
 }
 
 export interface UserOptions {
-  /** Default: none. The user then needs a client certificate with its name as the common name. */
+  /**
+   * If omitted, the user must authenticate with a client certificate whose common name is the user
+   * name.
+   */
   readonly password?: string
   readonly roles?: readonly string[]
 }
 
-/** What a role may do, each time with all keys that start with one of these texts. */
+/** The key prefixes that a role can read and write. */
 export interface RoleOptions {
   readonly read?: readonly string[]
   readonly write?: readonly string[]
@@ -46,7 +52,7 @@ const root = 'root'
 
 /**
  * @internal
- * @throws MetastoreError `configuration-invalid` where a user has a role that is not declared
+ * @throws MetastoreError `configuration-invalid` if a user has an undeclared role
  */
 export function checkRoles({ users, roles = {} }: AuthOptions): void {
   for (const [name, { roles: given = [] }] of Object.entries(users)) {
@@ -59,8 +65,9 @@ export function checkRoles({ users, roles = {} }: AuthOptions): void {
 }
 
 /**
- * Adds users and roles and turns authentication on, unless it is on already. What is there stays as it is, so that it
- * can be done again after a crash, and by several members at once.
+ * Adds the users and roles and enables authentication, unless it is already enabled. Existing
+ * entries are kept, so this is safe to repeat after a crash or to run on several members
+ * concurrently.
  * @internal
  */
 export async function turnOnAuth({ auth }: Store, options: AuthOptions): Promise<void> {

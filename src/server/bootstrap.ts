@@ -20,11 +20,11 @@ import {
 } from './data-directory.js'
 
 /**
- * Finds out at the start of a member who it is, and whether it has run before: from its data directory, or, where there
- * is none yet, from its configuration.
+ * Determines a starting member's identity and whether it has run before, from its data directory
+ * or, if there is none, its configuration.
  */
 export class Bootstrap {
-  /** Whether the member has data of an earlier run. */
+  /** Whether the member has data from a previous run. */
   readonly hasData: boolean
   readonly identity: MemberIdentity
   readonly #configured: ConfiguredIdentity
@@ -43,7 +43,7 @@ export class Bootstrap {
   }
 
   /**
-   * Reads, and changes nothing on the disk. `storage`: where the log is, if not in a data directory.
+   * Does not modify the disk. `storage` overrides the location of the log.
    * @throws MetastoreError `configuration-invalid`, `data-directory-unusable`
    */
   static async inspect(
@@ -62,23 +62,20 @@ export class Bootstrap {
     return new Bootstrap(configured, options, known, hasData)
   }
 
-  /**
-   * The same for a member that joins a cluster without data, once it knows who it is there.
-   */
+  /** Returns the bootstrap state for a member that joins a cluster under the assigned identity. */
   joining(identity: MemberIdentity): Bootstrap {
     const configured = { identity, source: undefined }
     const options = this.#options && { ...this.#options, configured }
     return new Bootstrap(configured, options, undefined, false)
   }
 
-  /** Deletes the data that the member has. */
   async discardData(): Promise<void> {
     if (this.hasData && this.#options !== undefined) await DataDirectory.discard(this.#options)
   }
 
   /**
-   * Whether the member has to ask its peers if it has run before. If it has, and its data is lost, it no longer knows
-   * how it voted, and could vote twice in one term.
+   * Whether the member must ask its peers if it has run before. A member that lost its data has
+   * forgotten its vote and could vote twice in one term.
    */
   get mustAskPeers(): boolean {
     const { founders, memberId } = this.identity
@@ -86,8 +83,8 @@ export class Bootstrap {
   }
 
   /**
-   * @throws MetastoreError `data-lost` when a peer says that this member has run before, `data-directory-unusable` when
-   *   it may have
+   * @throws MetastoreError `data-lost` if a peer reports that this member has run before,
+   * `data-directory-unusable` if that cannot be ruled out
    */
   requireFirstStart(conflict: BootstrapConflict | undefined): void {
     if (conflict === undefined) return
@@ -108,8 +105,7 @@ export class Bootstrap {
   }
 
   /**
-   * Locks the data directory, and creates it if there is none. Answers undefined for a member that keeps nothing on
-   * disk.
+   * Locks the data directory, creating it if needed. Returns undefined for a member without one.
    * @throws MetastoreError `data-directory-unusable`
    */
   async openDirectory(logger: Logger): Promise<DataDirectory | undefined> {
@@ -144,7 +140,10 @@ export class Bootstrap {
   }
 }
 
-/** Who a member is by its configuration. Its ids are those that etcd derives from the same flags. */
+/**
+ * Derives the member's identity from its configuration. The IDs match those that etcd derives from
+ * the same flags.
+ */
 export function configuredIdentity(configuration: MemberConfiguration): ConfiguredIdentity {
   const { engine, name, initialCluster, initialClusterToken } = configuration
   const idOf = (peerUrls: readonly string[]) => foundingMemberId(peerUrls, initialClusterToken)
@@ -165,75 +164,79 @@ export function configuredIdentity(configuration: MemberConfiguration): Configur
 }
 
 const defaultTimeoutMs = 5000
-/** Time between two checks whether the store is open, and before a peer's next URL is tried. */
+/** Delay between checks for an open store, and before trying a peer's next URL. */
 const retryIntervalMs = 20
 
 export interface BootstrapCheckOptions {
-  /** Carries requests between members that belong to none of their Raft groups. {@link BootstrapCheck.close} closes it. */
+  /** Carries peer requests that belong to no Raft group. Closed by {@link BootstrapCheck.close}. */
   readonly transport: Transport
   readonly isConnected: (id: bigint) => boolean
-  /** Whether the last attempt to connect ended without any answer. Default: never. */
+  /** Whether the last connection attempt timed out. Default: false. */
   readonly isLate?: (id: bigint) => boolean
-  /** Whether the peer runs a release that cannot be asked. Default: never. */
+  /** Whether the peer runs a release that does not support the check. Default: false. */
   readonly isIncompatible?: (id: bigint) => boolean
-  /** Whether this member starts with data. If so, it answers its peers only when its store is open. */
+  /**
+   * Whether this member starts with data. If so, it responds to peers only once its store is open.
+   */
   readonly hasData: boolean
   readonly clock: Clock
-  /** How long connected peers may take to answer. Default: 5,000. */
+  /** How long to wait for connected peers to respond. Default: 5,000. */
   readonly timeoutMs?: number
 }
 
-/** The store of this member, which knows the members that have taken part in the cluster. */
+/** The local store, which records the members that have participated in the cluster. */
 export interface MemberHistory {
   /** Whether the member has run in this cluster before. */
   hasTakenPart(memberId: bigint): boolean
   comparableHash(revision: number, options: HashOptions): Promise<HashKVResponse>
 }
 
-/** A peer by its id, and the URLs at which it is reached. */
 interface AskedPeer {
   readonly id: bigint
   readonly peerUrls: readonly string[]
 }
 
 /**
- * Whether a peer remembers that this member has run before. `timed-out`: the peer is connected, and has not answered in
- * time. A peer that cannot be reached counts as one that does not remember.
+ * Whether a peer has a record that this member has run before. `timed-out` means that it is
+ * connected but did not respond in time. An unreachable peer is treated as having no record.
  */
 type PeerAnswer = 'remembers' | 'does-not-remember' | 'timed-out' | 'incompatible'
 
-/** The answer of a peer because of which a member without data must not start. */
+/** A peer response that prevents a member without data from starting. */
 export interface BootstrapConflict {
   readonly peerId: bigint
   readonly answer: Exclude<PeerAnswer, 'does-not-remember'>
 }
 
 /**
- * Keeps a member whose data is lost from starting as if it were new. A member without data asks its peers whether it
- * has run in the cluster before. If it has, it no longer knows its votes and the entries that it acknowledged, and the
- * cluster could lose data. The same object answers when peers ask.
+ * Prevents a member that lost its data from starting as if it were new. A member without data asks
+ * its peers whether it has run in the cluster before. If so, it has forgotten its votes and
+ * acknowledged entries, and the cluster could lose data. This class also serves the same request
+ * for peers.
  */
 export class BootstrapCheck implements PeerReceiver {
   readonly #options: BootstrapCheckOptions
   #history: MemberHistory | undefined
   #statuses: Pick<MemberStatuses, 'own'> | undefined
 
-  /** From here on peers can ask. */
+  /** Starts serving peer requests. */
   constructor(options: BootstrapCheckOptions) {
     this.#options = options
     options.transport.start(this)
   }
 
-  /** Called when the store is open. Where the member started with data, peers wait for their answer until then. */
+  /**
+   * Called once the store is open. If the member started with data, peer requests wait until then.
+   */
   answerFrom(history: MemberHistory, statuses?: Pick<MemberStatuses, 'own'>): void {
     this.#history = history
     this.#statuses = statuses
   }
 
   /**
-   * Asks all `peers` whether this member has run before. Answers the first that remembers it, or has not answered in
-   * time; undefined when the member may start.
-   * @throws the reason of `signal` when that aborts
+   * Asks all `peers` whether this member has run before. Returns the first conflict, or undefined
+   * if the member can start.
+   * @throws the abort reason of `signal`
    */
   async findConflict(
     peers: readonly AskedPeer[],
@@ -272,7 +275,7 @@ export class BootstrapCheck implements PeerReceiver {
     return HashKVResponse.decode(answer)
   }
 
-  /** How another member says that it is. */
+  /** Fetches another member's status. */
   async statusOf(id: bigint, signal: CancelSignal): Promise<MemberStatus> {
     const request = ProcessRequest.create({ memberStatus: {} })
     const { transport } = this.#options
@@ -312,7 +315,7 @@ export class BootstrapCheck implements PeerReceiver {
     return Promise.reject(new MetastoreError('unimplemented'))
   }
 
-  /** Tries each URL of the peer once, and again for as long as the peer may only be slow. */
+  /** Tries each of the peer's URLs once, and keeps retrying while the peer may just be slow. */
   async #ask({ id, peerUrls }: AskedPeer, signal: CancelSignal): Promise<PeerAnswer> {
     const { transport, clock, isConnected, isLate = () => false } = this.#options
     const request = ProcessRequest.encode(ProcessRequest.create({ takenPart: {} }))

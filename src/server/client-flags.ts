@@ -7,10 +7,10 @@ import { configurationError } from './configuration/index.js'
 import type { CommandProcess } from './serve.js'
 import { stopSignals } from './stop-signals.js'
 
-/** What a client says of the servers that it connects to, as etcdctl's flags are called. */
+/** Connection flags, named as in etcdctl. */
 const names = ['user', 'password', 'cacert', 'cert', 'key'] as const
 
-/** The flags with which a client connects. `prefix`: what they begin with, such as `from-`. */
+/** Returns the connection flag names with an optional prefix, such as `from-`. */
 export function connectionFlags(prefix = ''): string[] {
   return names.map((name) => `${prefix}${name}`)
 }
@@ -22,7 +22,8 @@ export class ClientFlags {
   readonly #env: CommandProcess['env']
 
   /**
-   * `named` and `switches`: the flags with and without a value. @throws MetastoreError `configuration-invalid` for others
+   * `named` flags take a value and `switches` do not.
+   * @throws MetastoreError `configuration-invalid` for any other flag
    */
   constructor(
     command: string,
@@ -44,7 +45,10 @@ export class ClientFlags {
     this.#env = env
   }
 
-  /** As given, or the variable that etcdctl reads for it, such as `ETCDCTL_USER`. */
+  /**
+   * Returns the flag's value, falling back to etcdctl's environment variable, such as
+   * `ETCDCTL_USER`.
+   */
   get(name: string): string | undefined {
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
     return (this.#values[name] as string | undefined) ?? this.#env[variable]
@@ -78,7 +82,7 @@ export class ClientFlags {
   }
 }
 
-/** Aborts when a signal asks the command to end. */
+/** Aborts when the process receives a shutdown signal. */
 export function stopSignal(process: CommandProcess): AbortSignal {
   const stop = new AbortController()
   for (const [name] of stopSignals()) {

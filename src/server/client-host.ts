@@ -20,14 +20,14 @@ import { addressOf, reachableUrl } from './addresses.js'
 import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
 import { limitConnections } from './connection-limits.js'
 
-/** What a message may take when the request in it is of the largest size. */
+/** Maximum message size: the largest request plus overhead. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
   return maxRequestBytes + 512 * 1024
 }
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
 
-/** How long calls that are under way at the end may run on. */
+/** Grace period for in-flight requests at shutdown. */
 const closeGraceMs = 700
 
 export interface ClientHostOptions {
@@ -35,7 +35,7 @@ export interface ClientHostOptions {
   readonly store: ReplicatedStore
   readonly topics: Topics
   readonly statuses: MemberStatuses
-  /** For the URLs that begin with https://. */
+  /** Used for https URLs. */
   readonly tls: TlsServerOptions | undefined
   readonly work: WorkCounts
   readonly logger: Logger
@@ -48,13 +48,12 @@ interface OpenedHosts {
   readonly metricsUrls: readonly string[]
 }
 
-/** A store's clients: their sockets and calls. */
+/** Listens for clients and serves their requests. */
 export class ClientHost {
-  /** Where it listens, in the order of the configured URLs. */
+  /** Bound URLs, in configuration order. */
   readonly urls: readonly string[]
-  /** Where others are told that it listens. */
   readonly advertisedUrls: readonly string[]
-  /** Where it serves metrics and health alone. */
+  /** URLs that serve only metrics and health. */
   readonly metricsUrls: readonly string[]
   readonly #hosts: readonly Host[]
 
@@ -92,7 +91,7 @@ export class ClientHost {
       served: Pick<HostOptions, 'routes' | 'interceptors'>,
       urls: readonly (HostUrl | SocketUrl)[],
     ): Promise<string[]> => {
-      // Metrics are those of the clients' calls, wherever they are served.
+      // Every listener reports the request metrics of the client listener.
       const web = (own: CallStarter) => {
         calls ??= own
         return new WebServer({ ...site, pages }, calls)
@@ -119,18 +118,18 @@ export class ClientHost {
     }
   }
 
-  /** Breaks all connections. */
+  /** Drops all connections immediately. */
   async destroy(): Promise<void> {
     await Promise.all(this.#hosts.map((host) => host.destroy()))
   }
 
-  /** Stops accepting and lets calls under way finish, within bounds. Idempotent. */
+  /** Stops accepting connections and gives in-flight requests a grace period. Idempotent. */
   async close(): Promise<void> {
     await Promise.all(this.#hosts.map((host) => host.close({ graceMs: closeGraceMs })))
   }
 }
 
-/** What the pages of a member need, but for which of them there are. */
+/** HTTP options shared by the client and metrics listeners. */
 function siteOf({
   configuration,
   store,
@@ -150,7 +149,7 @@ function siteOf({
   }
 }
 
-/** Answers the URL with the port that was found. */
+/** Returns the URL with the bound port. */
 async function bind(
   host: Host,
   url: HostUrl | SocketUrl,
@@ -166,7 +165,7 @@ async function bind(
   return `${url.isSecure ? 'https' : 'http'}://${endpointOf({ host: address, port })}`
 }
 
-/** grpc-js takes some 60 ms of the processor to load, which a start without it need not wait for. */
+/** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
 async function makeHost(
   configuration: MemberConfiguration,
   logger: Logger,

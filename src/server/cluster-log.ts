@@ -4,7 +4,7 @@ import type { LogFields, Logger } from '../base/logger.js'
 import type { MemberInfo } from '../store/index.js'
 import type { AlarmMember } from '../wire/index.js'
 
-/** Writes to the log what this member learns of alarms and of the members. */
+/** Logs alarm and membership changes. */
 export class ClusterLog {
   readonly #logger: Logger
   #members: readonly MemberInfo[] | undefined
@@ -20,7 +20,10 @@ export class ClusterLog {
     else this.#logger.warn('corrupt members are stopped; writes are still accepted', fields)
   }
 
-  /** Says how the members differ from those of the last call, so that changes within a snapshot are told too. */
+  /**
+   * Logs the difference from the previous call, which also covers changes that arrive in a
+   * snapshot.
+   */
   members(members: readonly MemberInfo[]): void {
     const before = this.#members ?? members
     this.#members = members

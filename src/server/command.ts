@@ -6,7 +6,7 @@ import type { CommandProcess } from './serve.js'
 
 const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
 
-/** Runs the command to its end, and answers its exit code: 0, 1 (failed) or 2 (misconfigured). */
+/** Runs the command and returns its exit code: 0, 1 (failed) or 2 (misconfigured). */
 export async function runCommand(process: CommandProcess): Promise<number> {
   const { argv, env, stdout, stderr } = process
   let invocation: Invocation
@@ -37,7 +37,7 @@ export async function runCommand(process: CommandProcess): Promise<number> {
     stdout.write(`${invocation.text}\n`)
     return exitCodes.ok
   }
-  // Imported late, because `--help` and `--version` do not need the server's code.
+  // Imported lazily because `--help` and `--version` do not need the server code.
   const { serve } = await import('./serve.js')
   return (await serve(invocation, process)) ? exitCodes.ok : exitCodes.failed
 }

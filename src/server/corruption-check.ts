@@ -14,7 +14,7 @@ export interface CorruptionCheckOptions {
   readonly memberId: bigint
   /** The other members. */
   readonly peerIds: () => readonly bigint[]
-  /** Asks another member for its hash. `anew`: it must not answer with a stored one. */
+  /** Requests another member's hash, optionally bypassing its hash cache. */
   readonly hashOf: (
     id: bigint,
     revision: number,
@@ -25,33 +25,40 @@ export interface CorruptionCheckOptions {
   readonly logger: Logger
 }
 
-/** A member that takes longer for its hash is not compared. */
+/** A member that takes longer to return its hash is skipped. */
 const answerTimeoutMs = 600_000
 
-/** A member that has just started has to catch up and to take its clients back first. */
+/** Gives a restarted member time to catch up and accept reconnecting clients. */
 const afterStartMs = 5000
 
 type Check = (signal: CancelSignal) => Promise<unknown>
 
-/** What two members must have the same of; undefined where a member did not say. */
+/** A member's hash, or undefined if it did not respond. */
 type Comparable = string | undefined
 
-/** The hash covers another part of the history: one of the two has compacted, or has restarted since the compaction. */
+/**
+ * The hash covers a different revision range, because one member has compacted or has restarted
+ * since the compaction.
+ */
 const incomparable = 'incomparable'
-/** The member cannot read its rows. Several such members are no majority: they do not have the same data. */
+/**
+ * The member cannot read its rows. Such members never form a majority, since their data is not
+ * known to match.
+ */
 const damaged = 'damaged'
 
-/** What a comparison has found. */
 interface Verdict {
   /** The members whose data differs from that of a majority. */
   readonly corrupt: readonly bigint[]
-  /** Whether the members differ, all of them have said how, and no majority agrees. */
+  /**
+   * Whether all members returned comparable hashes, the hashes differ, and there is no majority.
+   */
   readonly isUndecided: boolean
-  /** Whether all members have answered and none differs, so that asking again would only make them read their rows again. */
+  /** Whether all members responded and none differs, so there is no need to repeat the check. */
   readonly isSettled: boolean
 }
 
-/** Whose data is wrong, by the hashes of all members: what a majority has is right. */
+/** Identifies corrupt members, assuming that the majority hash is correct. */
 export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
   const known = [...hashes].filter(([, hash]) => hash !== undefined && hash !== incomparable)
   const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
@@ -66,14 +73,15 @@ export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
 }
 
 /**
- * Compares the data of the members by their hashes: after this member has started, and while it leads after each
- * compaction, with the hashes that all have made for it anyway, and from time to time of all data. A member that differs
- * from a majority is stopped. Where no majority agrees, an alarm forbids all writes, as in etcd.
+ * Compares data hashes across members. Every member checks after startup. The leader also checks
+ * after each compaction, using the hashes computed during it, and periodically checks all data. A
+ * member that differs from the majority is stopped. Without a majority, an alarm blocks all writes,
+ * as in etcd.
  */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions
   readonly #tasks: BackgroundTask[] = []
-  /** Of the last compaction whose comparison is settled. */
+  /** Revision of the last compaction whose check is settled. */
   #checkedCompaction = -1
 
   constructor(options: CorruptionCheckOptions) {
@@ -84,14 +92,14 @@ export class CorruptionCheck {
     if (everythingMs > 0) this.#repeat(everythingMs, (signal) => this.#compare(0, signal))
   }
 
-  /** Gives up the checks under way. Idempotent. */
+  /** Cancels running checks. Idempotent. */
   async close(): Promise<void> {
     await Promise.all(this.#tasks.map((task) => task.close()))
   }
 
   /**
-   * Compares this member with the others.
-   * @throws MetastoreError `data-corrupt` when a majority has other data
+   * Compares this member with its peers.
+   * @throws MetastoreError `data-corrupt` if it differs from the majority
    */
   async checkThisMember(signal?: CancelSignal): Promise<void> {
     const { memberId } = this.#options
@@ -99,11 +107,13 @@ export class CorruptionCheck {
     if (corrupt.includes(memberId)) throw corruptError(memberId)
   }
 
-  /** Compares what this member has by now with the others, a little later and in the background. To be called once. */
+  /**
+   * Schedules a background comparison of this member's current data with its peers. Call only once.
+   */
   checkAfterStart(): void {
     const { configuration, store, clock } = this.#options
     if (configuration.everythingMs === 0) return
-    // What is written later has not lain on the disk, and the others may not have applied it when they are asked.
+    // Later writes were not loaded from disk, and peers may not have applied them yet.
     const { revision } = store.header()
     const check: Check = (signal) =>
       this.#compare(revision > store.compactedRevision ? revision : 0, signal)
@@ -114,7 +124,7 @@ export class CorruptionCheck {
     this.#tasks.push(task)
   }
 
-  /** The interval begins when a check has ended, so that slow ones do not pile up. */
+  /** The interval starts when a check finishes, so that slow checks do not pile up. */
   #repeat(intervalMs: number, check: Check): void {
     const { clock, store } = this.#options
     const task = new BackgroundTask(async (closing) => {
@@ -144,7 +154,7 @@ export class CorruptionCheck {
   async #compare(revision: number, signal: CancelSignal): Promise<Verdict> {
     const { store, memberId, logger } = this.#options
     const hashes = await this.#hashes(revision, signal).catch(async (error: unknown) => {
-      // A wrong checksum of its own rows needs no majority.
+      // A local checksum failure needs no confirmation from a majority.
       if (hasCode(error, 'data-corrupt')) await store.stopCorruptMember(memberId)
       throw error
     })
@@ -160,7 +170,7 @@ export class CorruptionCheck {
     return verdict
   }
 
-  /** The hashes of all members at a revision; 0: at the present one. */
+  /** Returns the hashes of all members at a revision, or at the current one for 0. */
   #hashes(revision: number, signal?: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
     return withLinkedSource(signal, (source) => {
       const giveUp = () => source.abort(new MetastoreError('request-timed-out'))
@@ -187,7 +197,7 @@ export class CorruptionCheck {
   }
 }
 
-/** What a member ends with when its data is not that of the others. */
+/** The fatal error for a member whose data differs from that of its peers. */
 export function corruptError(memberId: bigint): MetastoreError {
   const message = `the data of member ${toHexId(memberId)} differs from that of the other members; delete its data directory and start it with --replace and its name`
   return new MetastoreError('data-corrupt', message)

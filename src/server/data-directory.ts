@@ -13,44 +13,43 @@ import { MinVersion } from './min-version.js'
 import { rejectNewerData } from './version-check.js'
 
 export interface DataDirectoryOptions {
-  /** Absolute. */
+  /** Absolute path. */
   readonly dataDirectory: string
-  /** Absolute. Undefined: log and snapshots are in the data directory. */
+  /** Absolute path. Undefined if the log and snapshots are in the data directory. */
   readonly walDirectory: string | undefined
-  /** Who the member is by its configuration. Where there is data, the identity in its record counts. */
+  /** The configured identity. An identity recorded on disk takes precedence. */
   readonly configured: ConfiguredIdentity
 }
 
 const inUse = 'is in use by another process'
 const logFolders = ['log', 'snapshots'] as const
-/** The folder with certificates that the member has made by itself. It may be there before the data is. */
+/** Holds self-signed certificates. It can exist before the data does. */
 export const tlsFolderName = 'tls'
-/** The file that says to which member a directory belongs. */
+/** Identifies the member that owns a directory. */
 export const recordFileName = 'member.json'
 /** The record is written under this name first, and renamed when it is complete. */
 const newRecordFileName = `${recordFileName}.new`
-/** An empty file that says that the data beside it is to be deleted. */
+/** Marker file that schedules the directory's data for deletion. */
 const discardedName = 'discarded'
 /**
- * A new data directory may contain these: a lock, what an interrupted start has left, and what mkfs makes in each
- * volume.
+ * Entries allowed in a new data directory: the lock, leftovers from an interrupted start, and
+ * `lost+found`.
  */
 const namesInNewDirectory: readonly string[] = [
   ...[lockFolderName, newRecordFileName, tlsFolderName, 'lost+found'],
 ]
 
 /**
- * The directory with the data of a member, locked by one process at a time. It contains `member.json` (the identity of
- * the member, and the format), `min-version`, `lock`, `log` and `snapshots`, and with the LevelDB engine `level` (rows) and `index-…` (the
- * saved index of keys). With `--wal-dir` log and snapshots are in a directory of their own, which has a record and a lock
- * too.
+ * A member's data directory, locked by one process at a time. It contains `member.json` (identity
+ * and format version), `min-version`, `lock`, `log` and `snapshots`, plus `level` (rows) and
+ * `index-…` (the saved key index) with the LevelDB engine. With `--wal-dir`, the log and snapshots
+ * are in a separate directory with its own record and lock.
  */
 export class DataDirectory {
-  /** For log and snapshots. */
+  /** Location of the log and snapshots. */
   readonly storage: NodeStorage
-  /** For the LevelDB engine. */
   readonly levelFolder: string
-  /** For the saved index of keys. Without its file, the next start takes longer. */
+  /** Location of the saved key index, which speeds up the next start. */
   readonly indexFolder: IndexFolder
   readonly identity: MemberIdentity
   readonly minVersion: MinVersion
@@ -71,8 +70,9 @@ export class DataDirectory {
   }
 
   /**
-   * Answers which member's data is there; undefined when there is none yet. Changes nothing on the disk.
-   * @throws MetastoreError `data-directory-unusable` or `program-too-old`, whose message is one line
+   * Returns the identity of the member that owns the data, or undefined if there is none. Does not
+   * modify the disk.
+   * @throws MetastoreError `data-directory-unusable` or `program-too-old`, with a one-line message
    */
   static async inspect(options: DataDirectoryOptions): Promise<MemberIdentity | undefined> {
     await DataDirectory.checkVersions(options)
@@ -94,9 +94,10 @@ export class DataDirectory {
   }
 
   /**
-   * Checks the directory, creates it if there is none, and locks it. A directory that is refused stays unchanged.
-   * Call {@link inspect} first: of all formats, this checks only that of the record.
-   * @throws MetastoreError `data-directory-unusable`, whose message is one line
+   * Validates and locks the directory, creating it if needed. A rejected directory is left
+   * unchanged. Call {@link inspect} first, because this checks only the format of the member
+   * record.
+   * @throws MetastoreError `data-directory-unusable`, with a one-line message
    */
   static async open(options: DataDirectoryOptions): Promise<DataDirectory> {
     const specs = directorySpecs(options)
@@ -119,8 +120,8 @@ export class DataDirectory {
   }
 
   /**
-   * Deletes the data of a member, which nobody needs any more. Its certificates stay. After a crash in between, the next
-   * start deletes the rest.
+   * Deletes a member's data but keeps its certificates. If a crash interrupts this, the next start
+   * finishes it.
    * @throws MetastoreError `data-directory-unusable`
    */
   static async discard(options: DataDirectoryOptions): Promise<void> {
@@ -204,14 +205,13 @@ function contains(outer: string, inner: string): boolean {
   return !isAbsolute(path) && path.split(sep)[0] !== '..'
 }
 
-/** One directory of a member, as its configuration wants it. */
+/** The expected layout of one of a member's directories. */
 interface DirectorySpec {
   readonly path: string
   /** Its name in messages, such as `data directory`. */
   readonly role: string
   readonly configured: ConfiguredIdentity
   readonly holds: DirectoryContent
-  /** The folders in it. */
   readonly folders: readonly string[]
 }
 
@@ -221,8 +221,8 @@ interface OpenedDirectory {
 }
 
 /**
- * Checks that a directory is as `spec` wants it, and changes nothing. Answers which member's it is; undefined when
- * there is none yet, or only what an interrupted start has left.
+ * Validates a directory against `spec` without modifying it. Returns its owner, or undefined if it
+ * is missing or has only leftovers from an interrupted start.
  * @throws MetastoreError `data-directory-unusable`
  */
 async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | undefined> {
@@ -246,8 +246,8 @@ async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | u
 }
 
 /**
- * Locks a directory, and creates it if there is none. The record is written last, so a directory without one was not
- * completed before a crash, and is created anew.
+ * Locks a directory, creating it if needed. The record is written last, so a directory without one
+ * is incomplete and is re-created.
  * @throws MetastoreError `data-directory-unusable`
  */
 async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
@@ -256,7 +256,7 @@ async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
     const lock = await lockDirectory(spec)
     try {
       await removeDiscarded(spec.path)
-      // Another process may have created the directory before it gave the lock back.
+      // Another process may have initialized the directory before releasing the lock.
       const found = await inspectDirectory(spec)
       if (found === undefined) await createContents(spec)
       await lockRecord(spec, lock)
@@ -278,7 +278,7 @@ async function lockRecord(spec: DirectorySpec, lock: DirectoryLock): Promise<voi
   if (!(await lock.extendTo(join(spec.path, recordFileName)))) throw unusable(spec, inUse)
 }
 
-/** The file that says so goes last. */
+/** Removes the marker file last. */
 async function removeDiscarded(path: string): Promise<void> {
   const names = await files.list(path)
   if (!names.includes(discardedName)) return
@@ -305,7 +305,7 @@ async function createContents(spec: DirectorySpec): Promise<void> {
   await files.syncDirectory(spec.path)
 }
 
-/** Refuses a directory with files of somebody else. What an interrupted start has left is allowed. */
+/** Rejects a directory with unrelated files. Leftovers from an interrupted start are allowed. */
 async function requireNoForeignFiles(
   spec: DirectorySpec,
   entries: readonly string[],
@@ -331,7 +331,7 @@ async function makeSyncedDirectory(path: string): Promise<void> {
   await files.syncDirectory(parent)
 }
 
-/** Answers undefined when there is no such directory. */
+/** Returns undefined if the directory does not exist. */
 async function entriesOf(path: string): Promise<string[] | undefined> {
   try {
     return await files.list(path)
@@ -373,38 +373,38 @@ function unusable(spec: DirectorySpec, problem: string, cause?: unknown): Metast
   return directoryError(`${spec.role} ${spec.path}: ${problem}`, cause)
 }
 
-/** The format of data directories that this version writes. Older formats are read, newer ones are refused. */
+/** The format that this version writes. Older formats are accepted and newer ones rejected. */
 const formatVersion = currentFormat('memberRecord')
 
-/** One of the members that founded the cluster. */
 export interface ClusterMember {
   readonly id: bigint
   readonly name: string
   readonly peerUrls: readonly string[]
 }
 
-/** Who a member is, for as long as its data lives. */
+/** A member's identity, fixed for the lifetime of its data. */
 export interface MemberIdentity {
   readonly engine: 'memory' | 'level'
   readonly clusterId: bigint
   readonly memberId: bigint
-  /** Its name when the directory was created; for people. */
+  /** The name at the time the directory was created. Informational only. */
   readonly name: string
   /**
-   * The members that founded the cluster, this one included unless it joined later. They are the voters with which the
-   * log begins.
+   * The cluster's initial members, which are the voters at the start of the log. Includes this
+   * member unless it joined later.
    */
   readonly founders: readonly ClusterMember[]
 }
 
-/** Who a member is by its configuration. */
 export interface ConfiguredIdentity {
   readonly identity: MemberIdentity
-  /** The flags that say so, as the beginning of a sentence. Undefined when none was given. */
+  /**
+   * The flags that determine the identity, phrased for an error message. Undefined if none was set.
+   */
   readonly source: string | undefined
 }
 
-/** What a directory contains: everything of a member, or, with `--wal-dir`, its data or its log. */
+/** A directory holds everything or, with `--wal-dir`, either the data or the log. */
 export type DirectoryContent = 'everything' | 'data' | 'log'
 
 const hexId = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))
@@ -416,7 +416,7 @@ const recordSchema = v.object({
   clusterId: hexId,
   memberId: hexId,
   name: v.string(),
-  /** Absent in records from before there were clusters of several. */
+  /** Absent in records written before multi-member clusters were supported. */
   founders: v.optional(
     v.array(
       v.object({
@@ -444,8 +444,8 @@ function encodeRecord(identity: MemberIdentity, holds: DirectoryContent): string
 }
 
 /**
- * Reads the record of a directory. Answers which member's it is; or, as the end of a sentence, why the `configured`
- * member cannot use the directory.
+ * Parses a directory's record. Returns its owner, or the reason why the `configured` member cannot
+ * use the directory.
  */
 function readRecord(
   text: string,
@@ -466,8 +466,8 @@ function readRecord(
     return `was created with engine "${record.engine}", not "${identity.engine}" (--engine)`
   }
   const found = identityOf(record)
-  // Who founded the cluster is settled once there is data, so its id may differ from the configured one. That of a member
-  // that joined later does not derive from its configuration.
+  // The initial members are fixed once data exists, so the cluster ID may differ from the
+  // configured one. The ID of a member that joined later is not derived from its configuration.
   const hasJoined = found.founders.every(({ id }) => id !== found.memberId)
   if (configured.source === undefined || hasJoined || found.memberId === identity.memberId) {
     return found

@@ -7,10 +7,9 @@ import type { PeerCluster, PeerClusterMember } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory.js'
 
-/** What a member that joins a cluster has learned of it. */
 export interface FoundCluster {
   readonly identity: MemberIdentity
-  /** All members by now, this one included. */
+  /** Current members, including this one. */
   readonly members: readonly ClusterMember[]
 }
 
@@ -18,7 +17,7 @@ export interface FindClusterOptions {
   readonly clock: Clock
   readonly tls: () => ConnectionOptions
   readonly signal: AbortSignal | undefined
-  /** How long to look. Default: 10,000, and as long as the replaced member has to be silent. */
+  /** Default: 10,000 plus the time for which the replaced member must be unreachable. */
   readonly timeoutMs?: number
 }
 
@@ -26,8 +25,9 @@ export interface FindClusterOptions {
 const retryIntervalMs = 200
 
 /**
- * Asks the other members in `--initial-cluster` which cluster this member is to join, and under which id it was added.
- * @throws MetastoreError `data-directory-unusable`, which says what to do
+ * Asks the other members in `--initial-cluster` for the cluster's identity and the ID assigned to
+ * this member.
+ * @throws MetastoreError `data-directory-unusable`, with instructions for the operator
  */
 export async function findCluster(
   configuration: MemberConfiguration,
@@ -38,7 +38,8 @@ export async function findCluster(
   const others = initialCluster.filter((member) => member.name !== name)
   const endMs = clock.nowMs() + timeoutMs
   while (true) {
-    // All are told, or a member that is down could hide why the others refuse.
+    // Report every error, so that an unreachable member does not hide why the others rejected the
+    // request.
     const problems = new Set(others.length === 0 ? ['--initial-cluster lists no other member'] : [])
     for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
       signal?.throwIfAborted()

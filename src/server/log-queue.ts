@@ -10,7 +10,7 @@ export interface LogQueueOptions {
 }
 
 const maxQueuedBytes = 1024 * 1024
-/** What is kept of the queue when a flush is running out of time. */
+/** How much of the queue to keep when a flush is running out of time. */
 const lastWordsBytes = 16 * 1024
 const retryMs = 20
 
@@ -24,7 +24,7 @@ export class LogQueue {
   #queuedBytes = 0
   /** The rest of a partly written line. It is never dropped for lack of space, so that lines stay whole. */
   #rest: Buffer | undefined
-  /** Dropped lines that the output has not been told about. */
+  /** Number of dropped lines not yet reported. */
   #unreported = 0
   #isRetryScheduled = false
 

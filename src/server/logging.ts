@@ -15,11 +15,11 @@ export interface LogDestination {
 
 export interface LoggingOptions {
   readonly level: LogLevel
-  /** Default: `console` on a terminal, else `json`. */
+  /** Default: `console` on a terminal, otherwise `json`. */
   readonly format: 'json' | 'console' | undefined
   /** Default: `stderr`, as with etcd. */
   readonly outputs?: readonly LogOutput[]
-  /** In place of {@link outputs}. */
+  /** Overrides {@link outputs}. */
   readonly destination?: LogDestination
 }
 

@@ -33,13 +33,13 @@ import { ScheduledBackups } from './scheduled-backups.js'
 import { entriesLostError, removedError, replacingItself } from './self-replacement.js'
 import { type MemberTls, openTls } from './tls.js'
 
-/** What tests can give a member in place of the real clock, disk and network. */
+/** Test replacements for the real clock, disk and network. */
 export interface MemberOverrides {
-  /** Measures the time that leases have left. Default: the system's clock. */
+  /** Clock for lease expiry. Default: the system clock. */
   readonly leaseClock?: Clock | undefined
   /** Where the member keeps its log and snapshots. Default: in the data directory. */
   readonly storage?: NodeStorage | undefined
-  /** Changes what passes between the member and its peers, for example to cut the network. */
+  /** Intercepts peer traffic, for example to simulate a partition. */
   readonly wrapTransport?: ((transport: Transport) => Transport) | undefined
 }
 
@@ -47,24 +47,23 @@ export interface MemberOptions {
   readonly configuration: MemberConfiguration
   readonly overrides?: MemberOverrides | undefined
   readonly logger: Logger
-  /** Runs before clients are served. When it fails, so does the start. */
+  /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
-  /** Aborts the start; what was opened by then is closed. */
+  /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
-  /** Joins the cluster as if there were no data, and deletes what there is. Default: false. */
+  /** Deletes existing data and joins the cluster as a new member. Default: false. */
   readonly discardsData?: boolean
-  /** Called once when a running member cannot go on, for example because its disk failed. */
+  /** Called once if a running member hits a fatal error, such as a disk failure. */
   readonly onFatal: (error: Error) => void
 }
 
-/** One member of a cluster: everything from its sockets to its disk. */
+/** A cluster member, including its listeners and storage. */
 export class Member {
   readonly store: ReplicatedStore
-  /** Where it listens for clients, in the order of the configured URLs. */
+  /** Bound client URLs, in configuration order. */
   readonly clientUrls: readonly string[]
-  /** Where other members and clients are told to find it. */
   readonly advertisedClientUrls: readonly string[]
-  /** Where it serves metrics and health alone. */
+  /** URLs that serve only metrics and health. */
   readonly metricsUrls: readonly string[]
   readonly #peers: PeerHost
   readonly #host: ClientHost
@@ -81,9 +80,9 @@ export class Member {
   }
 
   /**
-   * Opens everything, and resolves when requests are served.
-   * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`, `log-corrupt`,
-   *   `data-corrupt`, `no-space`, `disk-failed`; the reason of `signal` when that aborts
+   * Resolves once the member is serving requests.
+   * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`,
+   * `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`; or the abort reason of `signal`
    */
   static async start(given: MemberOptions): Promise<Member> {
     const options = { ...given, logger: given.logger.with({ caller: 'server/member.ts' }) }
@@ -119,20 +118,23 @@ export class Member {
     }
   }
 
-  /** Whether its cluster has other members, to which it can hand leadership over. */
+  /** Whether there are other members to transfer leadership to. */
   get hasPeers(): boolean {
     return this.#peers.members.length > 1
   }
 
   /**
-   * Stops accepting clients, lets their calls finish, hands leadership over, and closes the store, the connections to
-   * peers and the data directory, in this order. Idempotent.
+   * Stops accepting clients, drains their requests, transfers leadership, and then closes the
+   * store, peer connections and data directory, in that order. Idempotent.
    */
   close(): Promise<void> {
     return this.#cleanup.close()
   }
 
-  /** Ends as a crash would: connections break, and calls get no answer. Resolves when everything is closed. */
+  /**
+   * Simulates a crash: connections drop and in-flight requests get no response. Resolves once
+   * everything is closed.
+   */
   async kill(): Promise<void> {
     this.store.halt()
     await this.#host.destroy()
@@ -143,13 +145,13 @@ export class Member {
 interface OpenedData {
   readonly store: ReplicatedStore
   readonly identity: MemberIdentity
-  /** Whether there was data of an earlier run. */
+  /** Whether the member started with data from a previous run. */
   readonly hasData: boolean
   readonly peers: PeerHost
   readonly tls: MemberTls
   readonly work: WorkCounts
   readonly statuses: ProcessStatuses
-  /** Where the log is. Undefined: in memory. */
+  /** Location of the log. Undefined if it is in memory. */
   readonly storage: NodeStorage | undefined
 }
 
@@ -167,7 +169,7 @@ async function openData(
   const { identity, hasData } = bootstrap
   const work = new WorkCounts()
   let directory: DataDirectory | undefined
-  // Deferred first, so that it runs last: the next member that takes the directory must find the ports free.
+  // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
   if (!bootstrap.mustAskPeers) directory = await bootstrap.openDirectory(logger)
   if (hasData && directory !== undefined && overrides.storage === undefined) {
@@ -198,7 +200,7 @@ async function openData(
   if (bootstrap.mustAskPeers) {
     const others = members.filter(({ id }) => id !== identity.memberId)
     bootstrap.requireFirstStart(await peers.bootstrapCheck.findConflict(others, signal))
-    // The peers may have said that this member was removed.
+    // A peer may have reported that this member was removed.
     if (fatalErrors.first !== undefined) throw fatalErrors.first
     directory = await bootstrap.openDirectory(logger)
   }
@@ -219,7 +221,7 @@ async function openData(
   return { store, identity, hasData, peers, tls, work, statuses, storage }
 }
 
-/** A member without data that is to join a cluster asks that cluster who it is. */
+/** A joining member without data gets its identity from the cluster. */
 async function joinIfNew(
   bootstrap: Bootstrap,
   given: MemberOptions & { readonly tls: MemberTls },
@@ -238,8 +240,8 @@ async function joinIfNew(
 }
 
 /**
- * Serves clients as soon as a leader is known and the log is applied. After `--wait-cluster-ready-timeout` clients are
- * served in any case, as in etcd.
+ * Serves clients once a leader is known and the log is applied, or after
+ * `--wait-cluster-ready-timeout`, as in etcd.
  */
 async function serveClients(
   options: MemberOptions,
@@ -306,7 +308,7 @@ function startBackups(
   cleanup.defer(() => backups.close())
 }
 
-/** The URLs in the data directory win over the flags, which count only when the cluster is founded. */
+/** Recorded peer URLs take precedence over the flags, which apply only at bootstrap. */
 function ownPeerUrls(
   { initialAdvertisePeerUrls }: MemberConfiguration,
   { founders, memberId }: MemberIdentity,
@@ -315,23 +317,21 @@ function ownPeerUrls(
   return urls.length > 0 ? urls : initialAdvertisePeerUrls
 }
 
-/** As in etcd, a request times out after this time and two election timeouts. */
+/** As in etcd, the request timeout is this plus two election timeouts. */
 const requestGraceMs = 5000
 
 export interface MemberStoreOptions {
   readonly configuration: MemberConfiguration
   readonly identity: MemberIdentity
-  /** Where the rows are. Undefined: they are in memory only. */
+  /** Undefined if rows are kept only in memory. */
   readonly directory: DataDirectory | undefined
-  /** Sends messages to the other members. */
   readonly transport: Transport
-  /** Measures the time that leases have left. Default: the system's clock. */
+  /** Clock for lease expiry. Default: the system clock. */
   readonly leaseClock: Clock | undefined
-  /** Where log and snapshots are. Undefined: the data is lost when the member ends. */
+  /** Location of the log and snapshots. Undefined if nothing is persisted. */
   readonly storage: NodeStorage | undefined
   readonly work: WorkCounts
   readonly logger: Logger
-  /** The other members. */
   readonly peers: PeerHost
   readonly onFatal: (error: Error) => void
 }
@@ -448,13 +448,13 @@ async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngin
   })
   engine.onFailure((error) => {
     logger.error('storage engine write failed', { error })
-    // On a full disk the member goes on with reads. What the engine could not write is still in the log.
+    // On a full disk, the member keeps serving reads. The failed writes are still in the log.
     if (error.code !== 'no-space') onFatal(error)
   })
   return engine
 }
 
-/** Reads the keys with which tokens are signed and checked. */
+/** Loads the keys for signing and verifying tokens. */
 async function openJsonWebTokens({ jwt }: MemberConfiguration): Promise<JsonWebTokens | undefined> {
   if (jwt === undefined) return undefined
   const { signMethod, publicKeyPath, privateKeyPath, ttlMs } = jwt
@@ -472,8 +472,8 @@ async function openJsonWebTokens({ jwt }: MemberConfiguration): Promise<JsonWebT
 type Cleanup = () => Promise<void> | void
 
 /**
- * How to close what was opened so far, the last one first. When one of the steps fails, the others run all the same;
- * the first error is then thrown.
+ * Runs cleanup steps in reverse order. If a step fails, the rest still run, and the first error is
+ * thrown.
  */
 export class CleanupStack {
   readonly #cleanups: Cleanup[] = []
@@ -503,8 +503,8 @@ export class CleanupStack {
 }
 
 /**
- * The first error after which a member cannot go on. While the member starts, the error is only kept, so that the start
- * can fail with it. Once the member runs, the error is reported to its owner.
+ * Holds the first fatal error. During startup it is only recorded, so that the start can fail with
+ * it. Afterwards it is passed to `onFatal`.
  */
 class FatalErrorReporter {
   first: Error | undefined
@@ -521,7 +521,7 @@ class FatalErrorReporter {
     if (this.#isRunning) this.#onFatal(error)
   }
 
-  /** The start is over. Throws the error that was reported during it, if there was one. */
+  /** Marks startup as complete, or throws the error reported during it. */
   startEnded(): void {
     if (this.first !== undefined) throw this.first
     this.#isRunning = true
@@ -531,25 +531,26 @@ class FatalErrorReporter {
 export interface ClusterWaitOptions {
   readonly timeoutMs: number
   readonly retryIntervalMs: number
-  /** Aborts the start of the member: waiting then throws the signal's reason. */
+  /** Aborts startup; a pending wait then throws the abort reason. */
   readonly signal: AbortSignal | undefined
 }
 
-/** Waits for the cluster while a member starts. All waits together take `timeoutMs` at most. */
+/** Waits for the cluster during startup. All waits share one `timeoutMs` deadline. */
 class ClusterWait {
   readonly #options: ClusterWaitOptions
   readonly #ended: AbortSignal
 
   constructor(options: ClusterWaitOptions) {
     this.#options = options
-    // Node 20 may collect an AbortSignal.timeout inside AbortSignal.any as garbage, and then it never aborts.
+    // Node 20 can garbage-collect an AbortSignal.timeout inside AbortSignal.any, so that it never
+    // fires.
     const timeout = new AbortController()
     systemClock.schedule(options.timeoutMs, () => timeout.abort())
     const { signal } = options
     this.#ended = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
   }
 
-  /** Answers true when a leader is known and this member has applied what was committed; false after the timeout. */
+  /** Returns true once a leader is known and committed entries are applied, or false on timeout. */
   async untilApplied(store: Store): Promise<boolean> {
     while (!this.#ended.aborted) {
       try {
@@ -565,7 +566,7 @@ class ClusterWait {
     return false
   }
 
-  /** Answers true when `work` is done; false after the timeout, while the work goes on. */
+  /** Returns true once `work` is done, or false on timeout, in which case the work continues. */
   async untilDone(work: Promise<void>): Promise<boolean> {
     let stop = () => {}
     const timedOut = new Promise<boolean>((resolve) => {
@@ -580,7 +581,7 @@ class ClusterWait {
   }
 }
 
-/** Whether a cluster that has no leader yet answers with such an error. */
+/** Whether the error is expected while the cluster has no leader. */
 function isTemporary(error: unknown): boolean {
   return hasCode(error, 'request-timed-out', 'no-leader', 'leader-changed', 'leader-failed')
 }

@@ -24,11 +24,11 @@ import { Member, type MemberOverrides } from './member.js'
 import { type Seed, SeedData } from './seed.js'
 import { clockUserOf, TestClock } from './test-clock.js'
 
-/** The options of a server in this process. All of them are optional. */
+/** Options for an embedded server. */
 export interface MetastoreOptions {
   /** An IP address or `localhost`. Default: `127.0.0.1`. */
   readonly host?: string
-  /** 0 to 65535. Default: 0, which takes any free port. */
+  /** 0 to 65535. Default: 0, which picks a free port. */
   readonly port?: number
   /** Default: `level` with a data directory, `memory` without. */
   readonly engine?: 'memory' | 'level'
@@ -37,58 +37,66 @@ export interface MetastoreOptions {
   /** Default: `default`. */
   readonly name?: string
   /**
-   * The founding members of a cluster: for each name the URL at which the other members reach it, such as
-   * `http://10.0.0.1:2380`, or several, separated by commas. {@link name} says which of them this member is. Ignored
-   * when there is data. Default: this member alone, which then does not listen for others.
+   * The cluster's initial members. Maps each name to its comma-separated peer URLs, such as
+   * `http://10.0.0.1:2380`. {@link name} selects this member. Ignored if data already exists.
+   * Default: a single-member cluster that does not listen for peers.
    */
   readonly initialCluster?: Readonly<Record<string, string>>
-  /** Makes the ids of clusters with the same URLs differ. Default: `etcd-cluster`. */
+  /** Gives clusters with the same peer URLs different IDs. Default: `etcd-cluster`. */
   readonly initialClusterToken?: string
-  /** URLs at which to listen for other members. Default: this member's URLs in {@link initialCluster}. */
+  /** URLs to listen on for peers. Default: this member's URLs in {@link initialCluster}. */
   readonly listenPeerUrls?: string
-  /** After this time the start ends and clients are served, even if the cluster has no leader yet. Default: 5,000. */
+  /** How long to wait for a leader at startup before serving clients anyway. Default: 5,000. */
   readonly waitClusterReadyTimeoutMs?: number
   /** 1 to 10,000. Default: 100. */
   readonly heartbeatIntervalMs?: number
   /** At least five heartbeat intervals, at most 50,000. Default: 1,000. */
   readonly electionTimeoutMs?: number
-  /** Time between the progress notifications of an idle watch. Default: 10 minutes. */
+  /** Interval between progress notifications for idle watches. Default: 10 minutes. */
   readonly watchProgressIntervalMs?: number
-  /** What {@link autoCompactionRetention} counts. Default: `periodic`. */
+  /** Unit of {@link autoCompactionRetention}: time or revisions. Default: `periodic`. */
   readonly autoCompactionMode?: 'periodic' | 'revision'
-  /** History to keep: a duration such as `30m` or a number of hours, or of revisions. Default: all. */
+  /**
+   * History to retain: a duration such as `30m`, a number of hours, or a number of revisions.
+   * Default: all history.
+   */
   readonly autoCompactionRetention?: string
-  /** The most operations in each list of a transaction. Default: 128. */
+  /** Maximum number of operations in each list of a transaction. Default: 128. */
   readonly maxTxnOps?: number
-  /** The size of the largest request that writes. Default: 1.5 MiB. */
+  /** Maximum size of a write request. Default: 1.5 MiB. */
   readonly maxRequestBytes?: number
   /**
-   * How much may be stored. Each version of a key counts with 256 bytes, its key and its value until it is compacted,
-   * each lease with 64 bytes. A write that would exceed the quota fails with `no-space`, and so do all further writes
-   * that add data, until there is room again. Default: 0, no limit.
+   * Storage quota. Until compacted, each key version counts as its key and value plus 256 bytes;
+   * each lease counts as 64 bytes. A write that would exceed the quota fails with `no-space`, as do
+   * later writes that add data, until space is freed. Default: 0 (no limit).
    */
   readonly quotaBytes?: number
   /**
-   * Whether the alarm of a full quota ends when there is room again. False: somebody has to end it, as in etcd.
-   * Default: true.
+   * Whether the NOSPACE alarm clears automatically once space is freed. If false, it must be
+   * disarmed, as in etcd. Default: true.
    */
   readonly quotaAlarmClears?: boolean
-  /** Serves clients over TLS alone. The files may be replaced while it runs. Default: plain text. */
+  /**
+   * Serves clients only over TLS. The files can be replaced while the server runs. Default:
+   * plaintext.
+   */
   readonly tls?: {
-    /** Certificate, as PEM. */
+    /** Server certificate (PEM). */
     readonly certFile: string
     readonly keyFile: string
-    /** Authorities, as PEM. With it, clients have to show a certificate that one of them has signed. */
+    /** CA certificates (PEM). If set, clients must present a certificate signed by one of them. */
     readonly trustedCaFile?: string
   }
   /**
-   * Turns authentication on, with these users and roles. Later starts change nothing, as long as it is on. The client and
-   * the store of {@link Metastore} may do everything.
+   * Enables authentication with these users and roles. Has no effect if authentication is already
+   * enabled. {@link Metastore.client} and {@link Metastore.store} have all permissions.
    */
   readonly auth?: AuthOptions
-  /** The gRPC server: metastore's own, which is faster, or the one of the package grpc-js. Default: `own`. */
+  /** gRPC server implementation: the faster built-in one, or `@grpc/grpc-js`. Default: `own`. */
   readonly grpcServer?: 'own' | 'grpc-js'
-  /** Memory for the keys and values that were written or read last; 0: none. Default: 64 MiB. */
+  /**
+   * Size of the cache for recently read or written keys and values; 0 disables it. Default: 64 MiB.
+   */
   readonly rowCacheBytes?: number
   /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
   readonly rangeCacheBytes?: number
@@ -97,21 +105,22 @@ export interface MetastoreOptions {
   /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
   readonly keyFactsBytes?: number
   /**
-   * Further client connections are closed. Set it if the program needs many file descriptors itself. Default: 0, as many
-   * as the descriptor limit allows after a reserve for storage and peers.
+   * Client connections beyond this limit are closed. Set it if your program needs many file
+   * descriptors. Default: 0, which allows as many as the descriptor limit does after a reserve for
+   * storage and peers.
    */
   readonly maxClientConnections?: number
   /**
-   * Keys and values that a new server contains, also after each {@link Metastore.reset}. Text and bytes are stored as
-   * they are, anything else as JSON. They are written at one revision if they fit into one transaction. Ignored when
-   * there is data.
+   * Initial keys and values, also restored by {@link Metastore.reset}. Strings and bytes are stored
+   * as is, and anything else as JSON. They share one revision if they fit in one transaction.
+   * Ignored if data already exists.
    */
   readonly seed?: Seed
-  /** Measures the time that leases have left. Default: the system's clock. */
+  /** Clock for lease expiry. Default: the system clock. */
   readonly clock?: TestClock
   /** `console`, a pino logger or a `Logger`. Default: nothing is logged. */
   readonly logger?: LoggerOption
-  /** Called once when the server cannot go on, for example because its disk failed. The server then closes itself. */
+  /** Called once on a fatal error, such as a disk failure. The server then closes itself. */
   readonly onFatal?: (error: Error) => void
 }
 
@@ -160,7 +169,7 @@ const schema = v.strictObject({
 })
 
 /**
- * Checks options by the rules of the command line.
+ * Validates options with the same rules as the command line.
  * @internal
  * @throws MetastoreError `configuration-invalid`, naming the option
  */
@@ -251,17 +260,20 @@ function milliseconds(value: number | undefined): string | undefined {
 }
 
 /**
- * A server inside this process: the same member as the command runs. Any number of them can run at
- * once; each owns what it opened, and nothing is shared. One that nobody closes ends with the process
- * and does not keep it alive, unless {@link Metastore.ref} is called.
+ * An embedded server, identical to the one that the command runs. Any number of independent servers
+ * can run in one process. An open server does not keep the process alive unless
+ * {@link Metastore.ref} is called.
  */
 export class Metastore implements AsyncDisposable {
   readonly name: string
-  /** Where clients reach it, such as `127.0.0.1:35251`, or `https://127.0.0.1:35251` with `tls`; what etcd3 takes as `hosts`. */
+  /**
+   * Client endpoints, such as `127.0.0.1:35251`, or `https://127.0.0.1:35251` with `tls`. Can be
+   * passed to etcd3 as `hosts`.
+   */
   readonly endpoints: readonly string[]
   /** A client that calls the server directly, not over the network. It is closed with the server. */
   readonly client: Client
-  /** The same data, with the requests of etcd's API. */
+  /** In-process access to the same data through etcd's request API. */
   readonly store: EmbeddedStore
   readonly #member: Member
   readonly #seedData: SeedData
@@ -276,7 +288,7 @@ export class Metastore implements AsyncDisposable {
     seedData: SeedData,
     processRef: ProcessRef,
   ) {
-    // Plain JavaScript does not know that the constructor is private.
+    // The private modifier is not enforced in plain JavaScript.
     if (member === undefined)
       throw new TypeError('use await Metastore.create() instead of new Metastore()')
     this.name = name
@@ -295,9 +307,9 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Starts a server, and resolves when it serves. What was opened is closed when the start fails.
+   * Starts a server and resolves once it is serving. If startup fails, all resources are released.
    * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`,
-   *   `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`
+   * `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`
    */
   static async create(options: MetastoreOptions = {}): Promise<Metastore> {
     const { clock } = options
@@ -315,7 +327,7 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Starts a server without writing its seed. `overrides`: see {@link MemberOverrides}.
+   * Starts a server without writing its seed.
    * @internal
    */
   static start(options: MetastoreOptions, overrides: MemberOverrides): Promise<Metastore> {
@@ -357,36 +369,39 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Makes the server as it was when it was new, between two tests. When this resolves:
-   * - Every key and every lease that was there at the call is gone. What others write meanwhile is gone too, or stays
-   *   as a whole.
-   * - Clients stay connected. Their watches go on, and have been sent the deletions.
-   * - Revisions go on from where they were. Those up to the deletions are compacted: reading them, or watching from one
-   *   of them, fails as `compacted`. Only a watch whose client has read nothing for a second may miss events by that.
-   * - The `seed` is there again. Users and roles stay as they are.
+   * Restores the initial data, typically between tests. When this resolves:
+   * - All keys and leases that existed at the call are deleted. A concurrent write is either
+   * deleted or kept in full.
+   * - Clients stay connected. Their watches remain active and have been sent the deletions.
+   * - Revisions keep increasing. History up to the deletions is compacted, so reading or watching
+   * it fails with `compacted`. A watch can miss events only if its client has not read for a
+   * second.
+   * - The `seed` is rewritten. Users and roles are unchanged.
    *
-   * Calls at the same time take turns.
+   * Concurrent calls run sequentially.
    */
   reset(): Promise<void> {
     const { store } = this.#member
     return this.#processRef.during(this.#seedData.reset(store, [store]))
   }
 
-  /** Keeps the process alive until the server is closed, for a program that does nothing but serve. */
+  /** Keeps the process alive until the server is closed. Use it in a program that only serves. */
   ref(): this {
     if (!this.#isRef) this.#processRef.ref()
     this.#isRef = true
     return this
   }
 
-  /** Takes {@link ref} back. */
+  /** Undoes {@link ref}. */
   unref(): this {
     if (this.#isRef) this.#processRef.unref()
     this.#isRef = false
     return this
   }
 
-  /** Stops accepting, lets calls under way finish, and releases everything. Idempotent. */
+  /**
+   * Stops accepting connections, drains in-flight requests and releases all resources. Idempotent.
+   */
   close(): Promise<void> {
     this.#leaveClock()
     this.unref()
@@ -394,8 +409,8 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Ends it as a crash would: connections break, calls under way get no answer, and with a data directory the next
-   * start finds what was acknowledged. Resolves when everything is released.
+   * Simulates a crash: connections drop and in-flight requests get no response. With a data
+   * directory, acknowledged writes survive. Resolves once all resources are released.
    */
   kill(): Promise<void> {
     this.#leaveClock()

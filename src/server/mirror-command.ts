@@ -28,7 +28,10 @@ Connection flags for the source (use --to-* for the destination):
   --from-user <name:password>  Credentials, if authentication is enabled
   --from-password <password>   Password, if --from-user has only a name`
 
-/** Runs `metastore mirror …` until a signal ends it. @throws MetastoreError whose message is for the user */
+/**
+ * Runs `metastore mirror` until interrupted.
+ * @throws MetastoreError with a user-facing message
+ */
 export async function runMirrorCommand(
   words: readonly string[],
   process: CommandProcess,
@@ -67,7 +70,7 @@ export async function runMirrorCommand(
     signal: stopSignal(process),
     onProgress: (progress) => report.show(progress),
   })
-  // Sockets of a client keep no process alive.
+  // Client sockets do not keep the process alive.
   await new ProcessRef().during(mirror.run()).finally(() => {
     source.close()
     destination.close()
@@ -75,10 +78,10 @@ export async function runMirrorCommand(
   })
 }
 
-/** Between lines that say how far behind the mirror is, where there is no terminal. */
+/** Interval between progress lines when the output is not a terminal. */
 const lineIntervalMs = 10_000
 
-/** Says how far the mirror is: always anew on a terminal, elsewhere now and then in a line of its own. */
+/** Reports progress: in place on a terminal, otherwise as periodic lines. */
 class Report {
   readonly #process: CommandProcess
   readonly #line: ProgressLine
@@ -101,7 +104,7 @@ class Report {
     this.#line.show(this.#text)
   }
 
-  /** The last line stays: it says whether everything had arrived. */
+  /** Prints the final status, which shows whether the mirror had caught up. */
   end(): void {
     this.#print()
   }

@@ -17,7 +17,7 @@ export interface MemberTopicsOptions {
   readonly identity: MemberIdentity
   readonly store: ReplicatedStore
   readonly peers: PeerHost
-  /** Where the log of the store is. Undefined: nothing outlives the member. */
+  /** Location of the store's log. Undefined if nothing is persisted. */
   readonly storage: NodeStorage | undefined
   readonly overrides?:
     | { readonly wrapTransport?: ((transport: Transport) => Transport) | undefined }
@@ -27,10 +27,10 @@ export interface MemberTopicsOptions {
   readonly onFatal: (error: Error) => void
 }
 
-/** After so many election timeouts without a heartbeat a broker is offline. */
+/** Election timeouts without a heartbeat before a broker is considered offline. */
 const brokerElectionTimeouts = 5
 
-/** The topics of a member. What is in their partitions lies beside the log of its store. */
+/** Opens a member's topics. Partition data is stored next to the store's log. */
 export function openTopics(options: MemberTopicsOptions): Topics {
   const { configuration, identity, store, peers, storage, overrides = {}, logger } = options
   const { wrapTransport = (transport) => transport } = overrides

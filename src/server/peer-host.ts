@@ -18,15 +18,15 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { limitConnections } from './connection-limits.js'
 import type { ClusterMember, MemberIdentity } from './data-directory.js'
 
-/** Where etcd's members listen for each other. */
+/** etcd's default peer address. */
 const defaultAddress = { host: 'localhost', port: 2380 }
 
-/** What a log entry holds beside the request that it carries, and a message beside its entry. */
+/** Allowance for the log entry and message framing around a request. */
 const messageOverheadBytes = 1024 * 1024
 const smallestMessageLimitBytes = 16 * 1024 * 1024
-/** A connection of a peer carries a few streams, and its requests. */
+/** A peer connection carries a few long-lived streams plus its requests. */
 const maxConcurrentStreams = 10_000
-/** In which processes speak for themselves; the others are named after their cluster. */
+/** Group for process-level requests. The store's group uses the cluster ID. */
 const processGroupId = 0n
 
 export interface PeerHostOptions {
@@ -34,17 +34,17 @@ export interface PeerHostOptions {
   readonly identity: MemberIdentity
   /** The members that are known before the store is open. */
   readonly members: readonly ClusterMember[]
-  /** Whether the member starts with data of an earlier time. */
+  /** Whether the member starts with data from a previous run. */
   readonly hasData: boolean
-  /** undefined: members speak plain text with this one. */
+  /** Undefined for plaintext peer connections. */
   readonly tls: TlsServerOptions | undefined
   readonly logger: Logger
   readonly work: WorkCounts
-  /** Called when another member says that this one was removed. */
+  /** Called when a peer reports that this member was removed. */
   readonly onRemoved: () => void
 }
 
-/** The other members: the sockets at which they reach this one, and the way to them. */
+/** Manages peer listeners and outgoing peer connections. */
 export class PeerHost {
   readonly bootstrapCheck: BootstrapCheck
   readonly #network: PeerNetwork
@@ -128,9 +128,9 @@ export class PeerHost {
   }
 
   /**
-   * Lets others reach this member. A member that is alone, and was not told where to listen, waits with it until another
-   * one is added. Idempotent.
-   * @throws MetastoreError `address-unusable`; the next call tries again
+   * Starts listening for peers. A single member without `--listen-peer-urls` defers this until
+   * another member is added. Idempotent.
+   * @throws MetastoreError `address-unusable`; the next call retries
    */
   listen(): Promise<void> {
     this.#listening ??= this.#bind().catch((error: unknown) => {
@@ -156,7 +156,6 @@ export class PeerHost {
     }
   }
 
-  /** The way of one group of members. */
   transport(groupId: bigint): Transport {
     return this.#network.transport(groupId)
   }
@@ -166,24 +165,24 @@ export class PeerHost {
     return this.#network.isConnected(memberId)
   }
 
-  /** The members by now, as far as this one knows. */
+  /** The current members, as known locally. */
   get members(): readonly ClusterMember[] {
     return this.#members.all
   }
 
-  /** Connects to these members from now on, and to no others. */
+  /** Replaces the set of members to connect to. */
   follow(members: readonly ClusterMember[]): void {
     this.#members.follow(members)
     this.#network.setPeers(this.#members.peers)
   }
 
-  /** Called when the store is open: it knows who has taken part, and who was removed. */
+  /** Called once the store is open, since it records past and removed members. */
   answerFrom(history: ReplicatedStore, statuses: MemberStatuses): void {
     this.#members.history = history
     this.bootstrapCheck.answerFrom(history, statuses)
   }
 
-  /** Gives up what is under way. Idempotent. */
+  /** Cancels in-flight requests. Idempotent. */
   async close(): Promise<void> {
     await this.bootstrapCheck.close()
     await this.#network.close()
@@ -191,7 +190,7 @@ export class PeerHost {
   }
 }
 
-/** The members of the cluster, as this one has last heard of them. */
+/** This member's latest view of the cluster membership. */
 class KnownMembers {
   all: readonly ClusterMember[]
   history: ReplicatedStore | undefined
@@ -204,8 +203,8 @@ class KnownMembers {
   }
 
   /**
-   * A member that has just joined replays the log, in which it comes last. Until then it stays connected to those who
-   * told it of the cluster.
+   * A new member replays the log, in which its own addition comes last. Until then, it stays
+   * connected to the members that it learned of when joining.
    */
   follow(members: readonly ClusterMember[]): void {
     const { identity, members: first } = this.#options
@@ -216,7 +215,7 @@ class KnownMembers {
   }
 
   get peers(): PeerUrls {
-    // An operator may set any text as the URL of a member, as in etcd.
+    // As in etcd, an operator can set any string as a member's URL.
     return new Map(this.all.map(({ id, peerUrls }) => [id, peerUrls.filter(isPeerUrl)]))
   }
 
@@ -235,8 +234,8 @@ class KnownMembers {
   }
 
   /**
-   * Tells a member that joins of the cluster; adds it first if it is to replace another one. Undefined while the store is
-   * not open.
+   * Describes the cluster to a joining member, adding it first if it replaces another. Returns
+   * undefined until the store is open.
    */
   async describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
     const { history } = this
@@ -260,7 +259,7 @@ class KnownMembers {
     })
   }
 
-  /** Members without a failure are to be seen in the metrics too. */
+  /** Registers every peer, so that its metrics appear even before a failure. */
   #count(): void {
     const { identity, work } = this.#options
     for (const { id } of this.all) if (id !== identity.memberId) work.peer(id)
@@ -277,7 +276,7 @@ function haveSameUrls(left: readonly string[], right: readonly string[]): boolea
   return left.toSorted().join(',') === right.toSorted().join(',')
 }
 
-/** Members that make their certificates by themselves cannot check those of each other. */
+/** Self-signed peer certificates cannot be verified. */
 export function peerConnectionOptions(
   { peerTls }: MemberConfiguration,
   { credentials, clients }: TlsServerOptions,

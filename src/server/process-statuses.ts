@@ -11,11 +11,14 @@ export interface ProcessStatusesOptions {
   readonly store: ReplicatedStore
   readonly tls: MemberTls
   readonly peers: Pick<BootstrapCheck, 'statusOf'>
-  /** Undefined: this member writes no backups by schedule. */
+  /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupCounts | undefined
 }
 
-/** How this member, its certificates and its backups are, and how the others say that they are. */
+/**
+ * Reports the status of this member, its certificates and its backups, and fetches the status of
+ * peers.
+ */
 export class ProcessStatuses implements MemberStatuses {
   readonly #options: ProcessStatusesOptions
 

@@ -1,7 +1,7 @@
 import { escapeControls } from '../base/quoting.js'
 import type { CommandProcess } from './serve.js'
 
-/** One line of a terminal that says how far a command is. Elsewhere nothing is written. */
+/** A progress line that updates in place. Writes nothing unless the output is a terminal. */
 export class ProgressLine {
   readonly #terminal: CommandProcess['stderr'] | undefined
   #text = ''
@@ -12,7 +12,7 @@ export class ProgressLine {
 
   show(text: string): void {
     if (text === this.#text) return
-    // What is longer than the new text is erased.
+    // Erases the rest of the previous text.
     this.#terminal?.write(`\r${escapeControls(text)}\x1b[K`)
     this.#text = text
   }

@@ -13,9 +13,9 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { DataDirectory, directoryError, recordFileName } from './data-directory.js'
 
 /**
- * Opens a snapshot, and calls `work` with it.
- * @throws MetastoreError whose message is one line that names the file: `configuration-invalid` where it cannot be read,
- *   `data-corrupt` where it is damaged
+ * Opens a snapshot and passes it to `work`.
+ * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,
+ * `data-corrupt` if it is corrupt
  */
 export async function withSnapshot<T>(
   path: string,
@@ -31,7 +31,7 @@ export async function withSnapshot<T>(
   }
 }
 
-/** Makes the error of a damaged or unreadable snapshot name its file. */
+/** Adds the file name to the error for a corrupt or unreadable snapshot. */
 export function nameFile(path: string): (error: unknown) => never {
   return (error) => {
     const code = systemCodeOf(error) === undefined ? 'data-corrupt' : 'configuration-invalid'
@@ -39,16 +39,16 @@ export function nameFile(path: string): (error: unknown) => never {
   }
 }
 
-/** Where everything is built before it takes its place. */
+/** Staging directory, whose contents are moved into place when complete. */
 const buildingFolder = 'restoring'
 
 export interface RestoreOptions {
-  /** The file with the snapshot. */
+  /** Path to the snapshot file. */
   readonly path: string
   readonly configuration: MemberConfiguration
-  /** Revisions go on so much above those of the snapshot; 0 keeps them, and their history. */
+  /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
-  /** Hears how many changes were read so far. */
+  /** Called with the number of changes read so far. */
   readonly onRestored: (changes: number) => void
 }
 
@@ -59,10 +59,10 @@ export interface Restored {
 }
 
 /**
- * Makes the data directory of a member of a new cluster, with what a snapshot holds. Each member of the cluster has to be
- * made from the same snapshot. It is checked on the way, and the directory is there only when all of it was right.
- * @throws MetastoreError `data-directory-unusable` if there is data already; `data-corrupt`, with a message that names the
- *   file; `no-space`, `disk-failed`
+ * Creates the data directory for a member of a new cluster from a snapshot. All members must be
+ * restored from the same snapshot. The directory is completed only if the whole snapshot is valid.
+ * @throws MetastoreError `data-directory-unusable` if data already exists; `data-corrupt`, naming
+ * the file; `no-space`, `disk-failed`
  */
 export function restoreDataDirectory(options: RestoreOptions): Promise<Restored> {
   return withSnapshot(options.path, (snapshot) => restore(snapshot, options))
@@ -105,7 +105,7 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   return { revision, changes: read.changeCount, leases: read.leaseCount }
 }
 
-/** Counts what is read of a snapshot, and names its file where it is damaged. */
+/** Counts the items read from a snapshot, and adds the file name to errors. */
 class ReadContents implements StateContents {
   readonly #snapshot: EtcdSnapshot
   readonly #options: RestoreOptions
@@ -183,7 +183,7 @@ async function fill(directory: DataDirectory, contents: StateContents): Promise<
   }
 }
 
-/** The record comes last: a directory without one is not complete, and no member starts on it. */
+/** Moves the record last, because no member starts on a directory without one. */
 async function moveIntoPlace(folder: string): Promise<void> {
   const from = join(folder, buildingFolder)
   const names = (await files.list(from)).filter(

@@ -17,17 +17,19 @@ export interface ScheduledBackupsOptions {
   readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
   readonly files: FileSystem
   readonly clock: Clock
-  /** The time of day, in milliseconds since 1970. */
+  /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly dateMs: () => number
-  /** Is told when the last good backup was made, and whether the next one fails. */
+  /** Updated with the time of the last successful backup and whether backups are failing. */
   readonly work: BackupCounts
   readonly logger: Logger
 }
 
-/** How often a member looks whether a backup is due. After a failed one this is the time to the next attempt. */
+/** How often to check whether a backup is due. Also the retry delay after a failure. */
 const checkIntervalMs = 60_000
 
-/** Names are times, so that their order is that of the backups: metastore-2026-01-31T23-59-59.999Z.db */
+/**
+ * Names contain a timestamp, so they sort chronologically: metastore-2026-01-31T23-59-59.999Z.db
+ */
 const namePattern = /^metastore-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.db(\..+\.part)?$/
 
 interface Backup {
@@ -37,8 +39,9 @@ interface Backup {
 }
 
 /**
- * Whether it is this member's turn. Followers come first, by id, because all writes wait for the leader. A member is
- * passed over while it is down or its backups fail; in the second case it goes on trying, for the others may fail too.
+ * Whether this member should write the backup. Followers are preferred, in ID order, because all
+ * writes wait for the leader. A member is skipped while it is down or its backups fail. A failing
+ * member still retries, since the others may fail too.
  */
 export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): boolean {
   const able = members.filter(({ memberId, status, backups }) => {
@@ -50,8 +53,9 @@ export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): b
 }
 
 /**
- * Writes a backup whenever the newest one in the directory is old enough. Of a cluster's members one does. A restart
- * therefore changes nothing, and another member goes on where the last one was, if they share the directory.
+ * Writes a backup whenever the newest one in the directory is old enough, on one member per
+ * cluster. The schedule therefore survives restarts, and another member can take over if the
+ * directory is shared.
  */
 export class ScheduledBackups {
   readonly #options: ScheduledBackupsOptions
@@ -67,14 +71,14 @@ export class ScheduledBackups {
     this.#checking = this.#check()
   }
 
-  /** Gives up a backup under way. Idempotent. */
+  /** Cancels a backup in progress. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
     this.#timer?.cancel()
     await this.#checking
   }
 
-  /** Looks whether a backup is due, makes it, and sees to the next look. Never rejects. */
+  /** Writes a backup if one is due and schedules the next check. Never rejects. */
   async #check(): Promise<void> {
     const { configuration, clock, logger, work } = this.#options
     try {
@@ -103,7 +107,8 @@ export class ScheduledBackups {
     const { signal } = this.#closing
     const { members } = await clusterStatus(signal)
     if (!writesBackup(store.getRaftStatus().nodeId, members)) return
-    // After a linearizable read, a follower has all that was acknowledged before the time in the file's name.
+    // The linearizable read ensures that a follower has every write acknowledged before the file's
+    // timestamp.
     await store.range({ key: Buffer.of(0) }, { signal })
     const name = `metastore-${new Date(startMs).toISOString().replaceAll(':', '-')}.db`
     const path = join(directory, name)
@@ -115,7 +120,7 @@ export class ScheduledBackups {
     await this.#removeOld()
   }
 
-  /** Removes all but the newest ones, and what crashes have left unfinished. */
+  /** Removes old backups and partial files left by crashes. */
   async #removeOld(): Promise<void> {
     const { configuration, files } = this.#options
     const backups = await this.#list()
@@ -125,7 +130,10 @@ export class ScheduledBackups {
     }
   }
 
-  /** The oldest first. Other files are left alone, and so are backups that a wrong clock has dated far ahead. */
+  /**
+   * Lists backups, oldest first. Ignores other files and backups dated far in the future by a wrong
+   * clock.
+   */
   async #list(): Promise<Backup[]> {
     const { files, configuration } = this.#options
     const names = await files.list(configuration.directory)

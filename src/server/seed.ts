@@ -7,7 +7,7 @@ import type { Store } from '../store/store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 import { configurationError } from './configuration/index.js'
 
-/** Keys, each with its value: text and bytes are stored as they are, anything else as JSON. */
+/** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
 export type Seed = Readonly<Record<string, unknown>>
 
 /** The puts of a seed, divided into transactions that a server accepts. */
@@ -20,10 +20,11 @@ interface SeedLimits {
   readonly maxRequestBytes: number
 }
 
-/** The most that an operation or a request adds to the size of the encoded put in it. */
+/** Upper bound on the encoding overhead of an operation or request. */
 const encodingOverheadBytes = 32
 /**
- * Keys deleted in one request. More would block the server for long, and make messages too large for watching clients.
+ * Keys deleted per request. Larger batches would block the server and produce messages too large
+ * for watchers.
  */
 const deleteBatchSize = 5000
 /** Leases revoked at the same time. */
@@ -32,10 +33,10 @@ const revokeBatchSize = 1000
 const watchersTimeoutMs = 1000
 const watchersPollMs = 1
 
-/** Topics and brokers go too. */
+/** Allows deleting topic and broker metadata too. */
 const asTopicKeeper = { caller: topicKeeper }
 const firstKey = Buffer.of(0)
-/** As the end of a range: all keys from its start on. */
+/** Range end that selects all keys from the start key onward. */
 const noEnd = Buffer.of(0)
 
 function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
@@ -72,8 +73,8 @@ export class SeedData {
   }
 
   /**
-   * Deletes everything, and writes the seed again. `members`: the stores of all members, see {@link emptyStore}. Calls
-   * at the same time run one after the other.
+   * Deletes everything and rewrites the seed. `members` are the stores of all members; see
+   * {@link emptyStore}. Concurrent calls run sequentially.
    */
   reset(store: Store, members: readonly Store[]): Promise<void> {
     const turn = this.#resetting.then(async () => {
@@ -124,7 +125,7 @@ function seedValue(key: string, value: unknown): Buffer {
   return Buffer.from(json)
 }
 
-/** An alarm would refuse the writes that follow. */
+/** An active alarm would block the writes that follow. */
 async function deactivateAlarms(store: Store): Promise<void> {
   const { alarms } = await store.alarm({})
   for (const alarm of alarms) await store.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })
@@ -138,7 +139,7 @@ async function revokeLeases(store: Store): Promise<void> {
   }
 }
 
-/** Does nothing when the lease has expired, or its owner has revoked it, in the meantime. */
+/** Ignores a lease that has already expired or been revoked. */
 async function revoke(store: Store, id: bigint): Promise<void> {
   try {
     await store.leaseRevoke({ id })
@@ -147,7 +148,7 @@ async function revoke(store: Store, id: bigint): Promise<void> {
   }
 }
 
-/** Deletes the keys that are there now. Answers the revision of the last deletion. */
+/** Deletes all existing keys. Returns the revision of the last deletion. */
 async function deleteKeys(store: Store): Promise<number> {
   const all = { key: firstKey, rangeEnd: noEnd }
   const { count } = await store.range({ ...all, countOnly: true })

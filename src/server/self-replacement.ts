@@ -3,7 +3,7 @@ import { toHexId } from '../base/ids.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { MemberIdentity } from './data-directory.js'
 
-/** What a removed member ends with. If it has no data, it may only have lost it. */
+/** The fatal error for a removed member. Without data, it is reported as data loss. */
 export function removedError(
   { dataDirectory }: MemberConfiguration,
   { memberId }: MemberIdentity,
@@ -14,13 +14,16 @@ export function removedError(
   return new MetastoreError(hasData ? 'member-removed' : 'data-lost', message)
 }
 
-/** What a member ends with that has acknowledged entries to the leader and does not have them any more. */
+/** The fatal error for a member that lost log entries it had acknowledged. */
 export function entriesLostError({ memberId }: MemberIdentity): MetastoreError {
   const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; delete its data directory and start it with --replace and its name`
   return new MetastoreError('data-lost', message)
 }
 
-/** With `--auto-replace`: the configuration of a member that takes its own place again, if `error` says that it has to. */
+/**
+ * Returns the configuration for rejoining as a new member, if `--auto-replace` is set and `error`
+ * calls for it.
+ */
 export function replacingItself<C extends MemberConfiguration>(
   configuration: C,
   error: unknown,
@@ -32,7 +35,7 @@ export function replacingItself<C extends MemberConfiguration>(
   return { ...configuration, replacedMember: name, replaceAfterMs }
 }
 
-/** Whether a member can go on only with the data of the others. */
+/** Whether the member can recover only by fetching the data from its peers. */
 function isDataUseless(error: unknown): boolean {
   return hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
 }

@@ -17,21 +17,23 @@ export type CommandProcess = Pick<
   'argv' | 'env' | 'stdin' | 'stdout' | 'stderr' | 'on' | 'exit'
 >
 
-/** How long closing may take, not counting the hand-over of leadership. Acknowledged data is in the log in any case. */
+/** Shutdown timeout, excluding leadership transfer. Acknowledged writes are already in the log. */
 const closeTimeoutMs = 1300
 
-/** How long an exit waits for a log reader that has fallen behind. The reason for a failure is worth more. */
+/**
+ * How long to wait for a slow log reader at exit. Longer after a failure, so that the reason is not
+ * lost.
+ */
 const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
 
 /**
- * A signal that comes again within this time is the same one: at Ctrl-C the terminal sends it to npm and to the
- * server, and npm passes it on to the server too. A later one ends the process at once.
+ * A repeated signal within this window is a duplicate: on Ctrl-C, the terminal signals both npm and
+ * the server, and npm forwards it as well. A later signal exits immediately.
  */
 const sameSignalMs = 500
 
 /**
- * Serves until a signal or a fatal error ends it. Answers true after a signal, false when it could not start or could
- * not go on.
+ * Serves until a signal or a fatal error. Returns true after a signal, and false after a failure.
  */
 export async function serve(
   { configuration, warnings }: Extract<Invocation, { kind: 'serve' }>,
@@ -59,7 +61,7 @@ export async function serve(
       await log.flush(isClean ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
     }
   }
-  // Sockets and timers of a member keep no process alive.
+  // A member's sockets and timers do not keep the process alive.
   return new ProcessRef().during(serveAndFlush())
 }
 
@@ -100,8 +102,8 @@ async function serveUntil(
 }
 
 /**
- * Tells systemd that the member serves. Node cannot send to such a socket itself, so the program that comes with systemd
- * does. Resolves before it has ended.
+ * Notifies systemd of readiness through `systemd-notify`, because Node cannot write to its datagram
+ * socket. Does not wait for the command to exit.
  */
 async function notifySystemd(env: NodeJS.ProcessEnv, logger: Logger): Promise<void> {
   const { execFile } = await import('node:child_process')
@@ -110,7 +112,7 @@ async function notifySystemd(env: NodeJS.ProcessEnv, logger: Logger): Promise<vo
   })
 }
 
-/** Tells when the member has to stop, and why: a signal, or a fatal error. */
+/** A request to stop the member, caused by a signal or a fatal error. */
 class StopRequest {
   /** Aborts at the first signal. */
   readonly signal: AbortSignal
@@ -142,7 +144,7 @@ class StopRequest {
     this.#resolve(error)
   }
 
-  /** The last error is dealt with: the member starts again. */
+  /** Clears the last error before the member restarts. */
   recover(): void {
     this.received = this.#next()
     if (this.signal.aborted) this.#resolve(undefined)
@@ -177,7 +179,7 @@ async function closeInTime(
   }
 }
 
-/** One line for errors that users can cause or cure; the stack too for all others. */
+/** Returns one line for errors that users can act on, and the stack trace for all others. */
 function describeFailure(error: unknown): string {
   if (hasCode(error, 'address-unusable')) {
     return `${error.message} (choose another address with --listen-client-urls or --listen-peer-urls)`

@@ -31,7 +31,10 @@ To restore a cluster, restore every member from the same file.
 
 const defaultRaise = 1_000_000_000
 
-/** Runs `metastore snapshot …`. @throws MetastoreError whose message is for the user */
+/**
+ * Runs `metastore snapshot`.
+ * @throws MetastoreError with a user-facing message
+ */
 export async function runSnapshotCommand(
   words: readonly string[],
   process: CommandProcess,

@@ -15,14 +15,17 @@ interface SaveRequest {
   readonly options: ConnectOptions
 }
 
-/** Runs `metastore snapshot save …`. @throws MetastoreError whose message is for the user */
+/**
+ * Runs `metastore snapshot save`.
+ * @throws MetastoreError with a user-facing message
+ */
 export async function saveSnapshot(
   words: readonly string[],
   process: CommandProcess,
 ): Promise<void> {
   const { path, endpoints, options } = readWords(words, process.env)
   const progress = new ProgressLine(process.stderr)
-  // Sockets of a client keep no process alive.
+  // Client sockets do not keep the process alive.
   const saving = new ProcessRef().during(
     writeSnapshotFile({
       files: systemFileSystem,

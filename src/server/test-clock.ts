@@ -7,14 +7,17 @@ import { durationOrZero, readValue } from './configuration/values.js'
 
 /** The members of a cluster whose leases use a {@link TestClock}. */
 export interface ClockUser {
-  /** Resolves when the leader keeps the deadlines of all leases, and all members have applied what was committed. */
+  /**
+   * Resolves once the leader tracks all lease deadlines and all members have applied the committed
+   * entries.
+   */
   settled(): Promise<void>
-  /** Resolves when all leases whose time is over are deleted, with their keys. */
+  /** Resolves once all expired leases and their keys are deleted. */
   untilExpired(): Promise<void>
 }
 
 /**
- * `stores`: of all members of one cluster that can reach each other.
+ * `stores` are those of all mutually reachable members of one cluster.
  * @internal
  */
 export function clockUserOf(stores: readonly ReplicatedStore[]): ClockUser {
@@ -39,8 +42,8 @@ interface ScheduledTimer extends Timer {
 const amount = durationOrZero('must be a number of milliseconds or a duration such as 90s or 1h30m')
 
 /**
- * A clock that only moves when a test calls {@link TestClock.advance}. Leases of the servers that get this clock expire
- * by it alone. Everything else in these servers uses real time.
+ * A clock that moves only when a test calls {@link TestClock.advance}. It controls lease expiry on
+ * the servers that use it. Everything else uses real time.
  */
 export class TestClock implements Clock {
   readonly #processRef = new ProcessRef()
@@ -50,10 +53,12 @@ export class TestClock implements Clock {
   #advancing: Promise<void> = Promise.resolve()
 
   /**
-   * Moves the clock by milliseconds, or by a duration such as `90s`. When this resolves, every lease that has run out
-   * is gone with its keys, on all servers of this clock, and their watchers have been sent the deletions. A lease
-   * lives on when its client has renewed it since; a client that renews by itself does so in real time.
-   * @throws MetastoreError `configuration-invalid`; `no-leader` and others where a server cannot work
+   * Advances the clock by milliseconds or by a duration such as `90s`. When this resolves, expired
+   * leases and their keys are deleted on all servers that use the clock, and watchers have been
+   * sent the deletions. Renewals extend a lease as usual, but clients send automatic renewals in
+   * real time.
+   * @throws MetastoreError `configuration-invalid`; `no-leader` and others if a server is
+   * unavailable
    */
   advance(by: number | string): Promise<void> {
     const step = this.#advancing.then(() => this.#advance(millisecondsOf(by)))
@@ -61,7 +66,7 @@ export class TestClock implements Clock {
     return this.#processRef.during(step)
   }
 
-  /** The sum of all moves, in milliseconds. */
+  /** Total time advanced, in milliseconds. */
   nowMs(): number {
     return this.#nowMs
   }
@@ -77,14 +82,16 @@ export class TestClock implements Clock {
     return timer
   }
 
-  /** From now on {@link advance} waits for `user`. Call the function that is returned when its members are closed. */
+  /**
+   * Makes {@link advance} wait for `user`. Call the returned function when its members are closed.
+   */
   join(user: ClockUser): () => void {
     this.#users.add(user)
     return () => void this.#users.delete(user)
   }
 
   async #advance(byMs: number): Promise<void> {
-    // A leader that is elected after the move would start the time of all leases anew.
+    // A leader elected after the advance would reset all lease TTLs.
     await this.#everyUser((user) => user.settled())
     this.#nowMs += byMs
     const due = [...this.#timers].filter(({ dueMs }) => dueMs <= this.#nowMs)

@@ -9,15 +9,15 @@ import type {
 } from './configuration/index.js'
 import { tlsFolderName } from './data-directory.js'
 
-/** What a member needs to speak TLS; undefined: it does not. */
+/** A member's TLS options. Each is undefined for plaintext. */
 export interface MemberTls {
   readonly clients: TlsServerOptions | undefined
   readonly peers: TlsServerOptions | undefined
 }
 
 /**
- * Reads the certificates of a member, or makes those that it has to make by itself in its data directory.
- * @throws MetastoreError `configuration-invalid`, which names the file that cannot be used
+ * Loads a member's certificates, or generates self-signed ones in its data directory.
+ * @throws MetastoreError `configuration-invalid`, naming the unusable file
  */
 export async function openTls(
   { clientTls, peerTls, dataDirectory, name }: MemberConfiguration,
@@ -47,7 +47,7 @@ async function makeCertificate(
   commonName: string,
 ): Promise<CredentialFiles> {
   const [certificatePath, keyPath] = [`${path}.crt`, `${path}.key`]
-  // The library that writes certificates takes its time to load, and few members need it.
+  // Imported lazily because the certificate library is slow to load and rarely needed.
   const { provideOwnCertificate } = await import('../tls/own-certificate.js')
   try {
     await provideOwnCertificate({ certificatePath, keyPath, commonName, hosts, validityYears })

@@ -46,11 +46,11 @@ All commands accept these etcdctl flags and their environment variables (such as
   --user <name:password>     Credentials, if authentication is enabled
   --password <password>      Password, if --user has only a name`
 
-/** The longest call is the creation of a topic. */
+/** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
-/** A reader that follows asks again after this time. */
+/** Long-poll duration for `--follow`. */
 const followWaitMs = 10_000
-/** Lines of the standard input that are appended together. */
+/** Limits for a batch of lines from standard input. */
 const maxBatchRecords = 1000
 const maxBatchBytes = 1024 * 1024
 
@@ -62,7 +62,10 @@ type Verb = (typeof verbs)[number]
 
 const numbers = ['partitions', 'replicas', 'partition', 'from'] as const
 
-/** Runs `metastore topic …`. @throws MetastoreError whose message is for the user */
+/**
+ * Runs `metastore topic`.
+ * @throws MetastoreError with a user-facing message
+ */
 export async function runTopicCommand(
   words: readonly string[],
   process: CommandProcess,
@@ -88,9 +91,9 @@ export async function runTopicCommand(
   const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
   const store = connectStore(endpoints, { timeoutMs, ...flags.connectOptions() })
   const command = new TopicCommand(store, flags, process, name)
-  // Sockets of a client keep no process alive.
+  // Client sockets do not keep the process alive.
   await new ProcessRef().during(command.run(verb as Verb, operands)).finally(() => store.close())
-  // A read has waited already, and must not wait again after a signal.
+  // A read has already drained its output, and must not block again after a signal.
   if (verb !== 'read') await drained(process.stdout)
 }
 
@@ -99,7 +102,7 @@ class TopicCommand {
   readonly #flags: ClientFlags
   readonly #process: CommandProcess
   readonly #name: string
-  /** So that an append can be repeated. */
+  /** Makes retried appends idempotent. */
   readonly #producerId = randomBytes(8).readBigUInt64LE()
   #appends = 0
 
@@ -328,7 +331,10 @@ class TopicCommand {
   }
 }
 
-/** A batch has the lines that are there, and waits for no more: the next one may take hours. */
+/**
+ * Batches the lines that are already available without waiting for more, since the next may take
+ * hours.
+ */
 async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
   let next = lines.next()
   while ((await next).done !== true) {

@@ -19,123 +19,130 @@ import {
 import { type FoundingMember, foundingMembers, type HostUrl, type SocketUrl } from './urls.js'
 import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
 
-/** The configuration of a member. It is checked as a whole. */
+/** A member's validated configuration. */
 export interface Configuration {
   readonly name: string
   readonly engine: 'memory' | 'level'
-  /** Absolute. */
+  /** Absolute path. */
   readonly dataDirectory: string
-  /** Absolute. Undefined: the log is in the data directory. */
+  /** Absolute path. Undefined if the log is in the data directory. */
   readonly walDirectory: string | undefined
   readonly listenClientUrls: readonly (HostUrl | SocketUrl)[]
-  /** Undefined: the URLs at which it listens, with an address that others can use. */
+  /** Defaults to the listen URLs, with wildcard hosts replaced by a routable address. */
   readonly advertiseClientUrls: readonly string[] | undefined
-  /** For the listened URLs that begin with https://. Undefined: there are none. */
+  /** Undefined if client TLS is not configured. */
   readonly clientTls: TlsConfiguration | undefined
-  /** Undefined: the default, which depends on whether there are other members. */
+  /** Undefined for the default, which depends on whether there are other members. */
   readonly listenPeerUrls: readonly HostUrl[] | undefined
-  /** For connections to and from other members at URLs that begin with https://. */
+  /** Used for incoming and outgoing https peer connections. */
   readonly peerTls: TlsConfiguration | undefined
   readonly initialAdvertisePeerUrls: readonly string[]
   /** Includes this member. */
   readonly initialCluster: readonly FoundingMember[]
   readonly initialClusterState: InitialClusterState
   readonly initialClusterToken: string
-  /** Whether a setting says which member this is. If not, data of any member is accepted. */
+  /**
+   * Whether the member's identity was configured explicitly. If not, any member's data is accepted.
+   */
   readonly identityGiven: boolean
   readonly initialElectionTickAdvance: boolean
-  /** The name of the member whose place this one takes when it has no data; empty: none. */
+  /** Name of the member to replace when starting without data. Empty for none. */
   readonly replacedMember: string
-  /** How long the others must not have heard of that member. */
+  /** How long the replaced member must have been unreachable. */
   readonly replaceAfterMs: number
-  /** Whether this member takes its own place again when its data is lost or damaged. */
+  /** Whether to rejoin as a new member if local data is lost or corrupt. */
   readonly autoReplace: boolean
-  /** If its data is lost: how long the others must not have heard of it. */
+  /** How long a member that lost its data must have been unreachable before it is replaced. */
   readonly autoReplaceAfterMs: number
-  /** Whether all other members are removed at this start. */
+  /** Whether to remove all other members at startup. */
   readonly forceNewCluster: boolean
-  /** What changes of the members are refused, and which are made without a request. */
+  /** Policy for rejecting membership changes and promoting learners. */
   readonly memberLimits: MemberLimits
-  /** After this time clients are served, even if there is no leader. */
+  /** How long to wait for a leader before serving clients anyway. */
   readonly waitClusterReadyTimeoutMs: number
-  /** How many log entries are kept for members that are behind. A member that lacks more gets a snapshot. */
+  /**
+   * Log entries retained for slow followers. A follower that is further behind receives a snapshot.
+   */
   readonly snapshotCatchUpEntries: number
   readonly corruptionChecks: CorruptionCheckConfiguration
   readonly heartbeatIntervalMs: number
   /** At least five heartbeat intervals, at most 50 s. */
   readonly electionTimeoutMs: number
   readonly watchProgressIntervalMs: number
-  /** Undefined: history is compacted only on request. */
+  /** Undefined if auto-compaction is disabled. */
   readonly autoCompaction: CompactionRetention | undefined
-  /** Undefined: backups are made only on request. */
+  /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupConfiguration | undefined
   /** Whether leases keep their remaining time when the leader changes. */
   readonly leaseCheckpoints: boolean
-  /** Undefined: simple tokens. */
+  /** Undefined for simple tokens. */
   readonly jwt: JwtConfiguration | undefined
   readonly authTokenTtlMs: number
   readonly bcryptCost: number
   readonly maxTxnOps: number
   readonly maxRequestBytes: number
-  /** How many bytes the cluster may store; 0: no limit. */
+  /** Storage quota, or 0 for no limit. */
   readonly quotaBytes: number
-  /** Whether the alarm of a full quota ends by itself when there is room again. */
+  /** Whether the NOSPACE alarm clears automatically once space is freed. */
   readonly quotaAlarmClears: boolean
-  /** Memory for the keys and values that were written or read last; 0: none. */
+  /** Size of the cache for recently used keys and values; 0 disables it. */
   readonly rowCacheBytes: number
   readonly maxConcurrentStreams: number
-  /** 0: as many as the file descriptor limit allows. */
+  /** 0 means as many as the file descriptor limit allows. */
   readonly maxClientConnections: number
-  /** Where metrics and health are served too, and nothing else. */
+  /** Additional URLs that serve only metrics and health. */
   readonly listenMetricsUrls: readonly HostUrl[]
-  /** Whether to count how long calls take. */
+  /** Whether to record request latency. */
   readonly timesCalls: boolean
-  /** Unary calls that take longer are logged. */
+  /** Unary requests that take longer are logged. */
   readonly slowCallMs: number
-  /** So are those that take longer to be applied, or to read their keys. */
+  /** Requests that take longer to apply or to read their keys are logged. */
   readonly slowApplyMs: number
-  /** Whether clients may use JSON over HTTP. */
+  /** Whether to serve the HTTP/JSON API. */
   readonly hasGateway: boolean
-  /** Whether there is a page for people. */
+  /** Whether to serve the web UI. */
   readonly hasPage: boolean
-  /** Origins whose scripts may use the server; `*`: all. */
+  /** Origins allowed by CORS; `*` allows all. */
   readonly corsOrigins: readonly string[]
-  /** Names by which HTTP clients may call the server without TLS; `*`: all. */
+  /** Host names accepted in HTTP requests without TLS; `*` allows all. */
   readonly allowedHosts: readonly string[]
   readonly grpcServer: GrpcServerKind
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
-  /** Undefined: `console` on a terminal, otherwise `json`. */
+  /** Defaults to `console` on a terminal, otherwise `json`. */
   readonly logFormat: 'json' | 'console' | undefined
 }
 
-/** When the data of the members is compared. */
+/** Schedule for comparing data across members. */
 export interface CorruptionCheckConfiguration {
-  /** Whether a member that starts waits for a comparison with the others. */
+  /** Whether a member compares its data with its peers before serving clients. */
   readonly beforeServing: boolean
-  /** How often the leader looks whether there was a compaction; 0: never. */
+  /** How often the leader checks for a new compaction to compare; 0 disables the check. */
   readonly compactionMs: number
-  /** How often the leader compares all data; 0: never, nor does a member after its start. */
+  /** How often the leader compares all data; 0 disables this and the check after startup. */
   readonly everythingMs: number
 }
 
 export interface BackupConfiguration {
-  /** Absolute. */
+  /** Absolute path. */
   readonly directory: string
   readonly everyMs: number
-  /** How many of them are kept. */
+  /** Number of backups to keep. */
   readonly keep: number
 }
 
-/** The part of the configuration that a member needs. Without a data directory, its data is lost when it ends. */
+/**
+ * The configuration that a member needs. Without a data directory, its data is lost when it stops.
+ */
 export interface MemberConfiguration
   extends Omit<Configuration, 'dataDirectory' | 'logLevel' | 'logOutputs' | 'logFormat'> {
   readonly dataDirectory: string | undefined
 }
 
 /**
- * Checks the given values, and uses defaults for the others. `problems`: errors that were found earlier.
- * @throws MetastoreError `configuration-invalid`, naming where each wrong value was given
+ * Validates the given values and fills in defaults. `problems` are earlier errors to report as
+ * well.
+ * @throws MetastoreError `configuration-invalid`, naming the origin of each invalid value
  */
 export function resolveConfiguration(
   raw: RawValues,
@@ -291,9 +298,9 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   }
 }
 
-/** Checks all settings and collects all errors, so that users see them at once and not one after the other. */
+/** Validates all settings and collects the errors, so that users see them all at once. */
 class Checks {
-  /** A wrong value is replaced by the default. */
+  /** Invalid values are replaced by their defaults. */
   readonly values: SettingValues
   readonly #raw: RawValues
   readonly #problems: string[]
@@ -310,7 +317,7 @@ class Checks {
     this.values = Object.fromEntries(checked) as SettingValues
   }
 
-  /** Checks how a value goes together with `others`, unless one of them is wrong by itself. */
+  /** Validates a setting against `others`, unless one of them is already invalid. */
   compare(
     name: SettingName,
     others: readonly SettingName[],
@@ -321,12 +328,12 @@ class Checks {
     if (problem !== undefined) this.#add(name, problem)
   }
 
-  /** Where the value was given, in words that users know. The name of the flag if it was not given. */
+  /** Returns the flag, variable or file key that set the value. Defaults to the flag name. */
   originOf(name: SettingName): string {
     return this.#raw.get(name)?.origin ?? `--${name}`
   }
 
-  /** The setting `auto-compaction-mode` says what this value means. */
+  /** The unit depends on `auto-compaction-mode`. */
   readRetention(): CompactionRetention | undefined {
     const name = 'auto-compaction-retention'
     if (this.#wrong.has('auto-compaction-mode')) return undefined
@@ -334,7 +341,7 @@ class Checks {
     return this.#read(name, schema, this.values[name], () => undefined)
   }
 
-  /** @throws MetastoreError `configuration-invalid` where anything was wrong */
+  /** @throws MetastoreError `configuration-invalid` if any setting is invalid */
   throwProblems(): void {
     if (this.#problems.length > 0) throw configurationError(this.#problems.join('\n'))
   }
@@ -353,11 +360,11 @@ class Checks {
   }
 }
 
-/** TLS for the connections with clients, or with other members. */
+/** TLS configuration for client or peer connections. */
 export interface TlsConfiguration {
   /**
-   * Set if the member makes its own certificate, in the data directory. Undefined: the certificate is one of the
-   * files.
+   * Set if the member generates a self-signed certificate in its data directory instead of using
+   * `files`.
    */
   readonly ownCertificate: OwnCertificateConfiguration | undefined
   readonly files: CredentialFiles
@@ -366,14 +373,14 @@ export interface TlsConfiguration {
 }
 
 export interface OwnCertificateConfiguration {
-  /** The setting that asks for it, such as `--auto-tls`. */
+  /** The setting that enabled it, such as `--auto-tls`. */
   readonly setting: string
-  /** The hosts that the certificate names. */
+  /** Subject alternative names. */
   readonly hosts: readonly string[]
   readonly validityYears: number
 }
 
-/** The settings for clients, and those for other members. */
+/** Names of the client and peer TLS settings. */
 const settingsOf = {
   client: {
     urls: 'listen-client-urls',
@@ -401,7 +408,7 @@ const settingsOf = {
   },
 } as const satisfies Record<string, Record<string, SettingName | undefined>>
 
-/** Returns undefined if TLS is not used there. */
+/** Returns undefined if TLS is not configured. */
 function tlsConfiguration(
   checks: Checks,
   kind: keyof typeof settingsOf,
@@ -437,13 +444,16 @@ function tlsConfiguration(
   }
 }
 
-/** Go's resolver takes `localhost` for 127.0.0.1, and clients may use either. */
+/**
+ * Includes both `localhost` and 127.0.0.1, because Go resolves one to the other and clients may use
+ * either.
+ */
 function hostsOf(urls: readonly (HostUrl | SocketUrl)[]): readonly string[] {
   const hosts = urls.flatMap((url) => ('host' in url ? url.host : []))
   return [...new Set(['localhost', '127.0.0.1', ...hosts])]
 }
 
-/** Reports the first contradiction between the settings. */
+/** Reports the first conflict between TLS settings. */
 function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof settingsOf]): void {
   const { values } = checks
   const urls = (values[names.urls] ?? []).filter((url) => 'port' in url)

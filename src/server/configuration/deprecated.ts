@@ -1,4 +1,7 @@
-/** Settings of earlier releases that are accepted with a warning and have no effect: the option for each flag. */
+/**
+ * Maps each deprecated flag to its embedded option. Both are accepted with a warning and have no
+ * effect.
+ */
 export const deprecatedSettings = {
   'range-cache-bytes': 'rangeCacheBytes',
   'range-cache-file-bytes': 'rangeCacheFileBytes',

@@ -1,12 +1,12 @@
 import { deprecationWarning, isDeprecatedFlag } from './deprecated.js'
 import type { RawValue } from './settings.js'
 
-/** Values of deprecated flags and of etcd's flags that are not settings here, by the name of the flag. */
+/** Values of deprecated flags and of ignored or unsupported etcd flags, by flag name. */
 export type OtherFlagValues = ReadonlyMap<string, RawValue>
 
 /**
- * Flags that are accepted and have no effect. They tune parts of etcd that do not exist here. Flags that only
- * adjust an unsupported feature are harmless, because the flag that turns the feature on is refused.
+ * Flags that are accepted and ignored because they tune parts of etcd that do not exist here. Flags
+ * that only tune an unsupported feature are harmless, because the flag that enables it is rejected.
  */
 const ignored: ReadonlySet<string> = new Set([
   'backend-batch-interval',
@@ -51,7 +51,7 @@ const ignored: ReadonlySet<string> = new Set([
   'v2-deprecation',
 ])
 
-/** The same for flags that are true where no value is given. */
+/** Ignored boolean flags. */
 const ignoredSwitches: ReadonlySet<string> = new Set([
   'debug',
   'disable-log-sampling',
@@ -69,8 +69,8 @@ const ignoredSwitches: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Flags of features that are not supported. They are refused, except with these values, which turn the feature
- * off.
+ * Flags for unsupported features. They are rejected except with the listed values, which disable
+ * the feature.
  */
 const unsupported: ReadonlyMap<string, readonly string[]> = new Map([
   ['client-cert-allowed-cn', []],
@@ -86,7 +86,7 @@ const unsupported: ReadonlyMap<string, readonly string[]> = new Map([
   ['proxy', ['off']],
 ])
 
-/** The same for flags that are true where no value is given; `false` asks for nothing. */
+/** Boolean flags for unsupported features. Only `false` is accepted. */
 const unsupportedSwitches: ReadonlySet<string> = new Set([
   'compact-hash-check-enabled',
   'enable-distributed-tracing',
@@ -105,7 +105,7 @@ export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map(
   ...[...unsupportedSwitches].map((name) => [name, ['false']] as const),
 ])
 
-/** The flags that need a value, and those that are true without one. */
+/** Ignored and unsupported flags, split by whether they take a value. */
 export const otherFlagNames: {
   readonly withValue: readonly string[]
   readonly switches: readonly string[]
@@ -126,7 +126,10 @@ export function isOtherFlag(name: string): boolean {
   )
 }
 
-/** The errors for flags of unsupported features. They are not ignored, because users rely on what they turn on. */
+/**
+ * Returns an error for each unsupported flag. Ignoring them would be unsafe, because users rely on
+ * the features.
+ */
 export function unsupportedFlagProblems(values: OtherFlagValues): string[] {
   return [...values]
     .filter(
@@ -136,7 +139,10 @@ export function unsupportedFlagProblems(values: OtherFlagValues): string[] {
     .map(([, { origin }]) => unsupportedProblem(origin))
 }
 
-/** One warning that names all flags without effect, or none. `file`: the file in which they are. */
+/**
+ * Returns at most one warning that lists all ignored flags. `file` is the configuration file that
+ * set them.
+ */
 export function ignoredFlagsWarning(values: OtherFlagValues, file?: string): string[] {
   const given = [...values].filter(([name]) => isIgnored(name))
   if (given.length === 0) return []

@@ -27,7 +27,7 @@ import {
   variableOf,
 } from './settings.js'
 
-/** What the command has to do. */
+/** The action requested on the command line. */
 export type Invocation =
   | {
       readonly kind: 'serve'
@@ -37,9 +37,8 @@ export type Invocation =
     }
   | { readonly kind: 'print'; readonly text: string }
 
-/** The sources of the configuration. */
 export interface InvocationSources {
-  /** Without the name of the program. */
+  /** Arguments, excluding the program name. */
   readonly words: readonly string[]
   readonly environment: Environment
   /** Returns the text of a file. Throws if it cannot be read. */
@@ -76,7 +75,7 @@ export function readInvocation(sources: InvocationSources): Invocation {
   }
 }
 
-/** `replaced`: flags and variables that were given and are ignored, because the file replaces them. */
+/** `replaced` lists the flags and variables that the file overrides. */
 function serveFromFile(
   configFile: RawValue,
   { readFile }: InvocationSources,
@@ -145,7 +144,8 @@ Backups: metastore snapshot --help
 Copy a running etcd or metastore: metastore mirror --help`
 
 /**
- * Reads flags. As in etcd, they may begin with one dash or two, and the last value of a repeated flag counts.
+ * Parses flags. As in etcd, they can start with one dash or two, and the last value of a repeated
+ * flag wins.
  * @throws MetastoreError `configuration-invalid`
  */
 function readCommandLine({ words, environment }: InvocationSources): CommandLine {
@@ -157,7 +157,7 @@ function readCommandLine({ words, environment }: InvocationSources): CommandLine
   }
   const stray = command.args[0]
   if (stray !== undefined) {
-    // npm keeps the flags' names to itself, and passes on their values.
+    // Without `--`, npm consumes the flag names and passes on only their values.
     const isFromNpm = environment.npm_lifecycle_event === 'start'
     const problem = isFromNpm
       ? 'unexpected argument (with npm start, put -- before the flags)'
@@ -234,7 +234,7 @@ function withTwoDashes(word: string): string {
   return known || ['config-file', 'version', 'help'].includes(name) ? `-${word}` : word
 }
 
-/** How most other servers are told where to listen. */
+/** Address flags that users may know from other servers. */
 const flagsOfOthers: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
 
 function translate(error: CommanderError): Error {
@@ -261,11 +261,11 @@ export interface EnvironmentValues {
   readonly values: RawValues
   readonly otherFlags: OtherFlagValues
   readonly configFile: RawValue | undefined
-  /** Variables that begin like those of etcd and are not settings. */
+  /** `ETCD_*` variables that match no setting. */
   readonly unrecognized: readonly string[]
 }
 
-/** Reads `ETCD_…` variables. Empty ones count as not set. */
+/** Reads `ETCD_*` variables. Empty ones are treated as unset. */
 function readEnvironment(environment: Environment): EnvironmentValues {
   const values = new Map<SettingName, RawValue>()
   for (const name of settingNames) {
@@ -291,18 +291,17 @@ function readEnvironment(environment: Environment): EnvironmentValues {
   }
 }
 
-/** Loaded only when there is a file, because most starts have none, and loading takes 40 ms of processor time. */
+/** Loaded lazily because most starts have no file, and loading takes 40 ms of CPU time. */
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml')
 
-/** The settings in a file. */
 export interface FileValues {
   readonly values: RawValues
   readonly otherFlags: OtherFlagValues
-  /** One line for each key that is not a setting, or has a wrong value. */
+  /** One line for each unknown key or invalid value. */
   readonly problems: readonly string[]
 }
 
-/** Keys that contain further keys. Each has a function that returns the flag for such a key. */
+/** Nested sections, each with a function that maps its keys to flag names. */
 const sections: Readonly<Record<string, (key: string) => string>> = {
   'client-transport-security': (key) => (key.startsWith('allowed-') ? `client-cert-${key}` : key),
   'peer-transport-security': (key) =>
@@ -311,9 +310,8 @@ const sections: Readonly<Record<string, (key: string) => string>> = {
 }
 
 /**
- * Reads a YAML file whose keys are the flags' names. Keys without a value count as not set.
- * `readFile` returns the text of a file, or throws.
- * @throws MetastoreError `configuration-invalid` for a file that is none
+ * Reads a YAML file whose keys are flag names. Keys without a value are treated as unset.
+ * @throws MetastoreError `configuration-invalid` if the file is unreadable or not a YAML map
  */
 function readConfigFile(file: RawValue, readFile: (path: string) => string): FileValues {
   const path = file.text
@@ -334,7 +332,6 @@ function readConfigFile(file: RawValue, readFile: (path: string) => string): Fil
   return reading
 }
 
-/** Reads the keys one by one. */
 class FileReading implements FileValues {
   readonly values = new Map<SettingName, RawValue>()
   readonly otherFlags = new Map<string, RawValue>()
@@ -364,7 +361,7 @@ class FileReading implements FileValues {
     }
   }
 
-  /** `label`: the position in the file. `flag`: the flag of the same setting. */
+  /** `label` is the key's path in the file, and `flag` is the equivalent flag. */
   #add(label: string, flag: string, node: unknown): void {
     const origin = `${label} in ${this.#path}`
     if (isSettingName(flag)) {
@@ -392,8 +389,8 @@ function textOf(file: RawValue, readFile: (path: string) => string): string {
 }
 
 /**
- * The text as it is written in the file, so that `007` is not changed. Undefined: the key has no value. Null: the
- * value is not a single text. `isList`: several values are joined with commas.
+ * Returns the source text, so that `007` is preserved. Returns undefined if the key has no value,
+ * and null if the value is not a scalar. With `isList`, a sequence is joined with commas.
  */
 function textOfNode(node: unknown, isList = false): string | undefined | null {
   if (node === null || node === undefined) return undefined

@@ -14,7 +14,7 @@ import {
 
 const security = 'Security:'
 
-/** Versions of TLS, with etcd's names. */
+/** TLS versions, spelled as in etcd. */
 type TlsVersion = 'TLS1.2' | 'TLS1.3'
 
 function file(description: string) {
@@ -38,7 +38,7 @@ function choice(description: string) {
   })
 }
 
-/** Names of which a certificate has to have one. */
+/** An allowlist of certificate names. */
 function allowed(placeholder: string, description: string) {
   return setting<readonly string[] | undefined>({
     group: security,
@@ -51,7 +51,7 @@ function allowed(placeholder: string, description: string) {
   })
 }
 
-/** Certificates and users, by the names of their flags. */
+/** TLS and authentication settings, by flag name. */
 export const securitySettings = {
   'cert-file': file(
     'Server certificate (PEM) for https client URLs, followed by any intermediate certificates',

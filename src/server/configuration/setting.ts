@@ -1,6 +1,6 @@
 import type { ValueSchema } from './values.js'
 
-/** A setting, with everything that flags, environment, file and help need to know about it. */
+/** Defines a setting for flags, environment variables, the configuration file and the help. */
 export interface Setting<T> {
   /** The heading in the help. */
   readonly group: string
@@ -9,10 +9,10 @@ export interface Setting<T> {
   readonly description: string
   /** Used when no value is given. It is checked like any other value. */
   readonly defaultText: string
-  /** The description of the default in the help, if it is not the text itself. */
+  /** Describes the default in the help, in place of `defaultText`. */
   readonly defaultNote?: string
   readonly schema: ValueSchema<T>
-  /** The unit of a number without unit in a configuration file, if etcd's files have one. */
+  /** Unit of a bare number in a configuration file, if etcd defines one. */
   readonly fileNumberUnit?: string
   /** Whether a configuration file may contain a list of values. */
   readonly isList?: boolean

@@ -455,16 +455,14 @@ export const settings = {
   }),
 } as const
 
-/** The gRPC servers to choose from. */
 export type GrpcServerKind = 'own' | 'grpc-js'
 
-/** Whether a member founds its cluster or has been in it before. */
+/** Whether a member bootstraps a new cluster or joins an existing one. */
 export type InitialClusterState = 'new' | 'existing'
 
-/** Where log lines go. */
 export type LogOutput = 'stderr' | 'stdout' | { readonly path: string }
 
-/** etcd's log levels, from the least severe. */
+/** etcd's log levels, in order of increasing severity. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal'
 
 export type SettingName = keyof typeof settings
@@ -486,7 +484,10 @@ export function variableOf(flagName: string): string {
   return `ETCD_${flagName.replaceAll('-', '_').toUpperCase()}`
 }
 
-/** Returns a text if the value is wrong. A name without a slash is more likely a mistake than a file. */
+/**
+ * Returns an error message if the value is invalid. A name without a slash is more likely a typo
+ * than a file.
+ */
 function logOutputs(text: string): readonly LogOutput[] | string {
   const outputs: LogOutput[] = []
   for (const name of text.split(',').map((part) => part.trim())) {
@@ -499,16 +500,16 @@ function logOutputs(text: string): readonly LogOutput[] | string {
   return outputs
 }
 
-/** A value as it was given, before it is checked. */
+/** An unvalidated value. */
 export interface RawValue {
   readonly text: string
-  /** Where it was given, in words that users know: `--name`, `ETCD_NAME`, `name in etcd.yaml`. */
+  /** Where the value was set, for error messages: `--name`, `ETCD_NAME` or `name in etcd.yaml`. */
   readonly origin: string
 }
 
 export type RawValues = ReadonlyMap<SettingName, RawValue>
 
-/** `message`: one line for each error. */
+/** `message` has one line per error. */
 export function configurationError(message: string, cause?: unknown): MetastoreError {
   return new MetastoreError('configuration-invalid', message, { cause })
 }

@@ -4,17 +4,17 @@ import { readWith, type ValueSchema } from './values.js'
 
 /** One `http://host:port` or `https://host:port`. */
 export interface HostUrl {
-  /** As it was given. Only the scheme is converted to lower case, because ids are computed from the text. */
+  /** The original text. Only the scheme is lowercased, because IDs are derived from the text. */
   readonly text: string
   /** Without the brackets of an IPv6 address. */
   readonly host: string
   /** 0 to 65535. */
   readonly port: number
-  /** Whether TLS is spoken there: `https`. */
+  /** Whether the scheme is `https`. */
   readonly isSecure: boolean
 }
 
-/** A Unix socket, as `unix://name` (below the working directory) or `unix:///path`. */
+/** A Unix socket: `unix://name` (relative to the working directory) or `unix:///path`. */
 export interface SocketUrl {
   readonly text: string
   readonly path: string
@@ -22,7 +22,7 @@ export interface SocketUrl {
 
 type Check<Url> = (url: Url) => string | undefined
 
-/** URLs at which to serve clients: those of {@link listenUrls}, or Unix sockets. */
+/** Like {@link listenUrls}, but also accepts Unix sockets. */
 export function clientListenUrls(): ValueSchema<readonly (HostUrl | SocketUrl)[]> {
   return readWith((text) =>
     parseEach(text, parseAnyUrl, (url) => ('path' in url ? undefined : bindable(url))),
@@ -46,10 +46,7 @@ export function advertisedUrls(): ValueSchema<readonly HostUrl[]> {
   return readWith((text) => parseUrls(text, hasHost))
 }
 
-/**
- * Splits and checks `http://host:port,http://host:port`; repeated URLs count once.
- * Returns what is wrong as a text.
- */
+/** Parses and deduplicates comma-separated URLs. Returns an error message if one is invalid. */
 function parseUrls(text: string, check: Check<HostUrl>): readonly HostUrl[] | string {
   return parseEach(text, parseHostUrl, check)
 }
@@ -104,7 +101,6 @@ function parseUrl(text: string): HostUrl | string {
   return { text: `${scheme}${text.slice(scheme?.length)}`, host, port, isSecure }
 }
 
-/** A founding member of a cluster. */
 export interface FoundingMember {
   readonly name: string
   /** In the order they were given. */
@@ -112,8 +108,8 @@ export interface FoundingMember {
 }
 
 /**
- * Reads the founding members from `name=url,name=url`. A name may be repeated. Returns a text if something is
- * wrong, in the words of etcd where it has some.
+ * Parses the initial members from `name=url,name=url`, where names can repeat. Returns an error
+ * message for invalid input, using etcd's wording where there is one.
  */
 export function foundingMembers(
   text: string,

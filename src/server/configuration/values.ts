@@ -4,8 +4,8 @@ import { excerpt } from '../../base/quoting.js'
 import type { CompactionRetention } from '../../store/index.js'
 
 /**
- * Converts the text of a setting into its value. The message of an error completes a sentence, such as "must be
- * true or false".
+ * Parses a setting's text into its value. Error messages are predicates, such as "must be true or
+ * false".
  */
 export type ValueSchema<T> = v.GenericSchema<string, T>
 
@@ -29,12 +29,10 @@ export function readValue<T>(
   return result.success ? { value: result.output } : { problem: result.issues[0].message }
 }
 
-/** Accepts any text. */
 export function anyText(): ValueSchema<string> {
   return v.string()
 }
 
-/** The parts of a text between its commas. */
 export function commaList(): ValueSchema<readonly string[]> {
   return v.pipe(
     v.string(),
@@ -42,7 +40,7 @@ export function commaList(): ValueSchema<readonly string[]> {
   )
 }
 
-/** Uses `read` to convert the text. If `read` returns a text, that is the error. */
+/** Parses with `read`, which returns a string to report an error. */
 export function readWith<T extends object>(read: (text: string) => T | string): ValueSchema<T> {
   return v.pipe(
     v.string(),
@@ -55,7 +53,7 @@ export function readWith<T extends object>(read: (text: string) => T | string): 
   )
 }
 
-/** A decimal whole number from `smallest` to `largest`, both included. */
+/** A decimal integer from `smallest` to `largest`, inclusive. */
 export function wholeNumber(smallest: number, largest: number): ValueSchema<number> {
   const problem = `must be an integer from ${smallest} to ${largest}`
   return v.pipe(
@@ -78,12 +76,11 @@ export function quotaBytes(): ValueSchema<number> {
   )
 }
 
-/** One of `words`. */
 export function oneOf<const Word extends string>(words: readonly Word[]): ValueSchema<Word> {
   return v.picklist(words, `must be one of ${words.join(', ')}`)
 }
 
-/** A boolean as Go writes it. */
+/** A boolean in Go syntax. */
 export function truth(): ValueSchema<boolean> {
   return v.pipe(
     v.string(),
@@ -92,7 +89,7 @@ export function truth(): ValueSchema<boolean> {
   )
 }
 
-/** Accepts what `schema` accepts, and an empty text for undefined. */
+/** Parses an empty string as undefined, and anything else with `schema`. */
 export function emptyOr<T>(schema: ValueSchema<T>): ValueSchema<T | undefined> {
   const nothing = v.pipe(
     v.string(),
@@ -101,7 +98,7 @@ export function emptyOr<T>(schema: ValueSchema<T>): ValueSchema<T | undefined> {
   return v.lazy((text): ValueSchema<T | undefined> => (text === '' ? nothing : schema))
 }
 
-/** A duration as Go writes it, such as `10m` or `1h30m`; the value is in milliseconds, above 0. */
+/** A positive duration in Go syntax, such as `10m` or `1h30m`, converted to milliseconds. */
 export function duration(): ValueSchema<number> {
   const problem = 'must be a positive duration, such as 10m, 90s or 1h30m'
   return v.pipe(
@@ -110,7 +107,7 @@ export function duration(): ValueSchema<number> {
   )
 }
 
-/** A duration as Go writes it, in milliseconds; anything else is refused with `problem`. */
+/** A duration in Go syntax, converted to milliseconds. `problem` is the error message. */
 export function durationOrZero(problem: string): ValueSchema<number> {
   return v.pipe(
     v.string(),
@@ -152,7 +149,7 @@ export function retention(
   )
 }
 
-/** These suites of TLS 1.3 are always allowed, as in Go. */
+/** TLS 1.3 suites are always allowed, as in Go. */
 const suitesOfTls13 = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
@@ -160,14 +157,14 @@ const suitesOfTls13 = [
 ] as const
 
 /**
- * Cipher suites in the format of OpenSSL. Those of TLS 1.3 are included, because Node would not use that version
- * otherwise.
+ * An OpenSSL cipher list. It includes the TLS 1.3 suites, without which Node would disable that
+ * version.
  */
 export interface CipherSuites {
   readonly openSslList: string
 }
 
-/** Cipher suites for TLS 1.2, with the names of Go, which etcd uses, or of OpenSSL. */
+/** TLS 1.2 cipher suites, by their Go (as in etcd) or OpenSSL names. */
 export function cipherSuites(): ValueSchema<CipherSuites> {
   return readWith((text) => {
     const names: string[] = [...suitesOfTls13]
@@ -202,7 +199,6 @@ const supported = [
   'LeaseCheckpoint',
   'LeaseCheckpointPersist',
 ] as const
-/** Those that are on unless they are turned off. */
 const onByDefault: readonly FeatureGate[] = ['CompactHashCheck']
 
 /** Feature gates of etcd whose features do not exist here. They can only be turned off. */
@@ -217,13 +213,14 @@ const onlyOff: readonly string[] = [
 ]
 
 /**
- * The feature gates that a text such as `Gate=true,Gate=false` turns on. The last value of a repeated gate counts.
+ * Parses `Gate=true,Gate=false` into the set of enabled gates. The last value of a repeated gate
+ * wins.
  */
 export function featureGates(): ValueSchema<ReadonlySet<FeatureGate>> {
   return readWith(parse)
 }
 
-/** Returns the gates that are on, or an error as a text. */
+/** Returns the enabled gates or an error message. */
 function parse(text: string): ReadonlySet<FeatureGate> | string {
   const on = new Set<FeatureGate>(onByDefault)
   for (const part of text.split(',').map((each) => each.trim())) {
@@ -257,9 +254,8 @@ function booleanOf(text: string): boolean | undefined {
   return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined
 }
 
-/** What clients get for their passwords. */
 export interface AuthTokenConfiguration {
-  /** Undefined: etcd's simple tokens, which the members remember. */
+  /** Undefined for simple tokens, which the members store. */
   readonly jwt: JwtConfiguration | undefined
 }
 
