@@ -59,7 +59,7 @@ export class BoltReader {
     const reader = new BoltReader(file, fileBytes, await readMeta(file))
     const { pageCount, pageBytes, rootPage } = reader.#meta
     if (pageCount * pageBytes > fileBytes) {
-      throw damaged(fileBytes, `the file ends here, and should have ${pageCount * pageBytes} bytes`)
+      throw damaged(fileBytes, `file is truncated (expected ${pageCount * pageBytes} bytes)`)
     }
     for await (const elements of reader.#walk(rootPage)) {
       for (const { key, value, detail } of elements) {
@@ -93,7 +93,8 @@ export class BoltReader {
       const { isLeaf, elements } = await this.#page(id)
       const last = elements.at(-1)
       if (isLeaf || last === undefined) return last
-      if (height > maxHeight) throw damaged(id * this.#meta.pageBytes, 'its pages have no end')
+      if (height > maxHeight)
+        throw damaged(id * this.#meta.pageBytes, 'page tree is too deep or has a cycle')
       id = last.detail
     }
   }
@@ -115,7 +116,7 @@ export class BoltReader {
       const id = waiting.pop() as number
       const position = id * this.#meta.pageBytes
       if (visited + waiting.length > this.#meta.pageCount) {
-        throw damaged(position, 'there are fewer pages than are named up to here')
+        throw damaged(position, 'more pages are referenced than the file contains')
       }
       const { isLeaf, elements } = await this.#page(id)
       if (isLeaf) {
@@ -128,12 +129,13 @@ export class BoltReader {
   async #page(id: number): Promise<Page> {
     const { pageBytes, pageCount } = this.#meta
     const position = id * pageBytes
-    if (id < 2 || id >= pageCount) throw damaged(0, `it has no page ${id}, but a page names it`)
+    if (id < 2 || id >= pageCount) throw damaged(0, `reference to nonexistent page ${id}`)
     const first = await this.#read(position, pageBytes)
-    if (readUInt64(first, 0) !== id) throw damaged(position, `page ${id} should be here`)
+    if (readUInt64(first, 0) !== id)
+      throw damaged(position, `page header does not match page ID ${id}`)
     const overflow = first.readUInt32LE(12)
     if (id + overflow >= pageCount || overflow * pageBytes > maxRowBytes) {
-      throw damaged(position, `page ${id} cannot have ${overflow} more pages`)
+      throw damaged(position, `page ${id} has an invalid overflow count of ${overflow}`)
     }
     const whole = overflow === 0 ? first : await this.#read(position, (1 + overflow) * pageBytes)
     return readPage(whole, position)
@@ -146,7 +148,7 @@ export class BoltReader {
     }
     const rest = this.#fileBytes - position
     const read = await this.#file.read(Math.min(Math.max(length, windowBytes), rest), position)
-    if (read.length < length) throw damaged(position + read.length, 'the file ends here')
+    if (read.length < length) throw damaged(position + read.length, 'unexpected end of file')
     this.#window = { position, bytes: read }
     return read.subarray(0, length)
   }
@@ -160,26 +162,26 @@ async function readMeta(file: FileHandle): Promise<Meta> {
     if (meta !== undefined && isHere && pageSizes.includes(meta.pageBytes)) found.push(meta)
   }
   found.sort((left, right) => (left.transaction > right.transaction ? -1 : 1))
-  if (found[0] === undefined) throw damaged(0, 'this is no file of bbolt, or its beginning is lost')
+  if (found[0] === undefined) throw damaged(0, 'not a bbolt database (no valid meta page)')
   return found[0]
 }
 
 function readPage(page: Buffer, position: number): Page {
-  if (page.length < pageHeaderBytes) throw damaged(position, 'a page is too short')
+  if (page.length < pageHeaderBytes) throw damaged(position, 'page is too short')
   const flags = page.readUInt16LE(8)
   if (flags !== leafFlag && flags !== branchFlag) {
-    throw damaged(position, 'this page is neither a leaf nor a branch')
+    throw damaged(position, 'page is neither a leaf nor a branch')
   }
   const isLeaf = flags === leafFlag
   const count = page.readUInt16LE(10)
   if (pageHeaderBytes + count * elementBytes > page.length) {
-    throw damaged(position, `this page has no room for ${count} rows`)
+    throw damaged(position, `page is too small for ${count} rows`)
   }
   const elements: PageElement[] = []
   for (let index = 0; index < count; index++) {
     const at = pageHeaderBytes + index * elementBytes
     const element = isLeaf ? readLeafElement(page, at) : readBranchElement(page, at)
-    if (element === undefined) throw damaged(position + at, 'this row reaches over its page')
+    if (element === undefined) throw damaged(position + at, 'row extends past the end of its page')
     elements.push(element)
   }
   return { isLeaf, elements }
@@ -214,7 +216,7 @@ function requireOrder(
   let last = before
   for (const { key } of elements) {
     if (last !== undefined && Buffer.compare(last, key) >= 0) {
-      throw damaged(position, 'rows of this page are not in order')
+      throw damaged(position, 'rows are out of order')
     }
     last = key
   }

@@ -71,7 +71,7 @@ export function encodeBoltFile(buckets: readonly BoltBucket[]): BoltFile {
         yield* pages.take()
       }
       root.add(bucketElement(name, tree.finish()))
-      invariant(pages.nextPage <= end, `bucket ${name} has no more rows than was said`)
+      invariant(pages.nextPage <= end, `bucket ${name} must stay within its declared limits`)
     }
     yield* pages.take()
     const firstFree = pages.nextPage

@@ -269,7 +269,7 @@ export class EtcdSnapshot implements StateContents {
     const hasChecksum = size % sectorBytes === checksumBytes
     const bolt = await BoltReader.open(file, hasChecksum ? size - checksumBytes : size)
     if (!bolt.bucketNames.includes('key')) {
-      throw new MetastoreError('data-corrupt', 'this database is not one of etcd')
+      throw new MetastoreError('data-corrupt', 'not an etcd database (no "key" bucket)')
     }
     const small: Record<string, BoltRow[]> = {}
     for (const name of smallBuckets) {
@@ -279,7 +279,7 @@ export class EtcdSnapshot implements StateContents {
     }
     const lastChange = await bolt.lastRow('key')
     return readable(
-      'its buckets',
+      'metadata buckets',
       () => new EtcdSnapshot(file, bolt, hasChecksum, small as SmallBuckets, lastChange),
     )
   }
@@ -312,15 +312,12 @@ export class EtcdSnapshot implements StateContents {
       hash.update(await this.#file.read(Math.min(hashedBytes, size - at), at))
     }
     if (hash.digest().equals(await this.#file.read(checksumBytes, size))) return
-    throw new MetastoreError(
-      'data-corrupt',
-      'damaged: all rows can be read, but some are not what was written, for the SHA-256 is another one',
-    )
+    throw new MetastoreError('data-corrupt', 'damaged: SHA-256 checksum mismatch')
   }
 
   leases(): AsyncGenerator<Lease[], void> {
     return each(this.#bolt.rows('lease'), ({ value }) => {
-      const { id, ttl, remainingTtl } = readable('a lease', () => StoredLease.decode(value))
+      const { id, ttl, remainingTtl } = readable('lease', () => StoredLease.decode(value))
       const remainingSeconds = remainingTtl === 0 ? undefined : remainingTtl
       return { id, ttlSeconds: ttl, remainingSeconds }
     })
@@ -354,7 +351,7 @@ function decodeRevision(key: Buffer): Omit<Change, 'keyValue'> {
       return { main, sub: key.readUInt32BE(13), isDeletion }
     }
   }
-  throw new MetastoreError('data-corrupt', `${excerpt(key.toString('hex'))} should be a revision`)
+  throw new MetastoreError('data-corrupt', `invalid revision key ${excerpt(key.toString('hex'))}`)
 }
 
 /**
@@ -387,6 +384,6 @@ function readable<T>(what: string, read: () => T): T {
 }
 
 function unreadable(what: string, error: unknown): MetastoreError {
-  const message = `${what} cannot be read: ${messageOf(error)}`
+  const message = `cannot decode ${what}: ${messageOf(error)}`
   return new MetastoreError('data-corrupt', message, { cause: error })
 }

@@ -48,7 +48,10 @@ async function fill(
   await file.sync()
   const snapshot = await EtcdSnapshot.open(file)
   if (!snapshot.hasChecksum) {
-    throw new MetastoreError('data-corrupt', 'the snapshot ends without its SHA-256')
+    throw new MetastoreError(
+      'data-corrupt',
+      'snapshot is incomplete: its SHA-256 checksum is missing',
+    )
   }
   return await snapshot.check()
 }

@@ -75,7 +75,7 @@ export class MemoryEngine implements ReplaceableEngine {
     this.#mustBeOpen()
     invariant(
       replacement instanceof MemoryReplacement,
-      'a replacement is used with the engine that made it',
+      'a replacement must be used with the engine that created it',
     )
     this.#rows = replacement.take()
     onReplaced?.()
@@ -109,7 +109,7 @@ class MemoryReplacement implements EngineReplacement {
   }
 
   async add(rows: RowChanges): Promise<void> {
-    invariant(!this.#finished, 'rows are added before finish()')
+    invariant(!this.#finished, 'rows must be added before finish()')
     addRows(this.#rows, rows)
   }
 
@@ -123,7 +123,7 @@ class MemoryReplacement implements EngineReplacement {
 
   /** Hands all rows over to the engine. */
   take(): OrderedMap {
-    invariant(this.#finished, 'a replacement is finished before it is used')
+    invariant(this.#finished, 'a replacement must be finished before it is used')
     return this.#rows
   }
 

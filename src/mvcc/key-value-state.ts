@@ -239,7 +239,10 @@ export class KeyValueState implements History, SweepTarget {
     isAwaited = true,
   ): ApplyOutcome | undefined | Promise<ApplyOutcome> {
     const { appliedIndex } = this.#staged
-    invariant(index === appliedIndex + 1, `entry ${index} follows entry ${appliedIndex}`)
+    invariant(
+      index === appliedIndex + 1,
+      `entry ${index} must directly follow entry ${appliedIndex}`,
+    )
     if (command === undefined) {
       this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
       return undefined

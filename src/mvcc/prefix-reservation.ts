@@ -130,7 +130,7 @@ export class PrefixReservation {
     })
     return new Refusal(
       'reserved-prefix-in-use',
-      `topics need the prefix ${reservedPrefix}, but it holds other keys, such as ${excerpt(key)}: move or delete all keys under it, then try again`,
+      `topics need the prefix ${reservedPrefix}, but it contains other keys, such as ${excerpt(key)}: move or delete all keys under it, then try again`,
     )
   }
 }

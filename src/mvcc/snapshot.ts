@@ -126,8 +126,7 @@ async function* decodeChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Map<
   for await (const chunk of chunks) {
     const rows = decodeRows(chunk)
     for (const key of rows.keys()) {
-      if (key <= lastKey)
-        throw new MetastoreError('data-corrupt', 'the rows of a snapshot are not in order')
+      if (key <= lastKey) throw new MetastoreError('data-corrupt', 'snapshot rows are out of order')
       lastKey = key
     }
     yield rows
@@ -141,7 +140,9 @@ function indexChanges(keys: KeyIndex, rows: Map<string, Buffer>): MetastoreError
     return undefined
   } catch (cause) {
     if (!hasCode(cause, 'malformed-message')) throw cause
-    return new MetastoreError('data-corrupt', 'a snapshot holds a damaged change', { cause })
+    return new MetastoreError('data-corrupt', 'snapshot contains a corrupt key-value row', {
+      cause,
+    })
   }
 }
 
@@ -192,8 +193,5 @@ export function decodeRows(chunk: Buffer): Map<string, Buffer> {
 function endOfPart(chunk: Buffer, at: number): number {
   const end = at + 4 <= chunk.length ? at + 4 + chunk.readUInt32LE(at) : Number.POSITIVE_INFINITY
   if (end <= chunk.length) return end
-  throw new MetastoreError(
-    'data-corrupt',
-    'a snapshot has a piece that ends in the middle of a row',
-  )
+  throw new MetastoreError('data-corrupt', 'snapshot chunk ends in the middle of a row')
 }

@@ -139,7 +139,10 @@ export class WatchHub {
   restored(): void {
     const { revision } = this.options.history
     const nextRevision = this.publishedRevision + 1
-    invariant(revision >= this.publishedRevision, 'a restored state is older than the one before')
+    invariant(
+      revision >= this.publishedRevision,
+      'a restored state must not be older than the current one',
+    )
     this.publishedRevision = revision
     this.unsynced.revisionsSkipped()
     this.synced.revisionsSkipped(nextRevision, revision)

@@ -87,6 +87,6 @@ describe('a file of bbolt', () => {
     file.fill(0xff, 4096, 8192)
     expect(await decode(file)).toEqual(buckets)
     file.fill(0xff, 0, 4096)
-    await expect(decode(file)).rejects.toThrow('this is no file of bbolt')
+    await expect(decode(file)).rejects.toThrow('not a bbolt database')
   })
 })

@@ -42,8 +42,8 @@ test('a file takes its name when all of it is right, and a failed one leaves the
   const responses = await snapshotOfOneKey()
   for (const [sent, problem] of [
     [cutOff(responses), 'the connection was lost'],
-    [each(responses.slice(0, -1)), 'ends without its SHA-256'],
-    [each(changed(responses)), 'the SHA-256 is another one'],
+    [each(responses.slice(0, -1)), 'SHA-256 checksum is missing'],
+    [each(changed(responses)), 'SHA-256 checksum mismatch'],
   ] as const) {
     await expect(writeSnapshotFile({ files, path, responses: sent })).rejects.toThrow(problem)
     expect(await readdir(folder.path)).toEqual(['backup.db'])

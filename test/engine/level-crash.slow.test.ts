@@ -172,7 +172,7 @@ describe('a copy of the folder, as after a crash', () => {
       const image = await imageOf(live)
       await flip((await newestLog(image)).path, Math.floor(sizeBytes * part), 1)
       const refusal = await openAfterCrash(image, states)
-      expect(refusal).toMatch(/is damaged: .*(missing|does not belong)/)
+      expect(refusal).toMatch(/is damaged: .*(missing|does not match)/)
       expect(refusal).toContain(image)
     }
   })
@@ -212,7 +212,7 @@ describe('a copy of the folder, as after a crash', () => {
     await flip(join(folder, tables[0] ?? ''), 3_900_000, 1)
 
     await (await LevelEngine.open({ folder, verifiedAtOpenBytes: 1_000_000 })).close()
-    await expect(LevelEngine.open({ folder })).rejects.toThrow('does not match its checksum')
+    await expect(LevelEngine.open({ folder })).rejects.toThrow('checksum mismatch')
   })
 
   test('stops the engine later if a table is damaged that is verified only after the start', async () => {
@@ -238,11 +238,9 @@ describe('a copy of the folder, as after a crash', () => {
       return failure !== undefined
     })
     expect(failure).toMatchObject({ code: 'data-corrupt' })
-    expect(() => engine.get('last')).toThrow('does not match its checksum')
-    expect(() => engine.view()).toThrow('does not match its checksum')
-    expect(() => engine.commit(rows({ a: '1' }), states.length)).toThrow(
-      'does not match its checksum',
-    )
+    expect(() => engine.get('last')).toThrow('checksum mismatch')
+    expect(() => engine.view()).toThrow('checksum mismatch')
+    expect(() => engine.commit(rows({ a: '1' }), states.length)).toThrow('checksum mismatch')
     await engine.close()
   })
 })

@@ -80,7 +80,7 @@ describe('durability', () => {
   test('a commit with a lower position is refused', async () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 5)
-    expect(() => engine.commit(rows({ a: '2' }), 4)).toThrow('positions do not decrease')
+    expect(() => engine.commit(rows({ a: '2' }), 4)).toThrow('the position must not decrease')
     gate.letAllThrough()
     await engine.close()
   })

@@ -67,7 +67,7 @@ describe('an engine is not opened in a folder', () => {
       Object.assign(createLevelDatabase(path, options), { open })
     await expect(LevelEngine.open({ folder, createDatabase })).rejects.toMatchObject({
       code: 'data-directory-unusable',
-      message: `data directory "${folder}" lacks a permission: ${message}`,
+      message: `data directory "${folder}" is not accessible: ${message}`,
     })
   })
 
@@ -77,7 +77,7 @@ describe('an engine is not opened in a folder', () => {
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
       code: 'data-directory-unusable',
       message: expect.stringContaining(
-        'is not a LevelDB: it holds other files, such as "letter.txt"',
+        'is not a LevelDB database: it contains other files, such as "letter.txt"',
       ),
     })
     expect(await readdir(folder)).toEqual(['letter.txt'])
@@ -88,7 +88,7 @@ describe('an engine is not opened in a folder', () => {
     await tamper(folder, (database) => database.put('key', Buffer.from('value')))
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
       code: 'data-directory-unusable',
-      message: expect.stringContaining('a LevelDB that metastore has not written'),
+      message: expect.stringContaining('a LevelDB database that was not created by metastore'),
     })
   })
 })
@@ -156,7 +156,7 @@ describe('an engine finds out that its folder has lost', () => {
     await writeFile(path, table)
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
       code: 'data-corrupt',
-      message: expect.stringMatching(`table ${name}: the block at 0 does not match its checksum`),
+      message: expect.stringMatching(`table ${name}: checksum mismatch in the block at offset 0`),
     })
   })
 

@@ -44,7 +44,7 @@ test.each(['EMFILE', 'ENFILE', 'ENOMEM', 'EACCES'])('a table that fails with %s'
   // In the background it is tried until it can be read.
   expect(await backgroundFailure(verifier)).toMatchObject({
     code: 'data-corrupt',
-    message: expect.stringContaining('the footer of the table is damaged'),
+    message: expect.stringContaining('invalid footer'),
   })
 })
 

@@ -53,7 +53,7 @@ describe('applying stops', () => {
   test('at a command of a kind that this program has never heard of', async () => {
     const state = await KeyValueState.open(new MemoryEngine())
     expect(() => state.apply(1, 1, unheardOf)).toThrow(
-      'the log holds a command that this version of metastore does not know: start a newer one',
+      'the log contains a command that this version of metastore does not support: upgrade metastore',
     )
     state.commit()
     expect(state).toMatchObject({ revision: 1, appliedIndex: 0 })

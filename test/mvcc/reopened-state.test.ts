@@ -33,13 +33,13 @@ test('a state that is opened again and again answers as one that never was', asy
 })
 
 test.each([
-  [2, 'use the program that wrote it'],
-  [4, 'use a newer program'],
+  [2, 'use the metastore version that wrote them'],
+  [4, 'upgrade metastore'],
 ])('rows of format version %d are refused', async (version, advice) => {
   const engine = new MemoryEngine()
   engine.commit(new Map([['m', Buffer.alloc(41, version)]]), 1)
   await expect(KeyValueState.open(engine)).rejects.toMatchObject({
     code: 'data-directory-unusable',
-    message: `the stored rows have format version ${version}, and this program reads 3: ${advice}`,
+    message: `the stored rows have format version ${version}, but this release reads version 3: ${advice}`,
   })
 })

@@ -85,10 +85,10 @@ test('a damaged snapshot is refused with a line that says where, and nothing is 
   const otherValue = Buffer.from(whole)
   otherValue.write('w', whole.lastIndexOf('vvvv'))
   for (const [content, problem] of [
-    [whole.subarray(0, 50_000), 'damaged at byte 50000: the file ends here'],
+    [whole.subarray(0, 50_000), 'damaged at byte 50000: file is truncated'],
     [Buffer.concat([whole.subarray(0, 16_384), Buffer.alloc(4096)]), 'damaged at byte'],
-    [otherValue, 'the SHA-256 is another one'],
-    [bytes('something else'), 'this is no file of bbolt'],
+    [otherValue, 'SHA-256 checksum mismatch'],
+    [bytes('something else'), 'not a bbolt database'],
   ] as const) {
     await writeFile(file, content)
     const [code, printed] = await snapshotCommand('restore', file, '--data-dir', dataDirectory)

@@ -235,7 +235,7 @@ test('a snapshot whose rows are not in order is refused', async () => {
   const pieces = await piecesOf(source)
   const state = await ReplicatedState.open(new MemoryEngine())
   const chunks = streamOf([...pieces, ...pieces])
-  await expect(state.restore({ index: 2, term: 1, chunks })).rejects.toThrow('not in order')
+  await expect(state.restore({ index: 2, term: 1, chunks })).rejects.toThrow('out of order')
 })
 
 test.each([

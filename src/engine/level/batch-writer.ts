@@ -112,7 +112,7 @@ export class BatchWriter {
   }
 
   #start(): void {
-    invariant(this.#hasRows, 'a batch is started when there are rows for it')
+    invariant(this.#hasRows, 'a batch must have rows before it starts')
     this.#hasRows = false
     this.#delay = undefined
     this.#waitingBytes = 0
@@ -287,15 +287,15 @@ export async function readLastBatch(
     if (anyRow === undefined) return await writeFirstSequenceRows(database, checksum, 0)
     throw new MetastoreError(
       'data-directory-unusable',
-      `data directory "${folder}" is a LevelDB that metastore has not written`,
+      `data directory "${folder}" contains a LevelDB database that was not created by metastore`,
     )
   }
   const format = rows.get(formatName)
-  if (format === undefined) throw damaged(folder, 'the row that names the format is missing')
+  if (format === undefined) throw damaged(folder, 'the format row is missing')
   if (format !== formatText) {
     throw new MetastoreError(
       'data-directory-unusable',
-      `data directory "${folder}" has the format "${format}", which this version cannot read`,
+      `data directory "${folder}" has format "${format}", which this version cannot read`,
     )
   }
   return findLastBatch(rows, folder)
@@ -303,7 +303,7 @@ export async function readLastBatch(
 
 function findLastBatch(rows: ReadonlyMap<string, string>, folder: string): BatchId {
   const position = rows.get(positionName)
-  if (position?.length !== 16) throw damaged(folder, 'the row that names the position is missing')
+  if (position?.length !== 16) throw damaged(folder, 'the position row is missing')
   const last = {
     sequence: readOrderedNumber(position, 0),
     position: readOrderedNumber(position, 8),
@@ -317,7 +317,7 @@ function findLastBatch(rows: ReadonlyMap<string, string>, folder: string): Batch
     throw damaged(folder, `a batch before batch ${last.sequence} is missing`)
   }
   if (rows.get(sequencePrefix + orderedNumber(last.sequence)) !== orderedNumber(last.position)) {
-    throw damaged(folder, `batch ${last.sequence} does not belong to position ${last.position}`)
+    throw damaged(folder, `batch ${last.sequence} does not match position ${last.position}`)
   }
   return last
 }

@@ -121,12 +121,15 @@ async function refuseForeignFolder(folder: string): Promise<void> {
   if (names.some((name) => /^\d+\.(log|ldb|sst)$/.test(name))) {
     throw new MetastoreError(
       'data-corrupt',
-      `data directory "${folder}" is damaged: it holds tables, but its CURRENT file is missing`,
+      `data directory "${folder}" is damaged: it contains tables, but its CURRENT file is missing`,
     )
   }
   const foreign = names.find((name) => !/^(LOCK|LOG|LOG\.old|MANIFEST-\d+|\d+\.dbtmp)$/.test(name))
   if (foreign !== undefined) {
-    throw unusable(folder, `is not a LevelDB: it holds other files, such as "${foreign}"`)
+    throw unusable(
+      folder,
+      `is not a LevelDB database: it contains other files, such as "${foreign}"`,
+    )
   }
 }
 
@@ -136,7 +139,7 @@ export function openFailure(folder: string, cause: unknown): MetastoreError {
   const message = messageOf(cause)
   const code = systemCodeOf(cause)
   if (code === 'EACCES' || code === 'EPERM') {
-    return unusable(folder, `lacks a permission: ${message}`, cause)
+    return unusable(folder, `is not accessible: ${message}`, cause)
   }
   if (codeOf(cause) === 'LEVEL_LOCKED') {
     return unusable(folder, 'is in use by another process', cause)
@@ -212,7 +215,7 @@ export class RowChecksum {
 function encode(key: ByteString, value: Buffer, target: Buffer, start: number): void {
   const keyStart = start - key.length
   const end = start + value.length
-  invariant(copyKey(key, target, keyStart), 'a row key has only code units up to 255')
+  invariant(copyKey(key, target, keyStart), 'a row key must be a byte string')
   target.set(value, start)
   const checksum = crc32c(target, 0, keyStart, end)
   target[end] = checksum >>> 24
@@ -236,6 +239,6 @@ function damagedRow(key: ByteString): MetastoreError {
   const name = Buffer.from(key, 'latin1').toString('hex')
   return new MetastoreError(
     'data-corrupt',
-    `stored data is damaged: the checksum of row ${name} does not match`,
+    `stored data is damaged: checksum mismatch in row ${name}`,
   )
 }

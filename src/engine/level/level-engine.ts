@@ -175,7 +175,7 @@ export class LevelEngine implements Engine {
   commit(changes: RowChanges, position: number): void {
     this.#mustBeOpen()
     if (this.#failure !== undefined && this.#failure.code !== 'no-space') throw this.#failure
-    invariant(position >= this.#position, 'positions do not decrease')
+    invariant(position >= this.#position, 'the position must not decrease')
     this.#position = position
     this.#overlay.commit(changes)
     this.#writer.committed(position, this.#overlay.waitingBytes)

@@ -41,18 +41,18 @@ export class LevelFolders {
     if (!names.includes(activeName)) {
       const stray = names.find((name) => numberOf(name) !== undefined)
       if (stray === undefined || names.includes('CURRENT')) return this.#root
-      throw this.#damaged(`it holds "${stray}", but its file ${activeName} is missing`)
+      throw this.#damaged(`it contains "${stray}", but the ${activeName} file is missing`)
     }
     const text = await readFile(join(this.#root, activeName), 'latin1').catch((error: unknown) => {
       throw openFailure(this.#root, error)
     })
     const name = text.trimEnd()
     if (text !== `${name}\n` || numberOf(name) === undefined) {
-      throw this.#damaged(`its file ${activeName} names no folder`)
+      throw this.#damaged(`the ${activeName} file does not contain a valid directory name`)
     }
     const folder = join(this.#root, name)
     const inside = await listFolder(folder)
-    if (!inside.includes('CURRENT')) throw this.#damaged(`it lacks "${name}", which is in use`)
+    if (!inside.includes('CURRENT')) throw this.#damaged(`the active database "${name}" is missing`)
     return folder
   }
 

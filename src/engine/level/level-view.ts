@@ -222,7 +222,7 @@ class LevelScan implements RowScan {
 
   next(limit: number): Row[] | Promise<Row[]> {
     if (this.#closed) throw closedError('scan')
-    invariant(!this.#reading, 'a scan is asked for rows by one caller at a time')
+    invariant(!this.#reading, 'next() must not be called while a read is pending')
     const rows = this.#take(limit)
     if (rows.length === 0 && this.#disk.needsRead) return this.#read(limit)
     const pause = this.#pacer?.pauseAfter(rows.length)

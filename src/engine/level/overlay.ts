@@ -49,7 +49,7 @@ export class Overlay {
 
   /** Returns the rows for the next batch. */
   startBatch(): OrderedMap {
-    invariant(this.#inFlight.length === 0, 'one batch is written at a time')
+    invariant(this.#inFlight.length === 0, 'only one batch can be in flight')
     const rows = this.#newest
     this.#inFlight = [rows]
     this.#newest = new OrderedMap()

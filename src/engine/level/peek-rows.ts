@@ -88,9 +88,9 @@ function readWhole(files: FileSystem, path: string): Promise<Buffer> {
 
 async function readManifest(files: FileSystem, folder: string): Promise<Map<number, TableRange>> {
   const name = (await readWhole(files, join(folder, 'CURRENT'))).toString('latin1').trimEnd()
-  if (!/^MANIFEST-\d+$/.test(name)) throw new RangeError('CURRENT names no manifest')
+  if (!/^MANIFEST-\d+$/.test(name)) throw new RangeError('CURRENT does not name a manifest')
   const tables = liveTables(await readWhole(files, join(folder, name)))
-  if (tables.size === 0) throw new RangeError('the manifest lists no table')
+  if (tables.size === 0) throw new RangeError('the manifest lists no tables')
   return tables
 }
 
@@ -136,7 +136,7 @@ async function searchTable(table: FileHandle, lookups: readonly Lookup[]): Promi
   const readBlock = async (handle: Cursor): Promise<Buffer> => {
     const offset = handle.varint()
     const size = handle.varint()
-    if (offset + size > footerAt) throw new RangeError('block lies outside the table')
+    if (offset + size > footerAt) throw new RangeError('block extends past the end of the table')
     const bytes = await table.read(size + 1, offset)
     const block = bytes.subarray(0, size)
     return bytes[size] === 0 ? block : decompressSnappy(block)

@@ -140,7 +140,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   replaceBy(replacement: EngineReplacement, onReplaced?: () => void): Promise<void> {
     invariant(
       replacement instanceof LevelReplacement,
-      'a replacement is used with the engine that made it',
+      'a replacement must be used with the engine that created it',
     )
     const replacing = this.#replacing.then(() => this.#replace(replacement, onReplaced))
     this.#replacing = replacing.catch(() => {})
@@ -300,7 +300,7 @@ class LevelReplacement implements EngineReplacement {
   get #finished(): LevelEngine {
     invariant(
       this.#state === 'finished' && this.#engine !== undefined,
-      'a replacement is finished before it is used',
+      'a replacement must be finished before it is used',
     )
     return this.#engine
   }

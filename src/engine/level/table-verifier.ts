@@ -153,15 +153,14 @@ export class TableVerifier {
  */
 async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
   const footerAt = (await file.size()) - footerBytes
-  if (footerAt < 0) throw damaged('the table has no footer')
+  if (footerAt < 0) throw damaged('missing footer')
   const footer = await read(file, footerAt, footerAt + footerBytes)
-  if (footer.readBigUInt64LE(footerBytes - 8) !== magic)
-    throw damaged('the footer of the table is damaged')
+  if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw damaged('invalid footer')
   const reader = new VarintReader(footer, 0)
   const indexBlocks = [readHandle(reader), readHandle(reader)]
   let blocks = indexBlocks
   for (const block of indexBlocks) {
-    if (endOf(block) > footerAt) throw damaged('the footer of the table is damaged')
+    if (endOf(block) > footerAt) throw damaged('invalid footer')
     const bytes = await read(file, block.offset, endOf(block))
     verifyBlock(bytes, 0, block)
     if (bytes[block.size] !== 0) return
@@ -189,7 +188,7 @@ async function* verifyBlocks(
     verifyBlock(slice, at - sliceAt, block)
     at = endOf(block)
   }
-  if (at !== end) throw damaged('the table does not consist of its blocks')
+  if (at !== end) throw damaged('the block index does not match the file layout')
   yield at - sliceAt
 }
 
@@ -199,7 +198,7 @@ function verifyBlock(bytes: Buffer, start: number, { offset, size }: BlockHandle
   const unmasked = (bytes.readUInt32LE(end) - maskDelta) >>> 0
   const checksum = ((unmasked >>> 17) | (unmasked << 15)) >>> 0
   if (crc32c(bytes, 0, start, end) === checksum) return
-  throw damaged(`the block at ${offset} does not match its checksum`)
+  throw damaged(`checksum mismatch in the block at offset ${offset}`)
 }
 
 function endOf({ offset, size }: BlockHandle): number {
@@ -208,13 +207,13 @@ function endOf({ offset, size }: BlockHandle): number {
 
 async function read(file: FileHandle, start: number, end: number): Promise<Buffer> {
   const bytes = await file.read(end - start, start)
-  if (bytes.length < end - start) throw damaged('the table ends too soon')
+  if (bytes.length < end - start) throw damaged('unexpected end of file')
   return bytes
 }
 
 /** Reads an index block. Each entry has three lengths, a part of a key, and the handle of a block. */
 function readHandles(block: Buffer): BlockHandle[] {
-  if (block.length < 4) throw damaged('an index block of the table is too short')
+  if (block.length < 4) throw damaged('index block is too short')
   const restarts = block.readUInt32LE(block.length - 4)
   const end = block.length - 4 - restarts * 4
   const handles: BlockHandle[] = []

@@ -241,7 +241,7 @@ export class AuthTable {
     else {
       throw new MetastoreError(
         'program-too-old',
-        'the log holds a change of users or roles that this version of metastore does not know: start a newer one',
+        'the log contains an auth change that this version of metastore does not support: upgrade metastore',
       )
     }
   }

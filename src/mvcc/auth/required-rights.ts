@@ -34,7 +34,7 @@ export function rightsForCommand(command: Partial<Command>): (Right | LeaseRight
   if (administration !== undefined) return ['root']
   throw new MetastoreError(
     'invariant-violated',
-    'a client asks for a command whose rights are not known',
+    'no required permissions are defined for this command',
   )
 }
 
@@ -62,7 +62,7 @@ function rightsForOperation(operation: RequestOp): (Right | LeaseRight)[] {
   if (requestPut !== undefined) return rightsForPut(requestPut)
   if (requestDeleteRange !== undefined) return rightsForDeleteRange(requestDeleteRange)
   if (requestTxn !== undefined) return rightsForTxn(requestTxn)
-  throw new MetastoreError('invariant-violated', 'an operation is empty')
+  throw new MetastoreError('invariant-violated', 'empty transaction operation')
 }
 
 /** A key goes with its lease: whoever attaches one must be allowed to write all that hangs on that lease. */

@@ -266,7 +266,7 @@ export class KeyRecords {
     }
     const { words } = this.#segments
     if (words.length * unitsPerSegment - this.#end < units) {
-      invariant(words.length < maxSegments, 'the keys of the index take no more than 32 GiB')
+      invariant(words.length < maxSegments, 'the key index must not exceed 32 GiB')
       if (words.length > 0) this.#end = words.length * unitsPerSegment
       this.#segments.add(Math.max(units + 1, unitsPerSegment))
     }

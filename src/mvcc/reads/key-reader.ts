@@ -67,7 +67,7 @@ export function readKey(
 /** What a key holds in one of its versions; see {@link KeyIndex.versionAt}. */
 export function readVersion(reader: KeyReader, record: number, version: number): KeyValue {
   const keyValue = findVersion(reader, record, version)
-  invariant(keyValue !== undefined, 'the row of a version that can be read is missing')
+  invariant(keyValue !== undefined, 'missing row for a readable key version')
   return keyValue
 }
 
@@ -225,7 +225,7 @@ class FoundVersions {
     const read = yield* settled(this.#reader.getMany(names))
     for (const [index, missing] of this.#missing.entries()) {
       const row = read[index]
-      invariant(row !== undefined, 'the row of a version that can be read is missing')
+      invariant(row !== undefined, 'missing row for a readable key version')
       rows[missing.at] = row
       this.#keep(missing, row)
     }

@@ -68,7 +68,7 @@ export class RowCache {
 
   #chunkOf(place: number): Buffer {
     const chunk = this.#chunks[Math.floor(place / this.#chunkBytes) % this.#maxChunks]
-    invariant(chunk !== undefined, 'a cached row is asked for where there is one')
+    invariant(chunk !== undefined, 'the row must be in the cache')
     return chunk
   }
 }

@@ -169,10 +169,12 @@ export function decodeMeta(bytes: Buffer | undefined): Meta {
   const version = bytes[0] as number
   if (version !== rowsFormatVersion) {
     const advice =
-      version > rowsFormatVersion ? 'use a newer program' : 'use the program that wrote it'
+      version > rowsFormatVersion
+        ? 'upgrade metastore'
+        : 'use the metastore version that wrote them'
     throw new MetastoreError(
       'data-directory-unusable',
-      `the stored rows have format version ${version}, and this program reads ${rowsFormatVersion}: ${advice}`,
+      `the stored rows have format version ${version}, but this release reads version ${rowsFormatVersion}: ${advice}`,
     )
   }
   invariant(bytes.length === encodedLength, `the meta row is ${bytes.length} bytes long`)

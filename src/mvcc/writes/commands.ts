@@ -163,7 +163,7 @@ export function applyAtOnce(context: CommandContext, command: Command): CommandR
   }
   throw new MetastoreError(
     'program-too-old',
-    'the log holds a command that this version of metastore does not know: start a newer one',
+    'the log contains a command that this version of metastore does not support: upgrade metastore',
   )
 }
 

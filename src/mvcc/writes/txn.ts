@@ -133,13 +133,13 @@ function* runOperation(
     return ResponseOp.create({ responseRange: yield* runRange(context, operation.requestRange) })
   }
   const { write } = context
-  invariant(write !== undefined, 'a transaction that only reads holds a write')
+  invariant(write !== undefined, 'a read-only transaction contains a write')
   if (operation.requestPut !== undefined) {
     const prevKv = write.put(operation.requestPut)
     const header = ResponseHeader.create({ revision: write.revision })
     return ResponseOp.create({ responsePut: PutResponse.create({ header, prevKv }) })
   }
-  invariant(operation.requestDeleteRange !== undefined, 'an operation is empty')
+  invariant(operation.requestDeleteRange !== undefined, 'empty transaction operation')
   const { deleted, prevKvs } = yield* write.deleteRange(operation.requestDeleteRange)
   const header = ResponseHeader.create({ revision: write.revision })
   const responseDeleteRange = DeleteRangeResponse.create({ header, deleted, prevKvs })
