@@ -17,17 +17,17 @@ export class AlarmTable {
     return asked.map((each) => ({ memberId: each.memberId, alarm: each.kind }))
   }
 
-  /** Whether nothing may change, because nobody knows which member has the right data. */
+  /** Whether writes are blocked because it is unknown which member has the correct data. */
   get forbidChanges(): boolean {
     return this.#alarms.some(({ kind, memberStops }) => kind === AlarmType.CORRUPT && !memberStops)
   }
 
-  /** Whether the data of this member differs from that of the others, so that it has to stop. */
+  /** Whether the member must stop because its data differs from the majority's. */
   stop(memberId: bigint): boolean {
     return this.#alarms.some((alarm) => alarm.memberStops && alarm.memberId === memberId)
   }
 
-  /** The alarms because of which this member cannot do all its work, unlike those of members that have stopped. */
+  /** The cluster-wide alarms, excluding those that only stop one member. */
   get concerningAll(): AlarmMember[] {
     const others = this.#alarms.filter(({ memberStops }) => !memberStops)
     return others.map(({ memberId, kind }) => ({ memberId, alarm: kind }))
@@ -37,7 +37,7 @@ export class AlarmTable {
     return this.#alarms.some((alarm) => alarm.kind === kind)
   }
 
-  /** Puts these alarms, which are in the order of their rows, in the place of all others. */
+  /** Replaces all alarms. `alarms` must be in row order. */
   replace(alarms: readonly Alarm[]): void {
     this.#alarms = alarms
   }
@@ -51,7 +51,7 @@ export class AlarmTable {
     this.#alarms = [...others, alarm].sort((left, right) => (rowOf(left) < rowOf(right) ? -1 : 1))
   }
 
-  /** Deactivates an alarm. Answers false if there is none. */
+  /** Deactivates an alarm. Returns false if it was not active. */
   end(stage: Stage, alarm: Pick<Alarm, 'kind' | 'memberId'>): boolean {
     const row = rowOf(alarm)
     const others = this.#alarms.filter((each) => rowOf(each) !== row)
@@ -61,7 +61,7 @@ export class AlarmTable {
     return true
   }
 
-  /** Deactivates the alarms that wait for less room than there is now. */
+  /** Clears the alarms that are waiting for less than `freeBytes` of space. */
   endAwaiting(stage: Stage, freeBytes: number): void {
     for (const alarm of this.#alarms) {
       if (alarm.awaitedBytes > 0 && alarm.awaitedBytes < freeBytes) this.end(stage, alarm)

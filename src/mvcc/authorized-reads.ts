@@ -11,8 +11,9 @@ import type { PieceSize } from './reads/range.js'
 export type ReadMethod = 'range' | 'rangePieces' | 'readTxn' | 'attachedKeys'
 
 /**
- * Reads the state for one caller. Each method checks the caller's rights in the turn in which it takes its view.
- * @throws MetastoreError `permission-denied`, `user-name-empty`, or why the caller's token is not valid
+ * Reads the state on behalf of a caller. Each method checks permissions in the same tick as it
+ * takes its view.
+ * @throws MetastoreError `permission-denied`, `user-name-empty` or the token error
  */
 export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
   readonly #state: KeyValueState
@@ -42,7 +43,7 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
     return this.#state.readTxn(request, share)
   }
 
-  /** A caller that may not read all of the keys gets none of them. */
+  /** Throws unless the caller can read every attached key. */
   attachedKeys(lease: bigint): Buffer[] {
     const keys = this.#state.attachedKeys(lease)
     const readable = keys.map((key) => singleKey(toByteString(key)))

@@ -31,41 +31,40 @@ import { Stage } from './writes/stage.js'
 
 /** One change of a key. `keyValue` of a deletion holds the key alone. */
 export interface Change {
-  /** The change is number `sub` of the request that made revision `main`. */
+  /** The revision. `sub` is the change's position within it. */
   readonly main: number
   readonly sub: number
   readonly isDeletion: boolean
   readonly keyValue: KeyValue
 }
 
-/** All that a backup holds of the state, as it is at one moment. Each call reads anew from the start. */
+/** A point-in-time view of the state for backups. Each method call starts a new iteration. */
 export interface StateContents {
-  /** -1: nothing was ever compacted. */
+  /** -1 if never compacted. */
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
   /** Who owns the keys under `__metastore/`. Undefined in backups from before version 0.2.0. */
   readonly prefixOwner?: PrefixOwner | undefined
-  /** By id, which is compared as if it had no sign. */
+  /** Ordered by unsigned ID. */
   leases(): AsyncIterable<readonly Lease[]>
-  /** What has not been removed by compaction, in order. The last change has the current revision. */
+  /** All uncompacted changes, in order. The last one has the current revision. */
   changes(): AsyncIterable<readonly Change[]>
 }
 
-/** The contents of a running state, which may change meanwhile. Close them. */
+/** A snapshot of a live state. The caller must close it. */
 export interface CapturedContents extends StateContents {
   readonly appliedIndex: number
   readonly appliedTerm: number
   /** The revision of the last change. */
   readonly revision: number
-  /** It holds no more changes than these. */
+  /** Upper bounds on the changes it contains. */
   readonly known: KnownChanges
   readonly leaseCount: number
   /** Idempotent. */
   close(): void
 }
 
-/** Rows of so many changes are committed together. */
 const changesPerCommit = 1024
 
 interface Tables {
@@ -75,7 +74,10 @@ interface Tables {
   readonly isReserved: boolean
 }
 
-/** To be called in the turn in which `meta` was read. The contents own `reader`. `pause` lets other work go on. */
+/**
+ * Call in the same tick as `meta` was read. The result owns `reader`. `pause` yields to the event
+ * loop.
+ */
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
@@ -133,9 +135,9 @@ async function* read(
 }
 
 /**
- * Fills an empty engine, so that a state can be opened on it. `index` and `term`: of the log entry that the state stands
- * for. With `folder`, the index of keys is saved there, so that the first start need not read all rows. Resolves when all
- * is durable.
+ * Restores a backup into an empty engine at log position `index` and `term`. If `folder` is given,
+ * also saves the key index there so that the first startup need not scan all rows. Resolves once
+ * everything is durable.
  */
 export async function restoreContents(
   engine: Engine,

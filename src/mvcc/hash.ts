@@ -23,7 +23,7 @@ import type { Pause } from './steps.js'
 
 export interface StateHash {
   readonly hash: number
-  /** The revision that the hash is of. */
+  /** The revision that was hashed. */
   readonly hashRevision: number
   /** The current revision when the hash began. */
   readonly revision: number
@@ -34,9 +34,10 @@ const bytesPerTurn = 256 * 1024
 const startOfHash = crc32c(Buffer.from('key'))
 
 /**
- * The hash of HashKV at revision `asked`; 0: at the current one. It is CRC-32C over `key` and, in revision order, each
- * change's revision and pair as etcd stores them. Above the compacted revision every change counts; at or below it those
- * that live at the hash's revision. Where nothing lives then, etcd counts what compaction left instead.
+ * Computes HashKV at revision `asked` (0 for the current one): a CRC-32C over `key`, then each
+ * change's revision and key-value pair in etcd's encoding. It covers all changes above the
+ * compacted revision, and older ones that are live at the hashed revision. If no key is live, etcd
+ * hashes what compaction left instead.
  * @throws MetastoreError `future-revision`, `compacted`
  */
 export async function hashAt(
@@ -58,8 +59,8 @@ export async function hashAt(
 }
 
 /**
- * The hash that etcd stores when it compacts: of the newly compacted revision, as it was before. `reader` is of the
- * revision that was compacted before.
+ * The hash that etcd stores on compaction: the newly compacted revision, hashed before its rows are
+ * removed. `reader` must be at the previous compacted revision.
  */
 export async function hashOfCompaction(
   reader: CommittedReader,
@@ -69,16 +70,16 @@ export async function hashOfCompaction(
 ): Promise<StateHash> {
   const { revision: hashRevision, previousRevision: compactedRevision } = compaction
   const scan = new ChangeHash(reader, hashRevision, compactedRevision, pause)
-  // It may have to wait for other hashes. A scan that has begun would keep LevelDB from deleting files meanwhile.
+  // Wait for other hashes before starting the scan, since an open scan keeps LevelDB from deleting
+  // files.
   await pause()
   const { hash } = await scan.run(hashRevision)
   return { hash, hashRevision, revision, compactedRevision }
 }
 
 /**
- * Of all that is replicated and not only of the pairs: the checksum of {@link hashAt} at the current
- * revision, continued over the current and the compacted revision, every lease's id and
- * time to live (and what a checkpoint left of it), every alarm, role and user.
+ * Hashes all replicated state: {@link hashAt} at the current revision, extended with the current
+ * and compacted revisions, leases (ID, TTL and checkpoint), alarms, roles and users.
  */
 export async function hashOfAll(
   reader: CommittedReader,
@@ -121,7 +122,7 @@ class ChangeHash {
     this.#census = new ChangeCensus(reader, revision, compactedRevision)
   }
 
-  /** Of the changes that are compacted, those count that live at `livingAt`. */
+  /** Compacted changes are included only if they are live at `livingAt`. */
   async run(livingAt: number): Promise<{ hash: number; isAnyLive: boolean }> {
     let hash = startOfHash
     let isAnyLive = false
@@ -156,7 +157,7 @@ class ChangeHash {
   }
 }
 
-/** Calls `visit` with each row in order, and lets other work go on after every few rows. */
+/** Visits each row in order, periodically yielding to the event loop. */
 async function eachRow(
   view: EngineView,
   range: RowRange,

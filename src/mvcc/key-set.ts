@@ -23,7 +23,7 @@ export function singleKey(key: ByteString): KeyRange {
 
 /** A set of keys, made of ranges. Ranges that touch are one: `a` to `b` and `b` to `c` cover `a` to `c`. */
 export class KeySet {
-  /** In order, and with room between them. */
+  /** Sorted, disjoint and non-adjacent. */
   #ranges: KeyRange[] = []
 
   constructor(ranges: readonly KeyRange[] = []) {
@@ -90,7 +90,7 @@ export class KeySet {
   }
 }
 
-/** Whether the range goes on at least until `place`; undefined is the end of all keys. */
+/** Whether the range extends at least to `place`. Undefined means the end of the keyspace. */
 function reaches({ end }: KeyRange, place: ByteString | undefined): boolean {
   return end === undefined || (place !== undefined && place <= end)
 }

@@ -81,15 +81,17 @@ import { type WriteParts, WriteTransaction } from './writes/write-transaction.js
 export interface KeyValueStateOptions {
   /** Called with the oldest release that understands the data: at the start, and whenever that may have risen. */
   readonly onRequiredVersion?: ((version: string) => void) | undefined
-  /** Lets other work go on amid an entry that changes many keys, or a range that reads them. */
+  /** Yields to the event loop during large writes and ranges. */
   readonly pause?: Pause | undefined
-  /** So many keys are read or changed between two pauses. Default: 1,024, which take about a millisecond. */
+  /** Keys processed between pauses. Defaults to 1,024, about a millisecond of work. */
   readonly keysPerTurn?: number | undefined
-  /** Memory for the rows that were written or read last; 0: none. Default: 64 MiB. */
+  /** Row cache size, or 0 to disable the cache. Defaults to 64 MiB. */
   readonly rowCacheBytes?: number | undefined
-  /** Where the index of keys is saved. Default: nowhere, and each start makes it from all rows. */
+  /**
+   * Location of the saved key index. Without it, every startup rebuilds the index from all rows.
+   */
   readonly indexFolder?: IndexFolder | undefined
-  /** What this program is. Default: what it is; another one is for tests of members that differ. */
+  /** Overrides this release, for mixed-version tests. */
   readonly release?: Release | undefined
 }
 
@@ -101,8 +103,8 @@ const rowOverheadBytes = 48
 const maxRowOverheadBytes = 96
 
 /**
- * The replicated state: a function of the log, over an engine. `apply` stages what an entry changes;
- * `commit` makes all that is staged visible at once. Readers see committed state only.
+ * The replicated state machine. `apply` stages an entry's changes and `commit` publishes them
+ * atomically. Readers see only committed state.
  */
 export class KeyValueState implements History, SweepTarget {
   readonly leases = new LeaseTable()
@@ -141,7 +143,7 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Reads what the engine holds, and makes the index of keys from it.
+   * Loads the stored state and builds the key index.
    * @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt`
    */
   static async open(engine: Engine, options: KeyValueStateOptions = {}): Promise<KeyValueState> {
@@ -162,8 +164,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * To be called in the turn in which the received rows take the place of the engine's. Reads that are under way go on
-   * with the index and the rows that they began with.
+   * Call in the same tick as the received rows replace the engine's. In-flight reads keep their
+   * original index and rows.
    */
   install({ index, progress, requiredVersion, leases, alarms, auth }: ReceivedState): void {
     this.#index = index
@@ -227,10 +229,10 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Stages one entry; undefined is an entry without a command. One call at a time, in log order. Unless a caller on
-   * this member waits for the response (`isAwaited`), keys are left out of it.
-   * @throws MetastoreError when stored data is damaged, an invariant broken, or this program too old to know
-   *   what the entry asks: stop then
+   * Stages one entry; `command` is undefined for an empty entry. Call serially, in log order. The
+   * response omits keys unless a local caller is waiting for it (`isAwaited`).
+   * @throws MetastoreError on corrupt data, a violated invariant or an entry that needs a newer
+   * release. The member must then stop.
    */
   apply(
     index: number,
@@ -264,7 +266,7 @@ export class KeyValueState implements History, SweepTarget {
     }
   }
 
-  /** Makes all that is staged visible, as one. */
+  /** Publishes all staged changes atomically. */
   commit(): void {
     if (this.#staged.appliedIndex === this.#committed.appliedIndex) return
     this.#stage.set(metaRow, encodeMeta(this.#staged))
@@ -280,8 +282,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Answers from the state as it is at the call. What it collects counts against `share`.
-   * @throws MetastoreError `future-revision`, `compacted`, and as {@link ByteShare.take}
+   * Reads a range from the current committed state. Memory use is charged to `share`.
+   * @throws MetastoreError `future-revision`, `compacted`; see also {@link ByteShare.take}
    */
   range(request: RangeRequest, share?: ByteShare): RangeResult | Promise<RangeResult> {
     const readable = this.#committed
@@ -293,8 +295,9 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * The state as it is at the call, piece by piece. What is sorted counts against `share`.
-   * @throws as {@link RangePieces}; close it
+   * Streams a range from the current committed state. Sorting is charged to `share`. The caller
+   * must close the result.
+   * @throws see {@link RangePieces}
    */
   rangePieces(request: RangeRequest, size: PieceSize, share: ByteShare): RangePieces {
     // In key order no more than a piece is held at a time.
@@ -302,7 +305,7 @@ export class KeyValueState implements History, SweepTarget {
     return new RangePieces(reader, this.#committed, request, size)
   }
 
-  /** A transaction of ranges alone. What it collects counts against `share`. */
+  /** Runs a read-only transaction. Memory use is charged to `share`. */
   readTxn(request: TxnRequest, share?: ByteShare): TxnResponse | Promise<TxnResponse> {
     const reader = this.#reader(share)
     const context = { reader, readable: this.#committed, write: undefined }
@@ -314,7 +317,7 @@ export class KeyValueState implements History, SweepTarget {
     return this.#index.attached.of(lease)
   }
 
-  /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
+  /** The revision of the key's last put or deletion up to `revision`, or 0 if unknown. */
   lastChange(key: Uint8Array, revision: number): number {
     return this.#index.lastChange(key, revision, this.compactedRevision)
   }
@@ -339,8 +342,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * etcd's hash of all pairs at a revision; 0: the current one. Of the state as it is at the call.
-   * @throws MetastoreError `future-revision`, `compacted`, and whatever `pause` rejects with
+   * Computes etcd's HashKV at a revision (0 for the current one), unaffected by later writes.
+   * @throws MetastoreError `future-revision`, `compacted`, or any error from `pause`
    */
   hashKeyValues(revision: number, pause: Pause): Promise<StateHash> {
     const readable = this.#committed
@@ -350,8 +353,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * etcd's hash of the revision that was just compacted, of the rows as they were before. To be called in the turn
-   * in which the compaction becomes visible: later its rows may be gone.
+   * Computes etcd's compaction hash. Call in the same tick as the compaction is committed, before
+   * its rows are swept.
    */
   hashCompaction(compaction: Compaction, pause: Pause): Promise<StateHash> {
     const { revision } = this.#committed
@@ -360,7 +363,7 @@ export class KeyValueState implements History, SweepTarget {
     )
   }
 
-  /** A hash of everything replicated, leases too, as it is at the call. */
+  /** Hashes all replicated state, including leases. */
   hashAll(pause: Pause): Promise<StateHash> {
     const readable = this.#committed
     return this.#withReader(readable.compactedRevision, (reader) =>
@@ -368,14 +371,14 @@ export class KeyValueState implements History, SweepTarget {
     )
   }
 
-  /** All of the state as it is at the call, for backups. Close it. */
+  /** Captures the current state for a backup. The caller must close the result. */
   capture(pause: Pause): CapturedContents {
     const { isReserved } = this.#reservation
     const tables = { ...this.#committedTables, auth: this.auth, isReserved }
     return captureContents(this.#reader(), this.#committed, tables, pause)
   }
 
-  /** All rows as they are at the call, for snapshots. Close it. */
+  /** Captures the current rows for a snapshot. The caller must close the result. */
   captureRows(): CapturedRows {
     return captureRows(this.#reader(), this.#committed, this.#tableSizes)
   }
@@ -418,16 +421,16 @@ export class KeyValueState implements History, SweepTarget {
   /** See {@link SavedIndex.save}. */
   saveIndex(pause: Pause, goesOn: () => boolean): Promise<void> {
     const index = this.#index
-    // A snapshot of the leader may bring another index meanwhile.
+    // A snapshot from the leader may replace the index during the save.
     return this.#savedIndex.save(pause, () => index === this.#index && goesOn())
   }
 
-  /** `listener` hears when {@link canSweep} may have become true because a read has ended. One listener. */
+  /** Sets the listener for finished reads, after which {@link canSweep} may have become true. */
   onReadEnd(listener: () => void): void {
     this.#reads.onEnd(listener)
   }
 
-  /** Reads that are under way have views of their own of the rows, but not of the index. */
+  /** In-flight reads have their own view of the rows but share the index. */
   get #forgettable(): number {
     return Math.min(this.#committed.compactedRevision, this.#reads.oldestRevision)
   }
@@ -471,7 +474,10 @@ export class KeyValueState implements History, SweepTarget {
     }
   }
 
-  /** Notes what an entry takes to be understood, so that no older program goes on from a state that holds it. */
+  /**
+   * Records the version that an entry requires, so that older releases do not open the resulting
+   * state.
+   */
   #require(version: string, index: number): void {
     if (!isOlder(this.#requiredVersion, version)) return
     // Also if this release is too old: the entry is committed, so the next start could not get past it either.
@@ -520,7 +526,7 @@ export class KeyValueState implements History, SweepTarget {
     return new Outcome(response, revision, write, compaction)
   }
 
-  /** @throws what is no answer to a command */
+  /** @throws `error` unless it is a {@link Refusal} */
   #refused(index: number, term: number, error: unknown): ApplyOutcome {
     if (!(error instanceof Refusal)) throw error
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }

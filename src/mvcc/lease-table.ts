@@ -33,7 +33,7 @@ export class LeaseTable {
   readonly #leases = new Map<bigint, Lease>()
   #listener: LeaseListener | undefined
 
-  /** Sets the listener. It is told of all present leases at once, and of every change from now on. */
+  /** Sets the listener and immediately reports all existing leases to it. */
   listen(listener: LeaseListener): void {
     this.#listener = listener
     for (const { id, ttlSeconds, remainingSeconds } of this.#leases.values()) {
@@ -41,7 +41,7 @@ export class LeaseTable {
     }
   }
 
-  /** Puts these leases in the place of all others. */
+  /** Replaces all leases. */
   replace(leases: readonly Lease[]): void {
     this.#leases.clear()
     this.#listener?.clear()

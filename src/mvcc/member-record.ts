@@ -4,8 +4,8 @@ import { memberRow, removedMemberRow } from './rows/rows.js'
 import type { Stage } from './writes/stage.js'
 
 /**
- * What is recorded of a member, as applied here. Undefined if it is one of the founders and has published nothing yet.
- * One that was added and has not started yet has neither name nor version.
+ * The member's locally applied record. Undefined for an initial member that has not published yet.
+ * An added member has no name or version until it starts.
  */
 export function recordedMember(
   engine: Pick<Engine, 'get'>,
@@ -20,7 +20,10 @@ export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): 
   return engine.get(removedMemberRow(memberId)) !== undefined
 }
 
-/** Only {@link changeMembers} changes where a member is reached, and what a removed member says comes too late. */
+/**
+ * Ignores removed members and keeps the recorded peer URLs, which only {@link changeMembers} can
+ * change.
+ */
 export function publishMember(stage: Stage, published: PublishMember): void {
   const { memberId } = published
   if (isRemovedMember(stage, memberId)) return

@@ -24,13 +24,13 @@ import type { Stage } from '../writes/stage.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
 import { type Right, rightsForCommand } from './required-rights.js'
 
-/** The user and the role of whoever administers users and roles. */
+/** Name of the administrative user and role. */
 const root = 'root'
 
-/** Of a command for which nobody has said who asks. */
+/** Default header for anonymous commands. */
 const ofNobody = CommandHeader.create()
 
-/** What a user may do, by all of its roles together. */
+/** The combined permissions of a user's roles. */
 interface UserRights {
   readonly isRoot: boolean
   readonly readable: KeySet
@@ -39,7 +39,7 @@ interface UserRights {
   readonly trees: { read?: PermissionTree; write?: PermissionTree }
 }
 
-/** Users and roles, by name, and whether they count. */
+/** Users and roles, sorted by name, and whether auth is enabled. */
 export interface AuthContents {
   readonly isEnabled: boolean
   /** See {@link AuthTable.revision}. */
@@ -48,22 +48,24 @@ export interface AuthContents {
   readonly roles: readonly Role[]
 }
 
-/** Hears of what makes tokens void. */
+/** Notified of changes that affect tokens and permissions. */
 export interface AuthListener {
-  /** The user was deleted or has another password. */
+  /** The user was deleted or its password changed. */
   userChanged(name: string): void
   /** Authentication was turned off, or users and roles were replaced as a whole. */
   allChanged(): void
   tokenGranted(token: string, user: string): void
-  /** Rights of any user may have changed. */
+  /** Any user's permissions may have changed. */
   rightsChanged(): void
 }
 
-/** Users, their roles, and whether they count. Replicated: it changes only by applied entries, and has no clock. */
+/**
+ * Replicated users, roles and auth status. Changes only through applied entries and uses no clock.
+ */
 export class AuthTable {
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
-  /** Made when they are first asked for, and dropped at every change. */
+  /** Computed lazily and cleared on every change. */
   readonly #rights = new Map<string, UserRights>()
   #enabled = false
   #revision = 1
@@ -73,7 +75,7 @@ export class AuthTable {
     return this.#enabled
   }
 
-  /** Counts the changes of users and roles, from 1 on, as etcd counts them. */
+  /** The auth revision. As in etcd, it starts at 1 and increases with each user or role change. */
   get revision(): number {
     return this.#revision
   }
@@ -90,7 +92,7 @@ export class AuthTable {
     return this.#users.get(name)
   }
 
-  /** All of it as it is now. Later changes do not change what was returned. */
+  /** An immutable snapshot of the table. */
   get contents(): AuthContents {
     return {
       isEnabled: this.#enabled,
@@ -107,14 +109,14 @@ export class AuthTable {
     return [{ permType: PermissionType.READWRITE, key: Buffer.alloc(0), rangeEnd: Buffer.alloc(1) }]
   }
 
-  /** `listener` hears of every change from now on. One listener. */
+  /** Sets the only listener. */
   listen(listener: AuthListener): void {
     this.#listener = listener
     listener.allChanged()
     listener.rightsChanged()
   }
 
-  /** Puts these users and roles in the place of all others. */
+  /** Replaces all users and roles. */
   replace({ isEnabled, revision, users, roles }: AuthContents): void {
     for (const map of [this.#users, this.#roles, this.#rights]) map.clear()
     for (const user of users) this.#users.set(user.name.toString(), user)
@@ -125,7 +127,7 @@ export class AuthTable {
     this.#listener?.rightsChanged()
   }
 
-  /** Fills an empty table, and writes its rows. Where nothing was ever changed, there are none. */
+  /** Fills an empty table and writes its rows. Writes nothing if auth was never configured. */
   restore(stage: Stage, { isEnabled, revision, users, roles }: AuthContents): void {
     if (revision === this.#revision) return
     for (const user of users) this.#setUser(stage, user)
@@ -136,9 +138,9 @@ export class AuthTable {
   }
 
   /**
-   * Whether whoever asked for a command may have it done, by the users and roles at its place in the log. `keysOfLease`
-   * answers the keys that are attached to a lease.
-   * @throws Refusal `auth-revision-old`: the token has to be looked at again; and as {@link require}
+   * Authorizes a command against the users and roles at its log position. `keysOfLease` returns the
+   * keys attached to a lease.
+   * @throws Refusal `auth-revision-old` if the token must be revalidated; see also {@link require}
    */
   admit(command: Command, keysOfLease: (lease: bigint) => readonly Buffer[]): void {
     if (!this.#enabled) return
@@ -157,8 +159,8 @@ export class AuthTable {
   }
 
   /**
-   * @throws MetastoreError unless the caller has all of these rights: `user-name-empty`, `permission-denied`,
-   *   `auth-revision-old`, or what is wrong with the caller's token
+   * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
+   * error, unless the caller has all of these permissions
    */
   require(caller: Caller, ...rights: readonly Right[]): void {
     if (!this.#enabled || caller.hasAllRights === true) return
@@ -199,14 +201,14 @@ export class AuthTable {
     return rights !== undefined && (rights.isRoot || rights.readable.covers(keys))
   }
 
-  /** @throws MetastoreError where the caller has shown a token, and it does not hold */
+  /** @throws MetastoreError if the caller presented an invalid or stale token */
   requireToken({ tokenError, authRevision = this.#revision }: Caller): void {
     if (!this.#enabled) return
     if (tokenError !== undefined) throw tokenError
     if (authRevision < this.#revision) throw new Refusal('auth-revision-old')
   }
 
-  /** An empty name stands for nobody too. */
+  /** An empty name is treated as anonymous. */
   #requireRight(user: string | undefined, right: Right): void {
     if (!user) throw new Refusal('user-name-empty')
     if (right === 'user') return
@@ -221,7 +223,7 @@ export class AuthTable {
     return user !== undefined && this.#users.get(user)?.roles.includes(role) === true
   }
 
-  /** @throws Refusal where the request cannot be done; nothing is changed then */
+  /** @throws Refusal if the request is rejected, in which case nothing changes */
   change(stage: Stage, request: ChangeAuth): void {
     const { userAdd, userDelete, userChangePassword, userGrantRole, userRevokeRole } = request
     const { roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = request
@@ -246,7 +248,7 @@ export class AuthTable {
     }
   }
 
-  /** The token holds on every member from now on. @throws Refusal `auth-not-enabled`, `login-failed` */
+  /** Makes the token valid on every member. @throws Refusal `auth-not-enabled`, `login-failed` */
   grantToken(user: string, token: string): void {
     if (!this.#enabled) throw new Refusal('auth-not-enabled')
     if (!this.#users.has(user)) throw new Refusal('login-failed')
@@ -323,7 +325,7 @@ export class AuthTable {
     this.#listener?.userChanged(request.name)
   }
 
-  /** The role root can be granted before somebody has added it. */
+  /** The root role can be granted before it is created. */
   #grantRole(stage: Stage, name: string, role: string): void {
     const user = this.#requireUser(name)
     if (role !== root) this.#requireRole(role)
@@ -423,7 +425,7 @@ export class AuthTable {
   }
 }
 
-/** As etcd's: Base64, and anything else is answered as if the user had none. */
+/** As in etcd, a hash that is not valid Base64 is treated as a missing password. */
 function decodeHash(base64: string): Buffer {
   const bytes = Buffer.from(base64, 'base64')
   if (bytes.toString('base64') !== base64) throw new Refusal('no-password-user')

@@ -10,17 +10,17 @@ import type {
 } from '../../wire/index.js'
 import { type KeyRange, keysOf } from '../key-set.js'
 
-/** One right that a request may need: to be some user, to have the role root, or to read or write keys. */
+/** A required permission: any authenticated user, the root role, or access to a key range. */
 export type Right = 'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
 
-/** To write every key that is attached to the lease. */
+/** Write access to every key attached to the lease. */
 interface LeaseRight {
   readonly lease: bigint
 }
 
 /**
- * All rights that a command of the log needs of whoever asks for it. A kind that is not listed here is refused,
- * so that nothing new goes around the permissions.
+ * The permissions that a command requires. Unlisted kinds throw, so a new command cannot bypass
+ * authorization.
  */
 export function rightsForCommand(command: Partial<Command>): (Right | LeaseRight)[] {
   const { put, deleteRange, txn, leaseRevoke } = command
@@ -42,12 +42,12 @@ export function rightsForRange({ key, rangeEnd }: Pick<RangeRequest, 'key' | 'ra
   return [{ access: 'read', keys: keysOf(key, rangeEnd) }]
 }
 
-/** A transaction of ranges alone. */
+/** The permissions for a read-only transaction. */
 export function rightsForReads(txn: TxnRequest): Right[] {
   return rightsForTxn(txn).filter((right) => typeof right === 'string' || 'access' in right)
 }
 
-/** Of both branches, whichever is taken, and of all transactions inside. */
+/** Covers both branches and all nested transactions. */
 function rightsForTxn({ compare, success, failure }: TxnRequest): (Right | LeaseRight)[] {
   return [
     ...compare.flatMap((each: Compare) => rightsForRange(each)),
@@ -65,7 +65,7 @@ function rightsForOperation(operation: RequestOp): (Right | LeaseRight)[] {
   throw new MetastoreError('invariant-violated', 'empty transaction operation')
 }
 
-/** A key goes with its lease: whoever attaches one must be allowed to write all that hangs on that lease. */
+/** Attaching a key to a lease requires write access to all keys already attached to it. */
 function rightsForPut({ key, lease, prevKv }: PutRequest): (Right | LeaseRight)[] {
   const keys = keysOf(key, noRangeEnd)
   const rights: (Right | LeaseRight)[] = [{ access: 'write', keys }]

@@ -1,6 +1,6 @@
 import type { KeyRecords } from './key-records.js'
 
-/** Which keys are attached to which lease. */
+/** Maps leases to their attached keys. */
 export class AttachedKeys {
   readonly #records: KeyRecords
   readonly #byLease = new Map<bigint, Set<number>>()
@@ -21,7 +21,7 @@ export class AttachedKeys {
     return attached.map((record) => this.#records.key(record)).sort(Buffer.compare)
   }
 
-  /** Attaches a key to the lease that its record names, if it names one. */
+  /** Attaches the key to its record's lease, if any. */
   add(record: number): void {
     if (!this.#records.hasLease(record)) return
     const lease = this.#records.lease(record)
@@ -29,7 +29,7 @@ export class AttachedKeys {
     this.#size++
   }
 
-  /** To be called before the record changes. */
+  /** Call before the record changes. */
   delete(record: number): void {
     if (!this.#records.hasLease(record)) return
     const lease = this.#records.lease(record)

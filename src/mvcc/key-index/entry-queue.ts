@@ -4,8 +4,8 @@ const segmentShift = 12
 const entriesPerSegment = 1 << segmentShift
 
 /**
- * A queue of entries of one size, outside V8's heap. Entries are numbered from 1 on, and keep their number. An entry
- * consists of units of 8 bytes; each is a number or two words of 32 bits, which are counted apart.
+ * An off-heap queue of fixed-size entries with stable numbers starting at 1. An entry consists of
+ * 8-byte units, each holding a double or two 32-bit words. Units and words are indexed separately.
  */
 export class EntryQueue {
   readonly #segments = new Segments()
@@ -29,7 +29,7 @@ export class EntryQueue {
     return this.#end
   }
 
-  /** Adds an entry of zeros, and answers its number. */
+  /** Appends a zeroed entry and returns its number. */
   add(): number {
     if ((this.#end - this.#origin) >>> segmentShift === this.#segments.words.length) {
       this.#segments.add(entriesPerSegment * this.#unitsPerEntry)
@@ -55,7 +55,7 @@ export class EntryQueue {
       .map((segment, at) => segment.subarray(0, bytes - at * bytesPerSegment))
   }
 
-  /** Takes over what {@link memoryUntil} has answered. To be called while there are no entries. */
+  /** Restores the output of {@link memoryUntil}. The queue must be empty. */
   restore(first: number, end: number, memory: readonly Uint8Array[]): void {
     this.#origin = first - ((first - 1) % entriesPerSegment)
     this.#first = first

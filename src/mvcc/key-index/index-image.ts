@@ -3,17 +3,20 @@ import { currentFormat } from '../../base/formats.js'
 import { deletionAt, type KeyIndex } from './key-index.js'
 import { KeyRecords } from './key-records.js'
 
-/** To be changed with the layout of the memory. All numbers have the byte order of the processor, this one too. */
+/**
+ * Bump when the memory layout changes. Like all numbers in the image, it is stored in native byte
+ * order.
+ */
 const layout = currentFormat('savedIndex')
 
-/** Keys that are looked at in one turn, at most. */
+/** Maximum keys visited between yields. */
 const keysPerTurn = 16_384
-/** Numbers in the last piece. */
+/** Number of fields in the last chunk. */
 const headFields = 7
 
 /**
- * The memory of the index as it was at `revision`, in pieces of about a mebibyte, for {@link restoreImage}. The index may
- * change between two pieces, but must forget nothing until the last one.
+ * Serializes the index as of `revision` in chunks of about 1 MiB, for {@link restoreImage}. The
+ * index may change between chunks, but must not discard history until the last one.
  */
 export function* imageOf(index: KeyIndex, revision: number): Generator<Uint8Array, void> {
   let recordPieces = 0
@@ -30,8 +33,8 @@ export function* imageOf(index: KeyIndex, revision: number): Generator<Uint8Arra
 }
 
 /**
- * Fills an empty index. It is whole when all later changes are restored too. Answers false where the image has the layout
- * of another program or processor.
+ * Loads an image into an empty index; later changes must then be replayed. Returns false if the
+ * layout version or byte order differs.
  */
 export function restoreImage(index: KeyIndex, pieces: readonly Uint8Array[]): boolean {
   const last = pieces.at(-1)
@@ -68,8 +71,8 @@ function* savedRecords(index: KeyIndex, revision: number): Generator<Uint8Array,
 }
 
 /**
- * Copies what a key that has changed since was at `revision`. What only its row tells stays open: the changes that follow
- * say it anew.
+ * Copies a since-modified key as of `revision`. Fields that only its row holds get placeholders,
+ * which replaying the later changes overwrites.
  */
 function copyAsOf(revision: number, index: KeyIndex, record: number, copies: KeyRecords): void {
   const { records, past } = index
@@ -91,7 +94,7 @@ function copyAsOf(revision: number, index: KeyIndex, record: number, copies: Key
   })
 }
 
-/** The key of each deletion, in their order. */
+/** The deleted keys, in deletion order. */
 function* savedDeletions(index: KeyIndex, revision: number): Generator<Uint8Array, void> {
   const { records, tombstones } = index
   for (let next: number | undefined = tombstones.first; next !== undefined; ) {

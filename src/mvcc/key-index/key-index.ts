@@ -8,62 +8,64 @@ import { Tombstones } from './tombstones.js'
 
 /** Larger leaves take longer to insert into; smaller ones are split more often. */
 const leafCapacity = 256
-/** What a version of a key takes beside key and value, as etcd reckons (bytes). */
+/** Per-version overhead in bytes, as etcd estimates it. */
 const versionOverheadBytes = 256
 
-/** What is known of a deleted key: the place of its deletion. */
+/** The change that records a deletion. */
 export function deletionAt(main: number, sub: number): KeyChange {
   return { main, sub, createRevision: 0, version: 0, lease: 0n, valueBytes: 0 }
 }
 
-/** Neighbouring keys. */
+/** A run of adjacent keys. */
 class Leaf {
-  /** In the order of their keys. */
+  /** Sorted by key. */
   readonly records = new Uint32Array(leafCapacity)
-  /** Of each key the four bytes behind those that all keys of the leaf share: so most are compared without their records. */
+  /**
+   * The four bytes after the leaf's common prefix in each key, so that most comparisons need no
+   * record access.
+   */
   readonly digests = new Uint32Array(leafCapacity)
   sharedBytes = 0
   size = 0
-  /** Those that are not deleted. */
   liveCount = 0
 }
 
-/** Keys from `start` on, below `end`; `end` undefined: all that follow. */
+/** The keys in [start, end). Unbounded if `end` is undefined. */
 export interface KeySpan {
   readonly start: Uint8Array
   readonly end: Uint8Array | undefined
 }
 
-/** A put: change number `sub` of the request that makes revision `main`. */
+/** A put at revision `main`, sub-revision `sub`. */
 export type Put = Pick<KeyChange, 'main' | 'sub' | 'lease' | 'valueBytes'>
 
 /**
- * `past`: the key's version in {@link PastVersions}; 0: it is the newest one. False ends the walk before this key.
+ * `past` is the version in {@link PastVersions}, or 0 for the latest. Return false to stop before
+ * this key.
  */
 export type VersionVisitor = (record: number, past: number) => boolean
 
 export interface Walk {
-  /** Keys are visited as they were then. */
+  /** The revision to read at. */
   readonly revision: number
-  /** The last keys first. */
   readonly reverse?: boolean
-  /** The walk ends after so many keys, deleted ones too. */
+  /** Maximum keys to examine, including deleted ones. */
   readonly limit: number
 }
 
 export interface KnownChanges {
   readonly changes: number
-  /** Of their keys and values. */
+  /** Total size of keys and values. */
   readonly bytes: number
-  /** No more than so many have a lease. */
+  /** Upper bound on the changes that have a lease. */
   readonly leased: number
 }
 
 /**
- * All keys in order, with all their versions since the last compaction, outside V8's heap. It knows which keys there are
- * or were; what they held stands in rows.
+ * An ordered, off-heap index of all keys and their versions since the last compaction. Values are
+ * stored in rows.
  *
- * Who reads as of a revision finds the same however much changes meanwhile, until a compaction goes beyond it.
+ * Reads at a revision are unaffected by concurrent writes until that revision is compacted.
  */
 export class KeyIndex {
   readonly records = new KeyRecords()
@@ -71,25 +73,25 @@ export class KeyIndex {
   readonly tombstones = new Tombstones()
   readonly recent = new RecentRevisions()
   readonly attached = new AttachedKeys(this.records)
-  /** In order. There is always one, and no other one is empty. */
+  /** Sorted. There is at least one leaf, and only a sole leaf can be empty. */
   readonly #leaves: Leaf[] = [new Leaf()]
   readonly #separators = new Separators()
-  /** Where the last search ended: the place of the key, or the one where it would be. */
+  /** Result of the last search: the key's position or its insertion point. */
   #leafAt = 0
   #slot = 0
   #newestRevision = 0
   #changes = 0
   #liveCount = 0
   #liveBytes = 0
-  /** Of the keys of all {@link tombstones}. */
+  /** Total key size of all {@link tombstones}. */
   #deletedBytes = 0
 
-  /** The revision of the newest change. {@link count} is as of then. */
+  /** The latest revision, which {@link count} reflects. */
   get newestRevision(): number {
     return this.#newestRevision
   }
 
-  /** Changes that were made, restored or forgotten one by one. */
+  /** Running count of changes applied, replayed or discarded. */
   get changes(): number {
     return this.#changes
   }
@@ -99,12 +101,12 @@ export class KeyIndex {
     return this.#liveCount
   }
 
-  /** What the present versions of all keys cost. */
+  /** Quota cost of the current version of all keys. */
   get liveBytes(): number {
     return this.#liveBytes
   }
 
-  /** All changes that it knows. */
+  /** Totals for all indexed changes. */
   get known(): KnownChanges {
     const { past, tombstones } = this
     const puts = this.#liveCount + past.size
@@ -114,14 +116,14 @@ export class KeyIndex {
     return { changes: puts + tombstones.size, bytes, leased }
   }
 
-  /** The record of the key, also where it is deleted; 0: there is none. */
+  /** Returns the key's record, even if the key is deleted, or 0 if there is none. */
   find(key: Uint8Array): number {
     this.records.seek(key)
     this.#leafAt = this.#separators.leafOf(key)
     return this.#searchLeaf(this.#leaves[this.#leafAt] as Leaf)
   }
 
-  /** Puts a key; answers its record, which then tells create revision and version. */
+  /** Puts a key and returns its record, which has the create revision and version. */
   put(key: Uint8Array, { main, sub, lease, valueBytes }: Put): number {
     const record = this.#findOrAdd(key)
     const created = this.records.createRevision(record)
@@ -131,7 +133,7 @@ export class KeyIndex {
     return record
   }
 
-  /** Deletes a key; answers its record; 0: it was not there. */
+  /** Deletes a key and returns its record, or 0 if it did not exist. */
   delete(key: Uint8Array, main: number, sub: number): number {
     const record = this.find(key)
     if (!this.#isLive(record)) return 0
@@ -139,12 +141,11 @@ export class KeyIndex {
     return record
   }
 
-  /** Whether the key is there now. */
   has(key: Uint8Array): boolean {
     return this.#isLive(this.find(key))
   }
 
-  /** Notes a change that was made before. They come in their order; versions that nobody can read may be missing. */
+  /** Replays a stored change. Changes must arrive in order; compacted versions may be missing. */
   restore(key: Uint8Array, change: KeyChange): number {
     const record = this.#findOrAdd(key)
     if (change.createRevision > 0) this.#change(record, change)
@@ -153,8 +154,8 @@ export class KeyIndex {
   }
 
   /**
-   * Deletes the keys of the span that are there, at most `limit`, by changes that begin with `sub`. Calls `visit` with
-   * each record before. Answers where to go on; undefined: that was all.
+   * Deletes up to `limit` live keys in the span, numbering the changes from `sub`. Calls `visit`
+   * before each deletion. Returns the key to resume from, or undefined when done.
    */
   deleteSpan(
     span: KeySpan,
@@ -171,7 +172,10 @@ export class KeyIndex {
     })
   }
 
-  /** The key's version at `revision`: 0: the newest one; above: one of {@link past}; -1: the key was not there. */
+  /**
+   * Returns the key's version at `revision`: 0 for the latest, a positive number for one in
+   * {@link past}, or -1 if the key did not exist.
+   */
   versionAt(record: number, revision: number): number {
     if (record === 0) return -1
     const { records } = this
@@ -180,12 +184,12 @@ export class KeyIndex {
     return version === 0 ? -1 : version
   }
 
-  /** The revision that made a version which {@link versionAt} answered. */
+  /** The revision of a version returned by {@link versionAt}. */
   main(record: number, version: number): number {
     return version === 0 ? this.records.main(record) : this.past.main(version)
   }
 
-  /** Which change of that revision did. */
+  /** The sub-revision of a version returned by {@link versionAt}. */
   sub(record: number, version: number): number {
     return version === 0 ? this.records.sub(record) : this.past.sub(version)
   }
@@ -195,7 +199,7 @@ export class KeyIndex {
     return this.past.bytes(version) - versionOverheadBytes
   }
 
-  /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
+  /** The revision of the key's last put or deletion up to `revision`, or 0 if unknown. */
   lastChange(key: Uint8Array, revision: number, compactedRevision: number): number {
     const { records } = this
     const record = this.find(key)
@@ -209,8 +213,8 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the keys of the span as they were at a revision. Where that ends it before the last key, it answers where the
-   * next walk begins; in reverse, where its span ends.
+   * Visits the keys in the span at a revision. If it stops early, returns the next walk's start key
+   * (its end key in reverse).
    */
   walk(
     span: KeySpan,
@@ -223,8 +227,8 @@ export class KeyIndex {
   }
 
   /**
-   * Visits the records of at most `limit` keys from `start` on, also of deleted ones. Where `visit` answers false, that
-   * ends before this key. Answers the key with which to go on.
+   * Visits up to `limit` records from `start`, including deleted keys. Stops before a key for which
+   * `visit` returns false. Returns the key to resume from.
    */
   visitAll(
     start: Uint8Array,
@@ -244,21 +248,21 @@ export class KeyIndex {
     return undefined
   }
 
-  /** Takes over the {@link KeyRecords.memory} of records that stand in order. There must be no keys yet. */
+  /** Adopts the {@link KeyRecords.memory} of sorted records. The index must be empty. */
   adopt(memory: readonly Uint8Array[], newestRevision: number): void {
     this.#newestRevision = newestRevision
     for (const records of memory) this.records.adopt(records, (record) => this.#append(record))
     for (let at = 0; at < this.#leaves.length; at++) this.#renewDigests(at)
   }
 
-  /** Notes a deletion from before the index was saved. They come in their order. */
+  /** Restores a deletion from a saved index. Call in deletion order. */
   restoreDeletion(key: Uint8Array, main: number, sub: number): void {
     const record = this.#findOrAdd(key)
     if (!this.#isLive(record)) this.records.change(record, deletionAt(main, sub))
     this.#addTombstone(record, main, sub)
   }
 
-  /** How many keys of the span are there now. */
+  /** Counts the live keys in the span. */
   count({ start, end }: KeySpan): number {
     this.#seekEnd(end)
     const lastLeaf = this.#leafAt
@@ -273,9 +277,9 @@ export class KeyIndex {
   }
 
   /**
-   * Finds changes whose rows nobody needs any more once `revision` is compacted, at most `limit`: versions that were
-   * replaced by then, and after them deletions from before, and before `deletionsBefore`. Calls `visit` once with the
-   * place of each, and with the bytes of its key and value.
+   * Finds up to `limit` changes made obsolete by compacting `revision`: first superseded versions,
+   * then deletions older than both `revision` and `deletionsBefore`. Visits each once, with its
+   * revision and its key and value size.
    */
   sweep(
     revision: number,
@@ -298,7 +302,7 @@ export class KeyIndex {
     return this.past.canSweep(revision) || this.tombstones.canSweep(before)
   }
 
-  /** Forgets such changes once their rows are gone, so that `revision` and later ones can still be read. */
+  /** Discards swept changes, keeping `revision` and later revisions readable. */
   forget(revision: number, limit: number): void {
     const { records } = this
     const before = this.past.size + this.tombstones.size
@@ -314,7 +318,6 @@ export class KeyIndex {
     return this.past.canForget(revision) || this.tombstones.canForget(revision)
   }
 
-  /** False also for no record. */
   #isLive(record: number): boolean {
     return record !== 0 && this.records.createRevision(record) > 0
   }
@@ -327,7 +330,7 @@ export class KeyIndex {
     return record
   }
 
-  /** The record was the last one that was sought. */
+  /** `record` must be the result of the last search. */
   #change(record: number, change: KeyChange): void {
     const { records } = this
     this.#changes++
@@ -340,7 +343,7 @@ export class KeyIndex {
     this.recent.add(change.main, change.sub)
   }
 
-  /** The record was the last one that was sought or visited. */
+  /** `record` must be the one last searched for or visited. */
   #delete(record: number, main: number, sub: number): void {
     this.#changes++
     if (this.records.createRevision(record) > 0) {
@@ -454,7 +457,7 @@ export class KeyIndex {
     return count
   }
 
-  /** Ends where the keys of a span end. */
+  /** Positions the cursor at the end of a span. */
   #seekEnd(end: Uint8Array | undefined): void {
     if (end !== undefined) {
       this.find(end)
@@ -485,7 +488,7 @@ export class KeyIndex {
     return 0
   }
 
-  /** To be called when the separator before or after the leaf has changed. */
+  /** Call when either of the leaf's separators changes. */
   #renewDigests(leafAt: number): void {
     const { records } = this
     const leaf = this.#leaves[leafAt] as Leaf
@@ -509,7 +512,7 @@ export class KeyIndex {
     leaf.digests[slot] = records.digest(record, leaf.sharedBytes)
   }
 
-  /** Makes room for the record where the last search ended. A leaf stays full when keys are added in their order. */
+  /** Splits the leaf found by the last search. Sequential inserts leave it full. */
   #split(record: number): void {
     const leaf = this.#leaves[this.#leafAt] as Leaf
     const next = new Leaf()
@@ -528,7 +531,7 @@ export class KeyIndex {
     this.#slot -= kept
   }
 
-  /** `first`: the record with which the new leaf begins. */
+  /** `first` is the new leaf's first record. */
   #addLeafAfter(leafAt: number, leaf: Leaf, first: number): void {
     this.#leaves.splice(leafAt + 1, 0, leaf)
     this.#separators.addAfter(leafAt, this.records, first)
@@ -546,7 +549,7 @@ export class KeyIndex {
     if (this.#leafAt > 0) this.#joinWithNext(this.#leafAt - 1)
   }
 
-  /** Lays two leaves together if one of them is empty, or both leave room for as many keys again. */
+  /** Merges two leaves if one is empty or the result is at most half full. */
   #joinWithNext(leafAt: number): void {
     const leaf = this.#leaves[leafAt] as Leaf
     const next = this.#leaves[leafAt + 1]
@@ -562,7 +565,7 @@ export class KeyIndex {
   }
 }
 
-/** What a version of a key counts as against a quota (bytes). */
+/** The quota cost of a key version, in bytes. */
 export function versionCost(keyBytes: number, valueBytes: number): number {
   return versionOverheadBytes + keyBytes + valueBytes
 }

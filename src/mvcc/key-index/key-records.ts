@@ -4,10 +4,10 @@ import { Segments } from './segments.js'
 /** Segments have 2^17 units of 8 bytes: 1 MiB. */
 const segmentShift = 17
 const unitsPerSegment = 1 << segmentShift
-/** The place of a record has 32 bits. */
+/** Record addresses are 32 bits. */
 const maxSegments = 2 ** (32 - segmentShift)
 
-/** A record begins with seven numbers, and goes on with the bytes of the key, filled up with zeros. */
+/** A record is a fixed-size header followed by the zero-padded key. */
 const mainUnit = 0
 const createUnit = 1
 const versionUnit = 2
@@ -20,41 +20,41 @@ const keyBytesWord = 14
 const headUnits = 8
 const headWords = headUnits * 2
 
-/** What is known of the newest change of a key. */
+/** Metadata of a key's latest change. */
 export interface KeyChange {
-  /** The change is number `sub` of the request that made revision `main`. */
+  /** The revision. `sub` is the change's position within it. */
   readonly main: number
   readonly sub: number
-  /** The revision of the put that made the key; 0: the key is deleted. */
+  /** 0 if the key is deleted. */
   readonly createRevision: number
-  /** Puts since then. */
+  /** Number of puts since the key was created. */
   readonly version: number
-  /** 0n: none. */
+  /** 0n if there is no lease. */
   readonly lease: bigint
   readonly valueBytes: number
 }
 
 /**
- * One record for each key, outside V8's heap: the key and what is known of its newest change. A record is known by where
- * it stands, which never changes; 0 is none.
+ * One off-heap record per key, holding the key and its latest change's metadata. A record is
+ * identified by its stable address; 0 means none.
  */
 export class KeyRecords {
   readonly #segments = new Segments()
-  /** The first unit that no record has taken yet. Unit 0 stays free, so that 0 can mean none. */
+  /** The first unallocated unit. Unit 0 is reserved to mean none. */
   #end = 1
-  /** By the size of a record in units: the last one that was removed. Each points to the one before. */
+  /** Free list heads, indexed by record size in units. */
   readonly #removed: number[] = []
-  /** The key that {@link compare} compares with, filled up with zeros to whole words. */
+  /** The search key, zero-padded to whole words. */
   #soughtBytes = new Uint8Array(256)
   #soughtWords = new Uint32Array(this.#soughtBytes.buffer)
   #soughtLength = 0
 
-  /** Memory in use for all records that there are or were. */
+  /** Allocated memory, including freed records. */
   get memoryBytes(): number {
     return this.#end * 8
   }
 
-  /** Names the key for {@link compare} and {@link add}. */
+  /** Sets the search key for {@link compare} and {@link add}. */
   seek(key: Uint8Array): void {
     const { length } = key
     if (length + 4 > this.#soughtBytes.length) {
@@ -69,7 +69,7 @@ export class KeyRecords {
     this.#soughtLength = length
   }
 
-  /** Negative: the key sought stands before that of the record; 0: it is the same. */
+  /** Negative if the search key sorts before the record's key, 0 if they are equal. */
   compare(record: number): number {
     const words = this.#segments.words[record >>> segmentShift] as Uint32Array
     const start = (record & (unitsPerSegment - 1)) * 2
@@ -83,7 +83,7 @@ export class KeyRecords {
     return this.#soughtLength - length
   }
 
-  /** How many bytes the keys of two records begin with alike. */
+  /** Length of the common prefix of two records' keys. */
   sharedBytes(record: number, other: number): number {
     const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
     const otherBytes = this.#segments.bytes[other >>> segmentShift] as Uint8Array
@@ -95,19 +95,19 @@ export class KeyRecords {
     return at
   }
 
-  /** Four bytes of the record's key as a number, from byte `from` on. What lies behind the key counts as 0. */
+  /** Four bytes of the record's key at offset `from`, zero-padded, as a number. */
   digest(record: number, from: number): number {
     const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
     const start = ((record & (unitsPerSegment - 1)) + headUnits) * 8
     return digest(bytes, start + from, start + this.keyBytes(record))
   }
 
-  /** The same of the key sought. */
+  /** Like {@link digest}, for the search key. */
   soughtDigest(from: number): number {
     return digest(this.#soughtBytes, from, this.#soughtLength)
   }
 
-  /** Makes a record of the key sought. Its other fields are 0. */
+  /** Allocates a zeroed record for the search key. */
   add(): number {
     const units = unitsFor(this.#soughtLength)
     const record = this.#take(units)
@@ -121,7 +121,7 @@ export class KeyRecords {
     return record
   }
 
-  /** Gives the memory of a record to the next one of its size. */
+  /** Adds a record to the free list for its size. */
   remove(record: number): void {
     const units = unitsFor(this.keyBytes(record))
     this.#setNumber(record, mainUnit, 0)
@@ -129,12 +129,12 @@ export class KeyRecords {
     this.#removed[units] = record
   }
 
-  /** Whether a copy of such a record still belongs to {@link memory}. There is always room for the first one. */
+  /** Whether another record fits in {@link memory}. The first one always fits. */
   hasRoomFor(keyBytes: number): boolean {
     return this.isEmpty || this.#end + unitsFor(keyBytes) <= unitsPerSegment
   }
 
-  /** Copies a record of other ones. */
+  /** Copies a record from another instance. */
   copy(from: KeyRecords, record: number): number {
     const units = unitsFor(from.keyBytes(record))
     const copy = this.#take(units)
@@ -158,7 +158,7 @@ export class KeyRecords {
     return memory.length > unitsPerSegment * 8 ? memory : memory.subarray(0, this.#end * 8)
   }
 
-  /** Takes over the {@link memory} of other records, and calls `visit` with each of them, in the order of the copies. */
+  /** Adopts another instance's {@link memory} and visits its records in allocation order. */
   adopt(memory: Uint8Array, visit: (record: number) => void): void {
     const start = this.#segments.words.length * unitsPerSegment
     this.#segments.adopt(memory)
@@ -204,7 +204,7 @@ export class KeyRecords {
     return BigInt.asIntN(64, (high << 32n) | BigInt(this.#word(record, leaseWord)))
   }
 
-  /** The newest of the key's versions in {@link PastVersions}; 0: there is none. */
+  /** The key's newest version in {@link PastVersions}, or 0 if there is none. */
   past(record: number): number {
     return this.#number(record, pastUnit)
   }
@@ -213,7 +213,7 @@ export class KeyRecords {
     this.#setNumber(record, pastUnit, version)
   }
 
-  /** Where the cache of rows has the newest change, if it is still there; 0: nowhere. */
+  /** Row cache position of the latest change (possibly evicted), or 0. */
   cachedRow(record: number): number {
     return this.#number(record, rowUnit)
   }
@@ -222,7 +222,6 @@ export class KeyRecords {
     this.#setNumber(record, rowUnit, place)
   }
 
-  /** Notes the newest change of the key. */
   change(record: number, change: KeyChange): void {
     const numbers = this.#segments.numbers[record >>> segmentShift] as Float64Array
     const words = this.#segments.words[record >>> segmentShift] as Uint32Array
@@ -248,7 +247,7 @@ export class KeyRecords {
     return key
   }
 
-  /** Compares the first bytes that differ. Whether a word has its lowest byte first depends on the processor. */
+  /** Compares bytewise, because word order depends on endianness. */
   #compareWord(record: number, word: number): number {
     const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
     const from = ((record & (unitsPerSegment - 1)) + headUnits) * 8
@@ -257,7 +256,7 @@ export class KeyRecords {
     return (this.#soughtBytes[at] as number) - (bytes[from + at] as number)
   }
 
-  /** Finds memory for a record. A record never lies in two segments; a very long key has a segment of its own. */
+  /** Allocates a record. Records never span segments; a very long key gets its own segment. */
   #take(units: number): number {
     const removed = this.#removed[units] ?? 0
     if (removed !== 0) {
@@ -291,14 +290,17 @@ export class KeyRecords {
   }
 }
 
-/** Large records are made up to an eighth larger. So there are few sizes, and a removed one is soon used again. */
+/**
+ * Rounds large records up by at most an eighth. Fewer size classes mean that freed records are
+ * reused sooner.
+ */
 function unitsFor(keyBytes: number): number {
   const units = headUnits + Math.ceil(keyBytes / 8)
   const step = 1 << Math.max(28 - Math.clz32(units), 0)
   return Math.ceil(units / step) * step
 }
 
-/** The four bytes from `at` on, but those from `end` on as 0. */
+/** The four bytes at `at`, zero-padded from `end`. */
 function digest(bytes: Uint8Array, at: number, end: number): number {
   const first = at < end ? (bytes[at] as number) : 0
   const second = at + 1 < end ? (bytes[at + 1] as number) : 0

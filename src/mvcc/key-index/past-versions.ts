@@ -1,6 +1,6 @@
 import { EntryQueue } from './entry-queue.js'
 
-/** Three numbers, and four words after them. */
+/** Three doubles followed by four words. */
 const unitsPerVersion = 5
 const mainUnit = 0
 const untilUnit = 1
@@ -10,21 +10,20 @@ const previousWord = 7
 const jumpWord = 8
 const depthWord = 9
 
-/** Past versions, as they are saved. */
 export interface SavedVersions {
   readonly first: number
   readonly end: number
-  /** What all those before `first` cost. */
+  /** Quota cost of all versions before `first`. */
   readonly forgottenBytes: number
   readonly memory: readonly Uint8Array[]
 }
 
 /**
- * Versions of keys that a later put or a deletion has replaced, in the order in which that happened. So what a compaction
- * makes unreadable always stands first. A version is known by its number, which never changes; 0 is none.
+ * Superseded key versions, in the order they were superseded, so compaction always removes a
+ * prefix. Each has a stable number; 0 means none.
  *
- * Each version points to the one before it of the same key, and to another one further back. These jumps are chosen so
- * that a search among n versions of a key takes some log(n) steps, as in a skip list.
+ * Each version links to the key's previous version and has a jump pointer further back, which makes
+ * a search O(log n), as in a skip list.
  */
 export class PastVersions {
   readonly #queue = new EntryQueue(unitsPerVersion)
@@ -37,14 +36,14 @@ export class PastVersions {
     return this.#queue.end - this.#queue.first
   }
 
-  /** What all versions cost that were ever added. */
+  /** Cumulative quota cost of all versions ever added. */
   get replacedBytes(): number {
     return this.#replacedBytes
   }
 
   /**
-   * Adds the version that change number `sub` of revision `main` put, and that was replaced at revision `until`.
-   * `previous`: the one that was added last of the same key. `bytes`: what it costs.
+   * Adds the version written at `main`/`sub` and superseded at revision `until`. `previous` is the
+   * key's last added version, and `bytes` the quota cost.
    */
   add(previous: number, main: number, sub: number, until: number, bytes: number): number {
     const queue = this.#queue
@@ -61,14 +60,14 @@ export class PastVersions {
     return version
   }
 
-  /** All versions that were replaced at `revision` or before. What happens later does not change the answer. */
+  /** A stable snapshot of the versions superseded at or before `revision`. */
   savedAt(revision: number): SavedVersions {
     const end = this.endAt(revision)
     const memory = this.#queue.memoryUntil(end)
     return { first: this.#queue.first, end, forgottenBytes: this.#forgottenBytes, memory }
   }
 
-  /** Takes over saved versions. To be called while there are none. */
+  /** Restores saved versions into an empty instance. */
   restore({ first, end, forgottenBytes, memory }: SavedVersions): void {
     this.#queue.restore(first, end, memory)
     this.#unswept = first
@@ -84,29 +83,32 @@ export class PastVersions {
     return this.#queue.word(version, subWord)
   }
 
-  /** What the version costs. */
+  /** The version's quota cost. */
   bytes(version: number): number {
     const isFirst = version === this.#queue.first
     const before = isFirst ? this.#forgottenBytes : this.#queue.number(version - 1, bytesUnit)
     return this.#queue.number(version, bytesUnit) - before
   }
 
-  /** The key's version at `revision`; 0: the key was not there. `newest`: the one that was added last of it. */
+  /**
+   * The key's version at `revision`, or 0 if the key did not exist. `newest` is its last added
+   * version.
+   */
   find(newest: number, revision: number): number {
     const version = this.lastPut(newest, revision)
     return version > 0 && revision < this.until(version) ? version : 0
   }
 
-  /** The revision of the key's last put or deletion up to `revision`; 0: none is known. */
+  /** The revision of the key's last put or deletion up to `revision`, or 0 if unknown. */
   lastChange(newest: number, revision: number): number {
     const version = this.lastPut(newest, revision)
     if (version === 0) return 0
-    // What ended it by then was no other put, so it was a deletion.
+    // No later put exists by `revision`, so only a deletion can have superseded it.
     const until = this.until(version)
     return until <= revision ? until : this.main(version)
   }
 
-  /** The version that was put last up to `revision`, whether it was deleted by then or not; 0: none is known. */
+  /** The last version put at or before `revision`, even if since deleted, or 0 if unknown. */
   lastPut(newest: number, revision: number): number {
     let version = newest
     while (this.#isKnown(version) && this.main(version) > revision) {
@@ -117,15 +119,15 @@ export class PastVersions {
     return this.#isKnown(version) ? version : 0
   }
 
-  /** What those versions cost, of all that were ever added, that were replaced at `revision` or before. */
+  /** Cumulative quota cost of the versions superseded at or before `revision`. */
   replacedBytesAt(revision: number): number {
     const end = this.endAt(revision)
     return end === this.#queue.first ? this.#forgottenBytes : this.#queue.number(end - 1, bytesUnit)
   }
 
   /**
-   * Calls `visit` with the oldest versions that it was not called with before, at most `limit`, as far as they were
-   * replaced at `revision` or before. Answers how many there were.
+   * Visits up to `limit` unswept versions superseded at or before `revision`, oldest first. Returns
+   * the count.
    */
   sweep(revision: number, limit: number, visit: (version: number) => void): number {
     let count = 0
@@ -137,7 +139,7 @@ export class PastVersions {
     return this.#unswept < this.#queue.end && this.until(this.#unswept) <= revision
   }
 
-  /** Forgets the oldest versions that were swept, at most `limit`, as far as they were replaced at `revision` or before. */
+  /** Discards up to `limit` swept versions superseded at or before `revision`. */
   forget(revision: number, limit: number): void {
     const queue = this.#queue
     for (let count = 0; count < limit && this.canForget(revision); count++) {
@@ -151,7 +153,7 @@ export class PastVersions {
     return first < this.#unswept && this.until(first) <= revision
   }
 
-  /** Where a version jumps to whose previous one is `previous`. */
+  /** The jump target for the version that follows `previous`. */
   #jumpOver(previous: number): number {
     const first = this.#before(previous, jumpWord)
     const second = this.#isKnown(first) ? this.#before(first, jumpWord) : 0
@@ -166,7 +168,7 @@ export class PastVersions {
     return this.#queue.number(version, untilUnit)
   }
 
-  /** The version before it of the same key; 0: none is known. */
+  /** The key's previous version, or 0 if unknown. */
   previous(version: number): number {
     return this.#before(version, previousWord)
   }
@@ -183,12 +185,12 @@ export class PastVersions {
     return low
   }
 
-  /** False also for those that are forgotten. */
+  /** False for 0 and for discarded versions. */
   #isKnown(version: number): boolean {
     return version >= this.#queue.first
   }
 
-  /** The version that a pointer of `version` leads to; 0: none. */
+  /** Follows a pointer of `version`. Returns 0 for a null pointer. */
   #before(version: number, pointer: number): number {
     const distance = this.#queue.word(version, pointer)
     return distance === 0 ? 0 : version - distance

@@ -1,8 +1,8 @@
 import { KeyRecords } from './key-records.js'
 
 /**
- * The root of the index: the keys that separate its leaves. Keys of leaf n < separator n <= keys of leaf n + 1.
- * Separators are copies that lie close together, so that they stay in the processor's cache.
+ * The index's root node. Keys of leaf n < separator n <= keys of leaf n + 1. Separators are
+ * contiguous copies, for CPU cache locality.
  */
 export class Separators {
   readonly #copies = new KeyRecords()
@@ -29,12 +29,12 @@ export class Separators {
     return this.#copies.sharedBytes(records[leafAt - 1] as number, records[leafAt] as number)
   }
 
-  /** A new leaf follows `leafAt`, and begins with the key of `record`. */
+  /** Registers a new leaf after `leafAt` that starts with the key of `record`. */
   addAfter(leafAt: number, records: KeyRecords, record: number): void {
     this.#records.splice(leafAt, 0, this.#copies.copy(records, record))
   }
 
-  /** The leaf has taken over the keys of the next one. */
+  /** Call after merging the next leaf into `leafAt`. */
   removeAfter(leafAt: number): void {
     for (const record of this.#records.splice(leafAt, 1)) this.#copies.remove(record)
   }

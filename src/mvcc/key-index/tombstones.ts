@@ -1,18 +1,17 @@
 import { EntryQueue } from './entry-queue.js'
 
-/** A number, and two words after it. */
+/** One double followed by two words. */
 const unitsPerTombstone = 2
 const mainUnit = 0
 const subWord = 2
 const recordWord = 3
 
-/** Deletions of keys, in their order, until a compaction goes beyond them. */
+/** Key deletions in revision order, kept until they are compacted. */
 export class Tombstones {
   readonly #queue = new EntryQueue(unitsPerTombstone)
   /** The oldest one that was not swept. */
   #unswept = 1
 
-  /** Change number `sub` of revision `main` has deleted the key of `record`. */
   add(record: number, main: number, sub: number): void {
     const tombstone = this.#queue.add()
     this.#queue.setNumber(tombstone, mainUnit, main)
@@ -30,8 +29,8 @@ export class Tombstones {
   }
 
   /**
-   * Visits number `from` and later ones up to `revision`. Where `visit` answers false, that ends before this one, whose
-   * number is answered.
+   * Visits tombstones from number `from` up to `revision`. If `visit` returns false, stops and
+   * returns that tombstone's number.
    */
   visitFrom(
     from: number,
@@ -70,10 +69,7 @@ export class Tombstones {
     return false
   }
 
-  /**
-   * Calls `visit` with the oldest ones that it was not called with before, at most `limit`, as far as they are from
-   * before `revision`.
-   */
+  /** Visits up to `limit` unswept tombstones older than `revision`, oldest first. */
   sweep(
     revision: number,
     limit: number,
@@ -88,7 +84,7 @@ export class Tombstones {
     return this.#unswept < this.#queue.end && this.#main(this.#unswept) < revision
   }
 
-  /** Forgets the oldest ones that were swept in the same way, and calls `visit` with each. */
+  /** Visits and discards up to `limit` swept tombstones older than `revision`. */
   forget(
     revision: number,
     limit: number,

@@ -25,7 +25,7 @@ export class CommittedReader implements KeyReader {
   readonly share: ByteShare | undefined
   readonly #engine: Engine
   readonly #reads: OpenReads
-  /** What may be read: nothing below it. */
+  /** The oldest readable revision. */
   readonly #compactedRevision: number
   #view: EngineView | undefined
   #release: (() => void) | undefined
@@ -49,7 +49,7 @@ export class CommittedReader implements KeyReader {
     return this.hold().getMany(rows)
   }
 
-  /** Most reads end in the turn in which they began, and need neither. */
+  /** Pins the history and opens a view. Done lazily, because most reads finish synchronously. */
   hold(): EngineView {
     this.#release ??= this.#reads.begin(this.#compactedRevision)
     this.#view ??= this.#engine.view()

@@ -1,16 +1,16 @@
-/** Reads that are under way. What they may still read is not removed before they have ended. */
+/** Tracks in-flight reads so that the history they need is retained. */
 export class OpenReads {
   readonly #reads = new Set<{ readonly revision: number }>()
   #onEnd: () => void = () => {}
 
-  /** The lowest revision that is being read; Infinity: there is none. */
+  /** The lowest revision being read, or Infinity. */
   get oldestRevision(): number {
     let oldest = Number.POSITIVE_INFINITY
     for (const { revision } of this.#reads) oldest = Math.min(oldest, revision)
     return oldest
   }
 
-  /** Begins a read of `revision` and later ones. To end it, call what is answered; that is idempotent. */
+  /** Pins `revision` and later revisions. Returns an idempotent release function. */
   begin(revision: number): () => void {
     const read = { revision }
     this.#reads.add(read)
@@ -19,7 +19,7 @@ export class OpenReads {
     }
   }
 
-  /** `listener` hears whenever a read has ended. One listener. */
+  /** Sets the listener that is called when a read finishes. */
   onEnd(listener: () => void): void {
     this.#onEnd = listener
   }
