@@ -25,7 +25,7 @@ interface StartedMember extends AsyncDisposable {
   readonly member: Member
 }
 
-/** A member that finds out by itself what to tell others of its address. */
+/** Starts a member without --advertise-client-urls. */
 async function start(listenUrls: string, data = 'data'): Promise<StartedMember> {
   const words = ['--engine=memory', `--grpc-server=${testHost}`, ...flagsOf(listenUrls)]
   const invocation = invoke({ words: [...words, '--data-dir', join(folder.path, data)] })
@@ -39,7 +39,7 @@ function flagsOf(listenUrls: string): string[] {
   return [`--listen-client-urls=${listenUrls}`, '--advertise-client-urls=']
 }
 
-/** The client URLs that the member at `endpoint` is listed with. */
+/** Returns the client URLs that the member list reports for `endpoint`. */
 async function advertisedAt(endpoint: string): Promise<readonly string[]> {
   const client = new RawClient(endpoint)
   try {
@@ -50,7 +50,7 @@ async function advertisedAt(endpoint: string): Promise<readonly string[]> {
   }
 }
 
-test('a Unix socket serves clients like a port, and is deleted when the member ends', async () => {
+test('a Unix socket serves clients and is deleted when the member stops', async () => {
   const path = join(folder.path, 'etcd.sock:1')
   await using started = await start(`unix://${path},http://127.0.0.1:${await freePort()}`)
   const [first, second] = await advertisedAt(`unix:${path}`)
@@ -60,14 +60,14 @@ test('a Unix socket serves clients like a port, and is deleted when the member e
   expect(existsSync(path)).toBe(false)
 })
 
-test('a socket without a leading slash is below the working directory', async () => {
+test('a socket path without a leading slash is relative to the working directory', async () => {
   const path = join(folder.path, 'm1:0')
   const url = `unix://${relative(process.cwd(), path)}`
   await using _member = await start(url)
   expect(await advertisedAt(`unix:${path}`)).toEqual([url])
 })
 
-test('the socket of a killed member is replaced, that of a running one and other files are not', async () => {
+test('replaces a stale socket, but not a live socket or a regular file', async () => {
   const path = join(folder.path, 'etcd.sock')
   const dataDirectory = join(folder.path, 'data')
   const flags = flagsOf(`unix://${path}`)
@@ -84,13 +84,13 @@ test('the socket of a killed member is replaced, that of a running one and other
   expect(existsSync(letter)).toBe(true)
 })
 
-test('a socket whose path the system would cut off is refused', async () => {
+test('rejects a socket path that the system would truncate', async () => {
   const path = join(folder.path, 'x'.repeat(108))
   await expect(start(`unix://${path}`)).rejects.toThrow(/socket path exceeds \d+ bytes/)
 })
 
 test.each(['0.0.0.0', '[::]'])(
-  'who listens on %s tells others an address of the machine',
+  'a member listening on %s advertises a machine address',
   async (host) => {
     const port = await freePort()
     await using _member = await start(`http://${host}:${port}`)

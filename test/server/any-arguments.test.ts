@@ -9,7 +9,7 @@ import { createMetastore } from '../support/embedded-server.js'
 let server: Metastore
 
 beforeEach(async () => {
-  // With this clock no lease expires, so only the calls of a test change the state.
+  // No lease expires with this clock, so only the test's calls change the state.
   server = await createMetastore({ clock: new TestClock(), seed: { a: 'seeded' } })
 })
 
@@ -55,7 +55,7 @@ function requestOf({ fields }: MessageFields<unknown>, depth = 3): fc.Arbitrary<
   return given.map((request) => ('key' in fields ? { key: 'a', ...request } : request))
 }
 
-/** Calls as plain JavaScript may, and answers the error. A call that fails must have changed nothing. */
+/** Makes an untyped call and returns its error. A failed call must not change the state. */
 async function attempt(target: object, method: string, ...given: unknown[]): Promise<unknown> {
   const before = state()
   try {
@@ -79,7 +79,7 @@ async function stored(key: string): Promise<Buffer | undefined> {
   return (await server.store.range({ key })).kvs[0]?.value
 }
 
-describe('whatever a program hands to the embedded store', () => {
+describe('arbitrary arguments to the embedded store', () => {
   test.each<readonly [string, fc.Arbitrary<unknown>]>([
     ['range', requestOf(requests.rangeRequestFields)],
     ['rangeStream', requestOf(requests.rangeRequestFields)],
@@ -98,7 +98,7 @@ describe('whatever a program hands to the embedded store', () => {
     ...['moveLeader', 'members', 'leaseLeases', 'hash', 'defragment', 'snapshot', 'watch'].map(
       (method) => [method, anything] as const,
     ),
-  ])('%s answers, or refuses and changes nothing', async (method, request) => {
+  ])('%s succeeds, or rejects without side effects', async (method, request) => {
     const options = mostly(fc.constant(undefined))
     const property = fc.asyncProperty(mostly(request), options, async (...given) => {
       await attempt(server.store, method, ...given)
@@ -107,7 +107,7 @@ describe('whatever a program hands to the embedded store', () => {
     await expect(stored('absent')).resolves.toBeUndefined()
   })
 
-  test('a watch is made or refused, and writes go on', async () => {
+  test('a watch is created or rejected, and writes still succeed', async () => {
     const request = mostly(requestOf(requests.watchCreateRequestFields))
     const property = fc.asyncProperty(request, anything, async (create, id) => {
       const stream = server.store.watch({ send: () => true })
@@ -119,7 +119,7 @@ describe('whatever a program hands to the embedded store', () => {
     await fc.assert(property, { numRuns: cases(300) })
   })
 
-  test('a value is stored as it was said if it is text or bytes, and is a TypeError if not', async () => {
+  test('stores strings and bytes unchanged, and throws a TypeError for other values', async () => {
     const property = fc.asyncProperty(fc.oneof(bytes, anything), async (value = '') => {
       const error = await attempt(server.store, 'put', { key: 'a', value })
       const isText = typeof value === 'string' && value !== '\ud800'
@@ -135,7 +135,7 @@ describe.each([
   ['in the process', () => server.client],
   ['over the network', () => connect(server.endpoints)],
 ])('the client %s', (_where, open) => {
-  test('answers any arguments, or refuses them and changes nothing', async () => {
+  test('accepts arbitrary arguments or rejects them without side effects', async () => {
     await using client = open()
     const text = mostly(fc.constantFrom('a', 'b', ''))
     const name = fc.constantFrom('ttlSeconds', 'ifRevision', 'signal')
@@ -156,7 +156,7 @@ describe.each([
     [{ ttlSeconds: '1h' }, 'ttlSeconds must be a number greater than 0'],
     [{ ifRevision: 'latest' }, 'ifRevision must be a revision or 0'],
     [{ signal: true }, 'signal must be an AbortSignal'],
-  ])('puts nothing with the options %j', async (options, message) => {
+  ])('writes nothing with options %j', async (options, message) => {
     await using client = open()
     const error = await attempt(client, 'put', 'b', 'value', options)
     expect(String(error)).toContain(`TypeError: ${message}`)

@@ -54,17 +54,17 @@ test('a member must not start without data when one peer remembers it', async ()
   })
 })
 
-test('a founding member may start later than the others', async () => {
+test('an initial member can start later than the others', async () => {
   const network = new InMemoryNetwork()
   checkOf(network, one, { hasData: true }).answerFrom(new KnownMembers([one, other]))
   expect(await checkOf(network, self).findConflict(peers, undefined)).toBeUndefined()
 })
 
-test('a peer that has data answers when its store is open', async () => {
+test('a peer with data responds once its store is open', async () => {
   const network = new InMemoryNetwork()
   const peer = checkOf(network, one, { hasData: true })
   const found = checkOf(network, self).findConflict(peers, undefined)
-  // The first request has come when a later one has.
+  // Once a later request arrives, the first one has arrived too.
   const stranger = network.transport(other)
   stranger.start(peer)
   await stranger.sendRequest(one, Buffer.alloc(0), new CancelSource()).catch(() => {})
@@ -75,7 +75,7 @@ test('a peer that has data answers when its store is open', async () => {
   })
 })
 
-test('a member must not start when a connected peer does not answer in time', async () => {
+test('a member must not start when a connected peer times out', async () => {
   const network = new InMemoryNetwork()
   checkOf(network, one, { hasData: true })
   const given = { timeoutMs: 50 }

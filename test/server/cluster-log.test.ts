@@ -6,7 +6,7 @@ import { electionTimeoutMs, StoreCluster } from '../store/store-cluster.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
 import { serveMember } from '../support/served-member.js'
 
-test('a member logs who is added, moved and removed', async () => {
+test('logs added, updated and removed members', async () => {
   await using served = await serveMember(
     ...['--listen-client-urls', 'http://127.0.0.1:0'],
     ...['--listen-peer-urls', `http://127.0.0.1:${await freePort()}`],

@@ -18,7 +18,7 @@ async function statusFrom(endpoint = ''): Promise<Answer> {
   return (await response.json()) as Answer
 }
 
-test('one call says how all members are, and which of them do not answer', async () => {
+test('one request reports the status of all members, including unreachable ones', async () => {
   await using cluster = await MetastoreCluster.create(3)
   const leader = await cluster.leader()
   const { leaderId, nodeId } = leader.store.getRaftStatus()
@@ -33,7 +33,7 @@ test('one call says how all members are, and which of them do not answer', async
   expect(lostId).not.toBe(String(nodeId))
 })
 
-test('a member says when its certificate ends', async () => {
+test('a member reports its certificate expiry', async () => {
   await using folder = await temporaryFolder('certificate')
   const notAfter = daysFromNow(7)
   const { cert, key } = writeIdentity(folder.path, 'server', selfSigned({ notAfter }))

@@ -43,7 +43,7 @@ async function run(...words: string[]): Promise<End> {
   return { code, output }
 }
 
-/** Runs it as a process in an empty folder, by the interpreter that its first line names. */
+/** Runs the command as a process in an empty directory, using its shebang interpreter. */
 async function runProgram(...words: string[]): Promise<End> {
   const { code, output } = await StartedProcess.run({
     ...{ command: program, args: words, cwd: folder.path },
@@ -56,7 +56,7 @@ function fieldsOf(output: string, message: string): unknown {
   return lines.map((line) => JSON.parse(line)).find((line) => line.msg === message)
 }
 
-describe('what ends at once', () => {
+describe('immediate exits', () => {
   test('--version', async () => {
     const { code, output } = await runProgram('--version')
     expect(code).toBe(0)
@@ -69,7 +69,7 @@ describe('what ends at once', () => {
     expect(output).toMatch(/^Usage: metastore \[flags\]\n/)
   })
 
-  test('bad configuration: exit code 2, one line, nothing made', async () => {
+  test('invalid configuration: exit code 2, one line, nothing created', async () => {
     expect(await runProgram('--engine', 'disk')).toEqual({
       code: 2,
       output: 'metastore: --engine: must be one of memory, level, not "disk"\n',
@@ -81,7 +81,7 @@ describe('what ends at once', () => {
     })
   })
 
-  test('a port in use: exit code 1, one line, nothing made', async () => {
+  test('port in use: exit code 1, one line, nothing created', async () => {
     await using server = await createMetastore()
     const [endpoint = ''] = server.endpoints
     const url = `http://${endpoint}`
@@ -92,7 +92,7 @@ describe('what ends at once', () => {
     expect(await readdir(folder.path)).toEqual([])
   })
 
-  test('a data directory that somebody has open: exit code 1, one line', async () => {
+  test('locked data directory: exit code 1, one line', async () => {
     await using server = await createMetastore({ dataDirectory })
     const url = 'http://127.0.0.1:0'
     expect(await run('--listen-client-urls', url, '--data-dir', dataDirectory)).toEqual({
@@ -102,7 +102,7 @@ describe('what ends at once', () => {
     expect(await server.client.put('still', 'works')).toBe(2)
   })
 
-  test('a cluster to join that is not named: exit code 1, one line, nothing made', async () => {
+  test('no cluster to join: exit code 1, one line, nothing created', async () => {
     const words = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
     expect(await run(...words, '--initial-cluster-state', 'existing')).toEqual({
       code: 1,
@@ -129,7 +129,7 @@ test.each([
   ['memory', 'SIGTERM'],
   ['level', 'SIGINT'],
 ] as const)(
-  'a member with engine %s says when it is ready, and where, and %s ends it',
+  'a member with engine %s logs its readiness and URLs, and stops on %s',
   async (engine, signal) => {
     await using member = await startMember({ engine, dataDirectory, name: 'one' })
     const client = new Etcd3({ hosts: member.endpoint })
@@ -152,19 +152,19 @@ test.each([
   },
 )
 
-test('a member that has data may be told that its cluster exists', async () => {
+test('a member with data accepts --initial-cluster-state existing', async () => {
   await (await createMetastore({ dataDirectory, engine: 'level' })).close()
   const flags = ['--initial-cluster-state', 'existing']
   await using member = await startMember({ engine: 'level', dataDirectory, flags })
   expect(member.process.running).toBe(true)
 })
 
-test('a member whose disk fails says why and ends with exit code 1', async () => {
+test('a member whose disk fails logs the reason and exits with code 1', async () => {
   await using member = await startMember({ engine: 'memory', dataDirectory })
   await rm(dataDirectory, { recursive: true })
   await using client = connect(member.endpoint)
   const value = 'x'.repeat(1_500_000)
-  // The log needs a new file before long.
+  // The log soon needs a new segment.
   const write = async () => {
     for (let written = 0; written < 100; written++) await client.put('big', value)
   }
@@ -177,7 +177,7 @@ test('a member whose disk fails says why and ends with exit code 1', async () =>
   await writing
 })
 
-test('a second signal ends the process without waiting', async () => {
+test('a second signal exits immediately', async () => {
   const listeners = new Map<string | symbol, () => void>()
   const exits: unknown[] = []
   const port = await freePort()

@@ -4,7 +4,7 @@ import { engineNames, startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe.each(engineNames)('a member with engine %s', (engine) => {
-  test.each(['SIGTERM', 'SIGINT'] as const)('%s ends a member within 1.5 s', async (signal) => {
+  test.each(['SIGTERM', 'SIGINT'] as const)('%s stops a member within 1.5 s', async (signal) => {
     await using folder = await temporaryFolder('command')
     await using member = await startMember({ engine, dataDirectory: folder.path })
     const client = new Etcd3({ hosts: member.endpoint })

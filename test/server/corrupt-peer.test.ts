@@ -8,7 +8,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 
 const corruptId = 9n
 
-test('a member stays healthy when another one is stopped as corrupt, and says that writes go on', async () => {
+test('a member stays healthy when a corrupt peer is stopped, and logs that writes are accepted', async () => {
   await using served = await serveHttp()
   const { store } = served.member
   const statuses = () =>
@@ -22,7 +22,7 @@ test('a member stays healthy when another one is stopped as corrupt, and says th
   expect(lastAlarm()).toBe('alarms are active; writes are rejected')
 })
 
-test('a backup from that time is restored to a cluster that takes writes', async () => {
+test('a backup taken during the alarm restores to a writable cluster', async () => {
   await using folder = await temporaryFolder('corrupt-peer')
   const [file, dataDirectory] = [`${folder.path}/snapshot.db`, `${folder.path}/data`]
   await using served = await serveHttp()

@@ -6,7 +6,7 @@ import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'
 import { bytes, refusal } from '../support/requests.js'
 
-/** The verdict on members 1, 2, … with these hashes; `?`: it did not answer. */
+/** The verdict for members 1, 2, … with these hashes; `?` means no response. */
 function verdict(hashes: string) {
   const answers = hashes.split(' ').map((hash, at) => {
     return [BigInt(at + 1), hash === '?' ? undefined : hash] as const
@@ -23,7 +23,7 @@ test.each([
   ['a b a', { corrupt: [2n], isUndecided: false, isSettled: false }],
   ['b a a', { corrupt: [1n], isUndecided: false, isSettled: false }],
   ['a b c a a', { corrupt: [2n, 3n], isUndecided: false, isSettled: false }],
-  // The third may yet say which of the two is right.
+  // The third member could still break the tie.
   ['a b ?', { corrupt: [], isUndecided: false, isSettled: false }],
   ['a b', { corrupt: [], isUndecided: true, isSettled: false }],
   ['a b c', { corrupt: [], isUndecided: true, isSettled: false }],
@@ -62,7 +62,7 @@ async function startChecked(everythingMs = 3_600_000) {
   }
 }
 
-/** From now on it has hashes that no other member has. */
+/** Makes the store return hashes that no other member has. */
 function damage(store: Store): void {
   const comparableHash = store.comparableHash.bind(store)
   store.comparableHash = async (...asked) => ({
@@ -85,7 +85,7 @@ test('the leader compares each compaction once, and stops a member that differs'
   await cluster.wait(leader.put({ key }))
 })
 
-test('a member that differs is found also when nothing was written since the last compaction', async () => {
+test('detects a mismatch even without writes since the last compaction', async () => {
   await using checked = await startChecked(10_000)
   const { cluster, leader, follower, stopped } = checked
   await cluster.wait(leader.compact({ revision: 4 }))
@@ -95,7 +95,7 @@ test('a member that differs is found also when nothing was written since the las
   expect(stopped).toEqual([idOf(follower)])
 })
 
-test('a member that has not applied a compaction yet does not differ, also when no key is left', async () => {
+test('a member with a pending compaction is not a mismatch, even if no keys remain', async () => {
   await using checked = await startChecked()
   const { cluster, leader, follower, askedRevisions } = checked
   await cluster.wait(leader.compact({ revision: 3 }))
@@ -108,7 +108,7 @@ test('a member that has not applied a compaction yet does not differ, also when 
   expect((await cluster.wait(leader.alarm({}))).alarms).toEqual([])
 })
 
-test('where no majority agrees nobody is stopped, and writes are refused until the alarm is disarmed', async () => {
+test('without a majority, no member is stopped and writes are rejected until the alarm is disarmed', async () => {
   await using checked = await startChecked(3000)
   const { cluster, leader, follower, stopped } = checked
   damage(leader)
@@ -125,7 +125,7 @@ test.each([
   [3_600_000, [4, 4]],
   [0, []],
 ])(
-  'with checks every %i ms, a member that has started asks for the hashes at %j',
+  'with checks every %i ms, a restarted member requests hashes at %j',
   async (everythingMs, expected) => {
     await using checked = await startChecked(everythingMs)
     const { cluster, leader, followerCheck, stopped, askedRevisions } = checked

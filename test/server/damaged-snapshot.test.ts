@@ -13,7 +13,7 @@ import { turnOnAuth } from '../support/users.js'
 const checksumBytes = 32
 const pageBytes = 4096
 
-/** Changes a file of bbolt, of whose bytes `used` are those that are not zero. */
+/** Corrupts a bbolt file. `used` lists the offsets of its nonzero bytes. */
 type Damage = (file: Buffer, used: readonly number[]) => Buffer
 
 function replaced(file: Buffer, at: number, part: Uint8Array): Buffer {
@@ -52,7 +52,9 @@ function copyPage([from, to]: [number, number]): Damage {
   }
 }
 
-/** Leaves a put whose `mod_revision` says that it is a deletion, while its `create_revision` says that it is not. */
+/**
+ * Produces a put whose `mod_revision` marks it as a deletion while its `create_revision` does not.
+ */
 const zeroModRevision: Damage = (file) => {
   const untilModRevision = Buffer.from('0a036b3332102218', 'hex')
   const at = file.indexOf(Buffer.concat([untilModRevision, Uint8Array.of(94)]))
@@ -60,7 +62,7 @@ const zeroModRevision: Damage = (file) => {
   return replaced(file, at + untilModRevision.length, Uint8Array.of(0))
 }
 
-test('a damaged file is refused with one line and leaves nothing, or can be restored', async () => {
+test('a damaged file is either restored, or rejected in one line without leftovers', async () => {
   await using folder = await temporaryFolder('damaged')
   const whole = await database()
   const used = [...whole.keys()].filter((at) => whole[at] !== 0)
@@ -77,7 +79,7 @@ test('a damaged file is refused with one line and leaves nothing, or can be rest
       expect(code, said + printed).toBe(status)
       expect(existsSync(dataDirectory)).toBe(code === 0)
       if (code !== 0) {
-        // What stood there before was erased.
+        // Earlier progress output was erased.
         const line = printed.split('\x1b[K').at(-1)
         expect(line).toMatch(new RegExp(`^metastore: ${file}: [^\n]+\n$`))
         expect(line).toBe(said.split('\x1b[K').at(-1))
@@ -88,7 +90,7 @@ test('a damaged file is refused with one line and leaves nothing, or can be rest
   )
 })
 
-/** As an etcd that has stopped leaves it: without a checksum, which would tell every damage. */
+/** A database as left by a stopped etcd: it has no checksum, which would catch any corruption. */
 async function database(): Promise<Buffer> {
   const store = await openMemberStore({ onBackgroundError: () => {} })
   await store.leaseGrant({ id: 5n, ttl: 600 })

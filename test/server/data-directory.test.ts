@@ -33,7 +33,7 @@ afterEach(async () => {
 interface Choice {
   readonly walDirectory?: string
   readonly identity?: Partial<MemberIdentity>
-  /** Whether {@link identity} is a mere default. */
+  /** Whether {@link identity} is only a default. */
   readonly byDefault?: boolean
   readonly unprivileged?: boolean
 }
@@ -55,7 +55,7 @@ async function make(choice: Choice = {}): Promise<void> {
   await (await open(choice)).close()
 }
 
-/** The line it is refused with, having checked that the refusal changed nothing. */
+/** Returns the error message, after checking that the failed open changed nothing. */
 async function refusal(choice: Choice = {}): Promise<string> {
   const reject = () =>
     open(choice).then(
@@ -86,7 +86,7 @@ function holdInAnotherProcess(): Promise<StartedProcess> {
   return StartedProcess.start({ command: process.execPath, args, readyText: 'held' })
 }
 
-describe('a directory of a member', () => {
+describe("a member's data directory", () => {
   test('is created with its parents, its folders and its record', async () => {
     const directory = await open()
     expect(directory.storage.directory).toBe(path)
@@ -104,7 +104,7 @@ describe('a directory of a member', () => {
     })
   })
 
-  test('keeps the identity of the member and the founders of its cluster, whatever the flags say later', async () => {
+  test('keeps the member identity and initial members regardless of later flags', async () => {
     const others = [...founders, { id: 3n, name: 'two', peerUrls: ['http://two:1'] }]
     const whole = { ...identity, founders: others }
     await make({ identity: whole })
@@ -115,7 +115,7 @@ describe('a directory of a member', () => {
     expect(saidWithoutTheOthers.identity).toEqual(whole)
   })
 
-  test('whose record names no founders belongs to a cluster of one member', async () => {
+  test('belongs to a single-member cluster if its record lists no initial members', async () => {
     await make()
     const file = join(path, 'member.json')
     const { founders: _, ...record } = JSON.parse(await readFile(file, 'utf8'))
@@ -129,20 +129,20 @@ describe('a directory of a member', () => {
     expect(await readdir(path)).toContain('level')
   })
 
-  test('can be opened again, also under another name', async () => {
+  test('can be reopened, even under another member name', async () => {
     await make()
     await writeFile(join(path, 'log', 'something'), 'x')
     await make({ identity: { name: 'two' } })
     expect(await readdir(join(path, 'log'))).toEqual(['something'])
   })
 
-  test('may exist before, empty, or as the root of a volume', async () => {
+  test('can be an existing empty directory or the root of a volume', async () => {
     await mkdir(join(path, 'lost+found'), { recursive: true })
     await make()
     expect(await readdir(path)).toContain('member.json')
   })
 
-  test('is created anew after an interrupted first start', async () => {
+  test('is re-created after an interrupted first start', async () => {
     await make()
     await rm(join(path, 'member.json'))
     await writeFile(join(path, 'member.json.new'), '{"formatVer')
@@ -158,8 +158,8 @@ describe('a directory of a member', () => {
   })
 })
 
-describe('a log in a directory of its own', () => {
-  test('holds the log, and the data directory the rest', async () => {
+describe('a separate log directory', () => {
+  test('holds the log, while the data directory holds the rest', async () => {
     const directory = await open({ walDirectory: walPath, identity: { engine: 'level' } })
     expect(directory.storage.directory).toBe(walPath)
     expect((await readdir(walPath)).sort()).toEqual(['lock', 'log', 'member.json', 'snapshots'])
@@ -168,7 +168,7 @@ describe('a log in a directory of its own', () => {
     await make({ walDirectory: walPath, identity: { engine: 'level' } })
   })
 
-  test('must be named at each start, cannot be added later, and is no data directory', async () => {
+  test('is required on every start, cannot be added later, and cannot be used as a data directory', async () => {
     await make({ walDirectory: walPath })
     expect(await refusal()).toBe(
       `data directory ${path}: was created with a separate log directory; specify it with --wal-dir`,
@@ -200,7 +200,7 @@ describe('a log in a directory of its own', () => {
   })
 })
 
-describe('refused with one line, and left unchanged:', () => {
+describe('rejects in one line and leaves unchanged', () => {
   test('a foreign directory', async () => {
     await mkdir(join(path, 'log'), { recursive: true })
     await writeFile(join(path, 'log', '1'), 'somebody else wrote this')
@@ -209,7 +209,7 @@ describe('refused with one line, and left unchanged:', () => {
     )
   })
 
-  test('a file in the way', async () => {
+  test('a file in place of the directory', async () => {
     await writeFile(join(root, 'deep'), '')
     expect(await refusal()).toBe(
       `data directory ${path}: a component of the path is not a directory`,
@@ -245,7 +245,7 @@ describe('refused with one line, and left unchanged:', () => {
     )
   })
 
-  test('data of a newer format, whatever else its record says', async () => {
+  test('data in a newer format, regardless of the rest of its record', async () => {
     await make()
     await writeFile(join(path, 'member.json'), '{"formatVersion": 2, "shape": "new"}')
     expect(await refusal()).toBe(
@@ -259,25 +259,25 @@ describe('refused with one line, and left unchanged:', () => {
     expect(await refusal()).toBe(`data directory ${path}: member.json is corrupt`)
   })
 
-  test('a member whose log is gone', async () => {
+  test('a member whose log is missing', async () => {
     await make()
     await rm(join(path, 'log'), { recursive: true })
     expect(await refusal()).toBe(`data directory ${path}: subdirectory "log" is missing`)
   })
 
-  test('a second user in the same process', async () => {
+  test('a second owner in the same process', async () => {
     await open()
     await expect(open()).rejects.toThrow(`data directory ${path}: is in use by another process`)
   })
 
-  test('a second process; the lock goes with kill -9', async () => {
+  test('a second process, until kill -9 releases the lock', async () => {
     await using holding = await holdInAnotherProcess()
     await expect(open()).rejects.toThrow(`data directory ${path}: is in use by another process`)
     await holding.kill()
     await make()
   })
 
-  test('a directory that may not be written', async () => {
+  test('a read-only directory', async () => {
     await make()
     for (const name of [root, join(root, 'deep'), path]) await chmod(name, 0o555)
     await chmod(join(path, 'member.json'), 0o444)
@@ -289,7 +289,7 @@ describe('refused with one line, and left unchanged:', () => {
   })
 })
 
-test('the data of a member can be discarded for that of another one, also after a crash in between', async () => {
+test("discards a member's data for a new identity, even if interrupted by a crash", async () => {
   await make()
   await writeFile(join(path, 'index-7'), 'of the old data')
   await writeFile(join(path, 'log', '1'), 'of the old data')
@@ -305,7 +305,7 @@ test('the data of a member can be discarded for that of another one, also after 
   expect(await readdir(path)).toEqual(['lock'])
 })
 
-/** To root nothing is forbidden; run as somebody else meanwhile. */
+/** Runs as an unprivileged user, because root bypasses file permissions. */
 async function withoutPrivileges<T>(work: () => Promise<T>): Promise<T> {
   const isRoot = process.geteuid?.() === 0
   if (isRoot) process.seteuid?.(65_534)

@@ -1,6 +1,6 @@
 import { Metastore } from 'metastore-server'
 
-/** A process that embeds a server, uses it, closes it, and has nothing more to do. */
+/** Embeds a server, uses it and closes it. The process should then exit. */
 const [dataDirectory, grpcServer] = process.argv.slice(2)
 const server = await Metastore.create({ dataDirectory, grpcServer })
 await server.store.put({ key: Buffer.from('a') })

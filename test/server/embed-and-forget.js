@@ -1,6 +1,9 @@
 import { connect, Metastore } from 'metastore-server'
 
-/** A process that embeds two servers, one with data, uses them over the network and without, and closes none. */
+/**
+ * Embeds two servers, one with a data directory, uses them in process and over the network, and
+ * closes neither.
+ */
 const [dataDirectory, grpcServer, engine] = process.argv.slice(2)
 const servers = [
   await Metastore.create({ grpcServer, seed: { seeded: 'yes' } }),

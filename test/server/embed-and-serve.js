@@ -1,6 +1,6 @@
 import { Metastore } from 'metastore-server'
 
-/** A program that does nothing but serve, until a client puts something. */
+/** Serves until a client writes a key. */
 const [grpcServer] = process.argv.slice(2)
 const server = (await Metastore.create({ grpcServer })).ref()
 const watches = server.store.watch({

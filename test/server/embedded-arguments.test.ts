@@ -22,13 +22,13 @@ async function textAt(key: string): Promise<string | undefined> {
 }
 
 describe('bytes', () => {
-  test('may be text, which is stored as UTF-8', async () => {
+  test('can be strings, which are stored as UTF-8', async () => {
     await store.put({ key: 'schlüssel', value: 'größe 🎈' })
     const { kvs } = await store.range({ key: Buffer.from('schlüssel') })
     expect(kvs.map(({ value }) => value)).toEqual([Buffer.from('größe 🎈')])
   })
 
-  test('may be text in every request, also inside a transaction', async () => {
+  test('can be strings in every request, including inside a transaction', async () => {
     const first = await store.txn({
       compare: [{ key: 'a', target: messages.CompareTarget.VERSION, version: 0 }],
       success: [
@@ -55,14 +55,14 @@ describe('bytes', () => {
     expect(await textAt('key')).toBe('as said')
   })
 
-  test('may lie in memory that threads share', async () => {
+  test('can be in shared memory', async () => {
     const value = new Uint8Array(new SharedArrayBuffer(3)).fill(97)
     await store.put({ key: 'key', value })
     expect(await textAt('key')).toBe('aaa')
   })
 })
 
-test('ids of leases may be numbers', async () => {
+test('lease IDs can be numbers', async () => {
   const { id } = await store.leaseGrant({ id: 7, ttl: 60 })
   await store.put({ key: 'key', lease: 7 })
   expect(id).toBe(7n)

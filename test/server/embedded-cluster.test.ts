@@ -14,7 +14,7 @@ async function foundingMembers(): Promise<Record<string, string>> {
   return Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]))
 }
 
-test('three servers in this process are one cluster, in memory', async () => {
+test('three embedded servers form an in-memory cluster', async () => {
   const initialCluster = await foundingMembers()
   const servers = await Promise.all(names.map((name) => createMetastore({ name, initialCluster })))
   const [first, , third] = servers
@@ -33,7 +33,7 @@ test('three servers in this process are one cluster, in memory', async () => {
   await Promise.all(servers.map((server) => server.close()))
 })
 
-test('a leader that closes hands over, and comes back from its data', async () => {
+test('a closing leader transfers leadership and restarts from its data', async () => {
   await using folder = await temporaryFolder('embedded')
   const initialCluster = await foundingMembers()
   const start = (name: string) =>
@@ -63,7 +63,7 @@ test('a leader that closes hands over, and comes back from its data', async () =
   await Promise.all([again, ...others].map((server) => server.close()))
 })
 
-test('every member logs who leads, and again when that changes', async () => {
+test('every member logs the leader and each leader change', async () => {
   const initialCluster = await foundingMembers()
   const lines: Record<string, string[]> = { a: [], b: [], c: [] }
   const start = async (name: string) => {
@@ -92,7 +92,7 @@ test('every member logs who leads, and again when that changes', async () => {
   await Promise.all(servers.map((server) => server.close()))
 })
 
-test('a founding member may start later than the others, but cannot restart without its data', async () => {
+test('an initial member can start later than the others, but cannot restart without its data', async () => {
   const initialCluster = await foundingMembers()
   const start = (name: string) => createMetastore({ name, initialCluster })
   const founders = await Promise.all(['a', 'b'].map(start))

@@ -6,7 +6,7 @@ import { MemberAddRequest } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { RawClient } from '../support/raw-client.js'
 
-test('a member that was alone and cannot be reached by others says what to do when one is added', async () => {
+test('a single member that cannot listen for peers explains the fix when a member is added', async () => {
   const taken = createServer().listen(2380, 'localhost')
   // It may be in use already.
   await Promise.race([once(taken, 'listening'), once(taken, 'error')])

@@ -1,6 +1,6 @@
 import { DataDirectory } from '../../src/server/data-directory.js'
 
-/** A process of its own that opens the data directory it is told, says so, and stays. */
+/** Opens the given data directory, reports that it has, and keeps running. */
 const [dataDirectory = ''] = process.argv.slice(2)
 await DataDirectory.open({
   dataDirectory,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { LogQueue } from '../../src/server/log-queue.js'
 import { FakeClock } from '../support/fake-clock.js'
 
-/** A queue in front of an output that takes `room` more bytes. */
+/** A queue whose output accepts only a limited number of bytes. */
 function setUp(room: number) {
   const output = { room, text: '', dropped: 0, isBroken: false }
   const clock = new FakeClock()

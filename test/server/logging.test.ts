@@ -39,12 +39,12 @@ describe('json', () => {
     expect(line).toContain('"count":3,"id":9223372036854775808')
   })
 
-  test('fields given once stand in every line', async () => {
+  test('bound fields appear in every line', async () => {
     const lines = await linesOf({}, (logger) => logger.with({ room: 'node' }).warn('x', { a: 1 }))
     expect(JSON.parse(lines[0] ?? '')).toMatchObject({ room: 'node', a: 1, msg: 'x' })
   })
 
-  test('a line says once which file has written it', async () => {
+  test('a line has exactly one caller field', async () => {
     const lines = await linesOf({}, (logger) =>
       logger.with({ caller: 'a.ts', room: 'a' }).with({ caller: 'b.ts' }).info('x'),
     )
@@ -52,7 +52,7 @@ describe('json', () => {
     expect(lines[0]).toContain('"room":"a"')
   })
 
-  test('a known error is written in its words, an unexpected one with its stack', async () => {
+  test('logs the message of a known error and the stack of an unexpected one', async () => {
     const lines = await linesOf({}, (logger) => {
       logger.error('x', { error: new MetastoreError('no-leader') })
       logger.error('x', { error: new TypeError('surprise') })
@@ -76,7 +76,7 @@ test.each([
 })
 
 describe('files', () => {
-  test('get each line, after those of earlier runs', async () => {
+  test('are appended to', async () => {
     await using folder = await temporaryFolder('logging')
     const paths = ['a.log', 'b.log'].map((name) => join(folder.path, name))
     const outputs = paths.map((path) => ({ path }))
@@ -90,7 +90,7 @@ describe('files', () => {
     }
   })
 
-  test('that cannot be written are named', async () => {
+  test('are named in the error if unwritable', async () => {
     const outputs = [{ path: '/no/such/folder/x.log' }]
     await expect(openLogger({ level: 'info', format: undefined, outputs })).rejects.toThrow(
       "log-outputs: ENOENT: no such file or directory, open '/no/such/folder/x.log'",
@@ -118,7 +118,7 @@ describe.each(['json', 'console'] as const)('untrusted text in the %s format', (
   })
 })
 
-test('a FIFO that nobody reads blocks nothing, and its reader learns of the gap', async () => {
+test('an unread FIFO does not block, and the gap is reported to its reader', async () => {
   await using folder = await temporaryFolder('logging')
   const path = join(folder.path, 'fifo')
   execFileSync('mkfifo', [path])
@@ -138,19 +138,19 @@ test('a FIFO that nobody reads blocks nothing, and its reader learns of the gap'
 })
 
 describe('console', () => {
-  test('is a line for people, without colours where there is no terminal', async () => {
+  test('is human-readable, without colors outside a terminal', async () => {
     const [line] = await linesOf({ format: 'console' }, (logger) => logger.info('hi', { a: 1 }))
     expect(line).toMatch(/^\[\d{4}-\d\d-\d\d [0-9:.]+\] INFO: hi \{"a":1\}\n$/)
   })
 
-  test('is chosen on a terminal unless json is asked for', async () => {
+  test('is the default on a terminal unless json is requested', async () => {
     const say = (logger: Logger) => logger.info('hi')
     expect((await linesOf({ isTTY: true }, say))[0]).toMatch(/^\[/)
     expect((await linesOf({ isTTY: true, format: 'json' }, say))[0]).toMatch(/^\{/)
   })
 })
 
-test('the silent logger writes nothing, and neither does a logger made from it', () => {
+test('the silent logger and its children write nothing', () => {
   everyLevel(silentLogger)
   expect(silentLogger.with({ a: 1 })).toBe(silentLogger)
 })

@@ -55,8 +55,8 @@ function put(server: Metastore, key: string, value: string): Promise<unknown> {
   return server.store.put({ key: Buffer.from(key), value: Buffer.from(value) })
 }
 
-describe('a server in this process', () => {
-  test('starts with a quota below what is stored, logs that, and refuses writes until there is room', async () => {
+describe('an embedded server', () => {
+  test('starts over quota, logs a warning, and rejects writes until space is freed', async () => {
     const options = { dataDirectory: join(folder.path, 'data') }
     const first = await create(options)
     for (const key of ['a', 'b']) await put(first, key, 'x'.repeat(743))
@@ -93,7 +93,7 @@ describe('a server in this process', () => {
     client.close()
   })
 
-  test('takes messages that are made with what the package exports', async () => {
+  test("accepts messages created with the package's exports", async () => {
     const { store } = await create()
     const { Compare, RequestOp, PutRequest } = messages
     const key = Buffer.from('once')
@@ -105,7 +105,7 @@ describe('a server in this process', () => {
     expect((await store.txn(txn)).succeeded).toBe(false)
   })
 
-  test('tells its cluster its name and client URLs', async () => {
+  test('publishes its name and client URLs to the cluster', async () => {
     const server = await create({ name: 'one' })
     const urls = server.endpoints.map((endpoint) => `http://${endpoint}`)
     expect(await server.store.members()).toEqual([
@@ -149,7 +149,7 @@ describe('a server in this process', () => {
     await expect(put(server, 'a', 'b')).rejects.toMatchObject({ code: 'server-stopped' })
   })
 
-  test('can be bound to a scope', async () => {
+  test('supports await using', async () => {
     let store: Metastore['store']
     {
       await using server = await createMetastore()
@@ -167,7 +167,7 @@ describe('a server in this process', () => {
   })
 
   test.each(engineNames)(
-    'ends with the process when nobody closes it, and loses nothing (%s)',
+    'lets the process exit without close(), and loses no data (%s)',
     async (engine) => {
       const dataDirectory = join(folder.path, 'data')
       const { code, output } = await StartedProcess.run(
@@ -191,7 +191,7 @@ describe('a server in this process', () => {
     expect(await started.ended).toEqual({ code: 0, signal: null })
   })
 
-  test('answers nobody after a kill, and keeps acknowledged writes', async () => {
+  test('stops responding after kill(), and keeps acknowledged writes', async () => {
     const dataDirectory = join(folder.path, 'data')
     const server = await create({ dataDirectory })
     const client = clientOf(server)
@@ -203,19 +203,19 @@ describe('a server in this process', () => {
     expect(await valueIn(await create({ dataDirectory }), 'a')).toBe('b')
   })
 
-  test.each(hostKinds)('uses the gRPC server %s if the options say so', async (grpcServer) => {
+  test.each(hostKinds)('uses the gRPC server %s when configured', async (grpcServer) => {
     const server = await create({ grpcServer })
     expect(await statusOfGet(server)).toBe(hostDifferences.noCallAtAll[grpcServer])
   })
 
-  test('uses the gRPC server under test, or our own, by default', async () => {
+  test('defaults to the gRPC server under test, or the built-in one', async () => {
     expect(await statusOfGet(await create())).toBe(hostDifferences.noCallAtAll[testHost])
     const server = await Metastore.create()
     opened.push(server)
     expect(await statusOfGet(server)).toBe(hostDifferences.noCallAtAll.own)
   })
 
-  test('tells its logger what it does', async () => {
+  test('logs to the given logger', async () => {
     const messages: string[] = []
     const note = (message: string) => void messages.push(message)
     const logger = {
@@ -240,7 +240,7 @@ describe.each(engineNames)('with a data directory, engine %s', (engine) => {
     expect(second.store.header()).toMatchObject({ revision, memberId })
   })
 
-  test('a damaged log is refused, and the refusal keeps nothing open', async () => {
+  test('rejects a corrupt log and leaves nothing open', async () => {
     const options = { engine, dataDirectory: join(folder.path, 'data') }
     await (await create(options)).close()
     const logFolder = join(options.dataDirectory, 'log')
@@ -252,7 +252,7 @@ describe.each(engineNames)('with a data directory, engine %s', (engine) => {
   })
 })
 
-describe('refused:', () => {
+describe('rejects', () => {
   test.each<[MetastoreOptions, string]>([
     [{ port: 65_536 }, 'host and port: '],
     [{ port: -1 }, 'host and port: '],
@@ -300,7 +300,7 @@ describe('refused:', () => {
   })
 })
 
-/** How to run a program that embeds the package, and stands beside this file. */
+/** Returns the command for a script in this directory that embeds the package. */
 function programOf(name: string, ...args: string[]) {
   return {
     command: process.execPath,
@@ -308,11 +308,11 @@ function programOf(name: string, ...args: string[]) {
   }
 }
 
-/** What a server says in words of HTTP to who asks for a page. */
+/** Returns the HTTP status of a GET request. */
 async function statusOfGet(server: Metastore): Promise<number | undefined> {
   const session = connect(`http://${server.endpoints[0]}`)
   const [headers] = await once(session.request({ ':path': '/no-such-page' }), 'response')
-  // To close it politely would wait for a body that nobody reads.
+  // A graceful close would wait for the unread body.
   session.destroy()
   return headers[':status']
 }

@@ -9,7 +9,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { TopicsClient } from '../topics/topics-cluster.js'
 
-/** Hands connections on to a server, until they are cut. */
+/** A TCP proxy whose connections can be cut. */
 class Line implements AsyncDisposable {
   static async to(endpoint: string): Promise<Line> {
     const line = new Line(Number(endpoint.split(':').at(-1)))
@@ -64,7 +64,7 @@ async function contentsOf({ store }: Metastore): Promise<Record<string, string>>
   return Object.fromEntries(kvs.map(({ key, value }) => [`${key}`, `${value}`]))
 }
 
-/** Waits until the mirror has what the source has. */
+/** Waits until the destination matches the source. */
 async function expectEqual(source: Metastore, destination: Metastore): Promise<void> {
   const expected = JSON.stringify(await contentsOf(source))
   await waitFor('both have the same keys', async () => {
@@ -72,7 +72,7 @@ async function expectEqual(source: Metastore, destination: Metastore): Promise<v
   })
 }
 
-test('copies what there is and follows each transaction as one', async () => {
+test('copies existing keys and replicates each transaction atomically', async () => {
   await using source = await createMetastore({ seed: { a: '1', b: '2' } })
   await using destination = await createMetastore()
   for (let index = 0; index < 300; index++) await source.client.put(`many/${index}`, 'x')
@@ -84,7 +84,7 @@ test('copies what there is and follows each transaction as one', async () => {
   const revisionBefore = (await destination.store.range({ key: bytes('a') })).header?.revision ?? 0
   await source.store.txn({ success: [putOp('a', 'new'), putOp('c', '3'), deleteOp('b')] })
   await expectEqual(source, destination)
-  // More than one transaction can delete key by key.
+  // More keys than one transaction can delete individually.
   await source.store.deleteRange({ key: bytes('many/'), rangeEnd: bytes('many0') })
   await expectEqual(source, destination)
   const { header } = await destination.store.range({ key: bytes('a') })
@@ -93,7 +93,7 @@ test('copies what there is and follows each transaction as one', async () => {
   expect(mirror.printed).toMatch(/following: 0 revisions behind\n$/)
 })
 
-test('goes on after a broken line, and copies anew when history is gone', async () => {
+test('resumes after a disconnect, and copies again if history was compacted', async () => {
   await using source = await createMetastore({ seed: { a: '1', b: '2', c: '3' } })
   await using destination = await createMetastore()
   await using line = await Line.to(source.endpoints.join())
@@ -121,7 +121,7 @@ test('goes on after a broken line, and copies anew when history is gone', async 
   expect(mirror.printed).toContain('copying again: ')
 })
 
-test('copies a prefix over TLS as some user, and overwrites only if told to', async () => {
+test('copies a prefix over TLS with credentials, and overwrites only with --overwrite', async () => {
   await using folder = await temporaryFolder('mirror')
   const authority = new Authority()
   const root = writeIdentity(folder.path, 'root', authority.identity)
@@ -152,7 +152,7 @@ test.each([
   [['--from', 'a', 'b'], 'unexpected argument b'],
   [['--from', 'a', '--max-txn-ops', '0'], '--max-txn-ops'],
   [['--from', 'a', '--unknown'], '--unknown'],
-])('%j is refused', async (words, problem) => {
+])('rejects %j', async (words, problem) => {
   const mirror = new StartedMirror(...words)
   expect([await mirror.ended, mirror.printed]).toEqual([2, expect.stringContaining(problem)])
 })

@@ -38,7 +38,7 @@ const seeded = {
 }
 
 describe('a seed', () => {
-  test('is there from the start, in one revision: texts and bytes as they are, the rest as JSON', async () => {
+  test('is written at startup in one revision: strings and bytes as is, the rest as JSON', async () => {
     await start({ seed })
     expect(await contents()).toEqual(seeded)
     expect(server.store.header().revision).toBe(2)
@@ -60,7 +60,7 @@ describe('a seed', () => {
       'seed: the value of "a" is not JSON-serializable: Do not know how to serialize a BigInt',
     ],
     [{ '': 'a' }, 'seed: a key must not be empty'],
-  ])('is refused when it cannot be written: %o', async (wrong, message) => {
+  ])('is rejected if it cannot be written: %o', async (wrong, message) => {
     await start({})
     const refused = createMetastore({ seed: wrong })
     await expect(refused).rejects.toMatchObject({ code: 'configuration-invalid', message })
@@ -70,7 +70,7 @@ describe('a seed', () => {
 describe('reset', () => {
   beforeEach(() => start({ seed }))
 
-  test('leaves the seed alone: no other key, no lease, nothing to read of the past', async () => {
+  test('leaves only the seed: no other keys, leases or history', async () => {
     await client.put('config/port').value('1')
     await client.lease(60).put('leased').value('2')
     const { revision } = server.store.header()
@@ -83,13 +83,13 @@ describe('reset', () => {
     })
   })
 
-  test('works again and again, also on an empty server', async () => {
+  test('works repeatedly, including on an empty server', async () => {
     for (let times = 0; times < 3; times++) await server.reset()
     await Promise.all([server.reset(), server.reset()])
     expect(await contents()).toEqual(seeded)
   })
 
-  test('leaves clients connected: watches see the deletions, the seed, and what comes later', async () => {
+  test('keeps clients connected: watches see the deletions, the seed and later writes', async () => {
     const seen: string[] = []
     const note = (type: string) => (kv: IKeyValue) => void seen.push(`${type} ${kv.key}`)
     const watcher = await client.watch().prefix('').create()
@@ -107,7 +107,7 @@ describe('reset', () => {
     ])
   })
 
-  test('removes 12,000 keys and 1,100 leases, and a watcher sees each go', async () => {
+  test('removes 12,000 keys and 1,100 leases, and a watcher sees every deletion', async () => {
     const { store } = server
     const leases = Array.from({ length: 1100 }, (_, at) =>
       store.leaseGrant({ id: BigInt(at + 1), ttl: 60 }),
@@ -126,7 +126,7 @@ describe('reset', () => {
     await waitFor('all deletions', async () => deletions === 12_000)
   })
 
-  test('during writes deletes what was acknowledged before, and no write fails', async () => {
+  test('deletes previously acknowledged writes without failing concurrent ones', async () => {
     let writing = true
     let lastAcknowledged = 0
     const write = async (): Promise<void> => {
@@ -150,7 +150,7 @@ describe('reset', () => {
   })
 })
 
-test('a server that is full, or has an alarm, is empty and takes writes after a reset', async () => {
+test('a full or alarmed server is empty and writable after a reset', async () => {
   await start({ seed: { a: 'b' }, quotaBytes: 2000 })
   await server.client.put('large', 'x'.repeat(1000))
   await expect(server.client.put('more', 'x'.repeat(1000))).rejects.toMatchObject({

@@ -7,7 +7,7 @@ import { bytes, refusal } from '../support/requests.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-/** Makes a snapshot with some history and a lease. Answers the hash of its keys. */
+/** Writes a snapshot with some history and a lease. Returns its KV hash. */
 async function writeSnapshot(file: string): Promise<number> {
   await using server = await createMetastore()
   const { store } = server
@@ -22,7 +22,7 @@ async function writeSnapshot(file: string): Promise<number> {
   return (await store.hashKv({})).hash
 }
 
-test('three members that are restored from one snapshot are a new cluster with its data', async () => {
+test('three members restored from one snapshot form a new cluster with its data', async () => {
   await using folder = await temporaryFolder('restore')
   const file = `${folder.path}/snapshot.db`
   await writeSnapshot(file)
@@ -57,7 +57,7 @@ test('three members that are restored from one snapshot are a new cluster with i
 })
 
 test.each(['level', 'memory'] as const)(
-  'revisions and history are kept if asked for, with engine %s',
+  'preserves revisions and history on request, with engine %s',
   async (engine) => {
     await using folder = await temporaryFolder('restore')
     const [file, dataDirectory] = [`${folder.path}/snapshot.db`, `${folder.path}/data`]
@@ -77,7 +77,7 @@ test.each(['level', 'memory'] as const)(
   },
 )
 
-test('a damaged snapshot is refused with a line that says where, and nothing is written', async () => {
+test('rejects a corrupt snapshot with its location, and writes nothing', async () => {
   await using folder = await temporaryFolder('restore')
   const [file, dataDirectory] = [`${folder.path}/snapshot.db`, `${folder.path}/data`]
   await writeSnapshot(file)

@@ -15,8 +15,8 @@ const minuteMs = 60_000
 const nameAt = (minute: number) => `metastore-1970-01-01T00-0${minute}-00.000Z.db`
 
 /**
- * Members 1, 2, … in a word: `L` the leader, `f` a follower, `l` a learner, `d` one that is down, `c` one that is cut off
- * from the leader, `x` one whose backups fail, `n` one without a backup directory.
+ * One letter per member: `L` leader, `f` follower, `l` learner, `d` down, `c` cut off from the
+ * leader, `x` failing backups, `n` no backup directory.
  */
 function statuses(word: string): MemberStatus[] {
   return [...word].map((letter, at) => {
@@ -40,7 +40,7 @@ test.each([
   ['Lxf', [2, 3]],
   ['Lxd', [1, 2]],
   ['cdd', []],
-])('of the members %s, %j try to write the backup', (word, expected) => {
+])('with members %s, %j attempt the backup', (word, expected) => {
   const members = statuses(word)
   const writers = members.filter(
     ({ memberId, backups }) => backups && writesBackup(memberId, members),
@@ -81,7 +81,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
     })
     return { backups, work }
   }
-  // The next look is planned when the present one is over.
+  // The next check is scheduled when the current one finishes.
   const isIdle = () => waitFor('the next look is planned', () => clock.timerCount === 1)
   const passMinute = async () => {
     await clock.advance(minuteMs)

@@ -6,7 +6,7 @@ import { bytes } from '../support/requests.js'
 import { interruptedSnapshotCommand, snapshotCommand } from '../support/snapshot-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-test('root saves a server with users over TLS, and nobody else does', async () => {
+test('only root can save a snapshot over TLS with authentication enabled', async () => {
   await using folder = await temporaryFolder('save')
   const authority = new Authority()
   const root = writeIdentity(folder.path, 'root', authority.identity)
@@ -34,7 +34,7 @@ test('root saves a server with users over TLS, and nobody else does', async () =
   expect(status).toMatch(/changes: 8\n.*users: 2\n.*checksum: valid/s)
 })
 
-test('a signal ends it, and leaves nothing', async () => {
+test('a signal cancels the save and leaves no file', async () => {
   await using folder = await temporaryFolder('save')
   await using server = await createMetastore()
   const [code, printed] = await interruptedSnapshotCommand(
@@ -50,6 +50,6 @@ test.each([
   [['a', 'b'], 'unexpected argument b'],
   [['a', '--cacert', '/nowhere'], '--cacert: ENOENT'],
   [['a', '--bump-revision', '1'], '--bump-revision'],
-])('save %j is refused', async (words, problem) => {
+])('rejects save %j', async (words, problem) => {
   expect(await snapshotCommand('save', ...words)).toEqual([2, expect.stringContaining(problem)])
 })

@@ -29,7 +29,7 @@ async function keys(): Promise<string[]> {
   return client.getAll().keys()
 }
 
-test('a lease runs out when the clock is moved so far, not before', async () => {
+test('a lease expires when the clock reaches its TTL, and not before', async () => {
   const id = await grant(60, 'leased')
   await clock.advance(59_999)
   expect(await keys()).toEqual(['leased'])
@@ -51,7 +51,7 @@ test('watchers receive the deletions of expired keys', async () => {
   expect(gone).toEqual(['first', 'second'])
 })
 
-test('a renewal gives a lease its whole time again', async () => {
+test('a renewal restores the full TTL', async () => {
   const lease = client.lease(60, { autoKeepAlive: false })
   await lease.put('renewed').value('1')
   for (let times = 0; times < 3; times++) {
@@ -64,13 +64,13 @@ test('a renewal gives a lease its whole time again', async () => {
   await expect(lease.keepaliveOnce()).rejects.toThrow('expired')
 })
 
-test('any number of leases run out together', async () => {
+test('many leases expire together', async () => {
   await Promise.all(Array.from({ length: 1000 }, (_, at) => grant(5 + (at % 5), `key-${at}`)))
   await clock.advance('10s')
   expect(await keys()).toEqual([])
 })
 
-test('moves requested at the same time run one after the other', async () => {
+test('concurrent advances run sequentially', async () => {
   await grant(30, 'leased')
   const first = clock.advance('20s')
   const second = clock.advance('10s')
@@ -80,7 +80,7 @@ test('moves requested at the same time run one after the other', async () => {
   expect(await keys()).toEqual([])
 })
 
-test('moves all servers that were given it, and none that is closed', async () => {
+test('advances all servers that use it, except closed ones', async () => {
   const other = await createMetastore({ clock })
   await other.store.leaseGrant({ ttl: 10 })
   await server.close()
@@ -89,7 +89,7 @@ test('moves all servers that were given it, and none that is closed', async () =
   await other.close()
 })
 
-test.each(['10', -1, Number.NaN, 'soon'])('refuses to move by %s', async (by) => {
+test.each(['10', -1, Number.NaN, 'soon'])('rejects advancing by %s', async (by) => {
   await expect(clock.advance(by)).rejects.toMatchObject({
     code: 'configuration-invalid',
     message: `advance: must be a number of milliseconds or a duration such as 90s or 1h30m, not ${by}`,

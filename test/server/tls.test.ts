@@ -28,9 +28,9 @@ const alice = authority.issue({ commonName: 'alice' })
 const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' }
 
 let folder: TemporaryFolder
-/** What shows a certificate to clients, and asks them for none. */
+/** Flags for a server certificate without client authentication. */
 let serverFlags: readonly string[]
-/** What asks clients for a certificate. */
+/** Flags that require client certificates. */
 let clientFlags: readonly string[]
 
 beforeAll(async () => {
@@ -45,7 +45,7 @@ afterAll(() => folder.remove())
 
 interface Served extends ServedMember {
   readonly port: number
-  /** Connects, showing a certificate or none. */
+  /** Connects with an optional client certificate. */
   connect(identity?: Identity): Promise<Reception>
 }
 
@@ -63,7 +63,7 @@ function refusals(lines: readonly Line[]): Line[] {
   return lines.filter(({ message }) => message.startsWith('rejected TLS connection: '))
 }
 
-test('clients speak TLS at an https URL, and need no certificate for that', async () => {
+test('clients connect to an https URL without a client certificate', async () => {
   await using server = await serve(...serverFlags)
   expect(server.url).toMatch(/^https:\/\/127\.0\.0\.1:\d+$/)
   const rootCertificate = Buffer.from(authority.identity.cert)
@@ -85,7 +85,7 @@ describe('with --client-cert-auth', () => {
 
   afterAll(() => server[Symbol.asyncDispose]())
 
-  test('a client with a certificate that the authority has signed is served', async () => {
+  test('serves a client with a certificate signed by the CA', async () => {
     expect(await server.connect(alice)).toBe('served')
   })
 
@@ -117,7 +117,7 @@ describe('with --client-cert-auth', () => {
       authority.issue({ commonName: 'elsewhere', hosts: ['elsewhere.example'] }),
       "the client's certificate is not valid for any of the allowed hosts",
     ],
-  ])('a client that shows %s is refused, and the log says why', async (_, identity, reason) => {
+  ])('rejects a client that presents %s, and logs the reason', async (_, identity, reason) => {
     expect(await server.connect(identity)).toBe('closed')
     const line = refusals(server.lines).find(({ message }) => message.endsWith(`: ${reason}`))
     expect(line?.fields?.client).toMatch(/^127\.0\.0\.1:\d+$/)
@@ -130,7 +130,7 @@ describe('with --client-cert-auth', () => {
 test.each([
   ['HTTP/1', 'GET /version HTTP/1.1\r\n\r\n'],
   ['HTTP/2', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
-])('a client that speaks plain %s is refused, and the log says so', async (_, text) => {
+])('rejects a plaintext %s client, and logs it', async (_, text) => {
   await using server = await serve(...serverFlags)
   const socket = connectPlain(server.port, '127.0.0.1').on('error', () => {})
   const closed = new Promise((resolve) => socket.once('close', resolve))
@@ -141,7 +141,7 @@ test.each([
   ])
 })
 
-test('a client that speaks TLS at an http URL is refused, and our own host says so', async () => {
+test('rejects a TLS client at an http URL, and the built-in server logs it', async () => {
   await using server = await serve('--listen-client-urls', 'http://127.0.0.1:0')
   expect(await server.connect()).toBe('closed')
   const refusal = 'rejected a connection: the client sent a TLS handshake to a plaintext port'
@@ -149,7 +149,7 @@ test('a client that speaks TLS at an http URL is refused, and our own host says 
   expect(logged).toBe(testHost === 'own')
 })
 
-test('changed files count for the next connection, and break none', async () => {
+test('reloaded files apply to new connections without breaking existing ones', async () => {
   const [certFile, keyFile] = [join(folder.path, 'changed.crt'), join(folder.path, 'changed.key')]
   const listFile = join(folder.path, 'changed.crl')
   const write = ({ cert, key }: Identity) => {
@@ -187,7 +187,7 @@ test('changed files count for the next connection, and break none', async () => 
   client.close()
 })
 
-test('with --auto-tls a member makes its certificate by itself, and keeps it', async () => {
+test('--auto-tls generates a certificate and reuses it', async () => {
   const dataDirectory = join(folder.path, 'auto')
   const flags = ['--auto-tls', '--data-dir', dataDirectory, '--self-signed-cert-validity', '2']
   const read = () => readFileSync(join(dataDirectory, 'tls', 'client.crt'), 'utf8')
@@ -204,7 +204,7 @@ test('with --auto-tls a member makes its certificate by itself, and keeps it', a
   expect(await connectTls(again.port, { ca: certificate })).toBe('served')
 })
 
-test('a program that embeds a server, and the small client, speak TLS too', async () => {
+test('the embedded server and the bundled client support TLS', async () => {
   const file = (name: string) => join(folder.path, name)
   const tls = { certFile: file('server.crt'), keyFile: file('server.key') }
   await using server = await createMetastore({ tls: { ...tls, trustedCaFile: file('root.crt') } })
@@ -219,7 +219,7 @@ test('a program that embeds a server, and the small client, speak TLS too', asyn
   )
 })
 
-test('a handshake that goes on does not hold up the end', async () => {
+test('a pending handshake does not delay shutdown', async () => {
   const server = await serve(...serverFlags)
   const socket = connectPlain(server.port, '127.0.0.1').on('error', () => {})
   const closed = new Promise((resolve) => socket.once('close', resolve))
@@ -229,7 +229,7 @@ test('a handshake that goes on does not hold up the end', async () => {
   await closed
 })
 
-test('TLS goes no lower than --tls-min-version, and takes the cipher suites that are given', async () => {
+test('enforces --tls-min-version and --cipher-suites', async () => {
   await using modern = await serve(...serverFlags, '--tls-min-version', 'TLS1.3')
   const ca = authority.identity.cert
   expect(await connectTls(modern.port, { ca, maxVersion: 'TLSv1.2' })).toBe('closed')
@@ -243,7 +243,7 @@ test('TLS goes no lower than --tls-min-version, and takes the cipher suites that
   expect(await connectTls(narrow.port, { ca, minVersion: 'TLSv1.3' })).toBe('served')
 })
 
-describe('a file that cannot be used ends the start with a line that names it', () => {
+describe('an unusable file fails startup with a line that names it', () => {
   const file = (name: string) => join(folder.path, name)
 
   test.each<readonly [string, () => readonly string[], () => string]>([

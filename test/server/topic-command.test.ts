@@ -20,13 +20,13 @@ function start(endpoints: readonly string[], words: string, stdin = Readable.fro
   return { process, printed: () => printed, code: runCommand(process as never) }
 }
 
-/** Answers the exit code and what was printed. */
+/** Returns the exit code and output. */
 async function topic(endpoints: readonly string[], words: string, input = '') {
   const { code, printed } = start(endpoints, words, Readable.from([input]))
   return [await code, printed()]
 }
 
-test('a topic is made, filled, read and deleted on the command line', async () => {
+test('creates, appends to, reads and deletes a topic', async () => {
   await using server = await createMetastore({ name: 'a' })
   const run = (words: string, input?: string) => topic(server.endpoints, words, input)
   const summary = /^orders: 2 partitions, replication factor 1, id \d+\n/
@@ -62,7 +62,7 @@ test('a dry run creates nothing', async () => {
   expect(await topic(server.endpoints, 'list')).toEqual([0, ''])
 })
 
-test('lines are appended and followed as they come', async () => {
+test('appends and follows lines as they arrive', async () => {
   await using server = await createMetastore()
   await topic(server.endpoints, 'create orders')
   const input = new PassThrough()
@@ -77,7 +77,7 @@ test('lines are appended and followed as they come', async () => {
   expect([await writer.code, await reader.code, reader.printed()]).toEqual([0, 0, 'one\ntwo\n'])
 })
 
-test('lines are appended in batches, and one that is larger than a batch goes alone', async () => {
+test('appends lines in batches, and an oversized line on its own', async () => {
   await using server = await createMetastore()
   await topic(server.endpoints, 'create orders')
   const input = `${'x'.repeat(1_100_000)}\n${'short\n'.repeat(1002)}`
@@ -97,11 +97,11 @@ test.each([
   ['delete orders now', 'topic delete: unexpected argument now'],
   ['create orders --partitions many', '--partitions: must be an integer, not many'],
   ['create orders --colour red', "Unknown option '--colour'"],
-])('%s is refused', async (words, problem) => {
+])('rejects %s', async (words, problem) => {
   expect(await topic(['127.0.0.1:1'], words)).toEqual([2, expect.stringContaining(problem)])
 })
 
-test('users read and fill the topics whose keys they may read and write', async () => {
+test('topic access follows key permissions', async () => {
   const key = '__metastore/topics/orders'
   await using server = await createMetastore({
     auth: {
@@ -127,7 +127,7 @@ test('users read and fill the topics whose keys they may read and write', async 
   expect((await run('delete orders --user root:secret'))[0]).toBe(0)
 })
 
-test('a read ends only when a slow pipe has taken every byte', async () => {
+test('a read exits only after a slow pipe has accepted every byte', async () => {
   await using server = await createMetastore()
   await topic(server.endpoints, 'create orders')
   const records = '\x1b[2Jrecord\n'.repeat(500)

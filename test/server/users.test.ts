@@ -18,7 +18,7 @@ const auth: AuthOptions = {
     guest: {},
   },
   roles: { app: { read: ['app/', 'config/'], write: ['app/', 'log/'] } },
-  // The least that bcrypt allows.
+  // The minimum bcrypt cost.
   bcryptCost: 4,
 }
 const ann = { user: 'ann', password: annsPassword }
@@ -42,7 +42,7 @@ async function expectRights(client: Client): Promise<void> {
   expect(await refusal(client.put('b', '1'))).toBe('permission-denied')
 }
 
-test('a program declares users and roles, which hold from the first start on', async () => {
+test('declared users and roles apply from the first start', async () => {
   const dataDirectory = join(folder.path, 'declared')
   for (const start of ['first', 'second']) {
     await using server = await createMetastore({ dataDirectory, auth })
@@ -54,12 +54,12 @@ test('a program declares users and roles, which hold from the first start on', a
     expect(await refusal(nobody.get('app/port'))).toBe('user-name-empty')
     await using wrong = connect(server.endpoints, { ...ann, password: 'hers' })
     expect(await refusal(wrong.get('app/port'))).toBe('login-failed')
-    // The program itself may do everything.
+    // The embedding program has all permissions.
     expect(await server.client.get('log/1')).toBe('started')
   }
 })
 
-test('users that a first start has added before it crashed are completed by the next', async () => {
+test('the next start completes user setup that a crash interrupted', async () => {
   const dataDirectory = join(folder.path, 'crashed')
   await using before = await createMetastore({ dataDirectory })
   const { auth: ofStore } = before.replicatedStore
@@ -73,7 +73,7 @@ test('users that a first start has added before it crashed are completed by the 
   await expectRights(client)
 })
 
-test('a role that is not declared is refused by name', async () => {
+test('rejects an undeclared role by name', async () => {
   const users = { ann: { password: 'hers', roles: ['ap'] } }
   await expect(createMetastore({ auth: { ...auth, users } })).rejects.toThrow(
     'auth.users.ann: role "ap" is not defined in auth.roles',
@@ -81,12 +81,12 @@ test('a role that is not declared is refused by name', async () => {
   expect(() => connect('127.0.0.1', { user: 'ann' })).toThrow('must be set together')
 })
 
-test('a client logs in again when its token no longer holds, and goes on with what it watches', async () => {
+test('a client logs in again when its token is invalidated, and resumes its watches', async () => {
   await using server = await createMetastore({ auth })
   await using client = connect(server.endpoints, ann)
   await client.put('app/1', 'one')
   const { auth: ofStore } = server.replicatedStore
-  // All tokens end with it.
+  // This invalidates all tokens.
   await ofStore.change({ disable: {} })
   await ofStore.change({ enable: {} })
   const changes = client.watch('app/')[Symbol.asyncIterator]()
@@ -96,7 +96,7 @@ test('a client logs in again when its token no longer holds, and goes on with wh
   await changes.return?.()
 })
 
-test('10,000 wrong passwords are refused in bounded work, while others write', async () => {
+test('rejects 10,000 wrong passwords with bounded work while other clients write', async () => {
   await using server = await createMetastore({ auth })
   await using client = connect(server.endpoints, ann)
   await client.put('app/1', 'before')
@@ -114,7 +114,7 @@ test('10,000 wrong passwords are refused in bounded work, while others write', a
   expect(await late.get('app/1')).toBe('99')
 })
 
-test('no password, token or hash is in a log', async () => {
+test('never logs a password, token or hash', async () => {
   const { privateKey } = generateKeyPairSync('ed25519')
   const keyFile = join(folder.path, 'jwt.key')
   writeFileSync(keyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }))

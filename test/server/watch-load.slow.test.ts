@@ -20,7 +20,10 @@ import { waitFor } from '../support/wait-for.js'
 type WatchStream = RawStream<WatchRequest, WatchResponse>
 
 const key = Buffer.from('key')
-/** Half of what is written while nobody reads; the log and the engine keep some of it by themselves. */
+/**
+ * Half of the data written while the reader is stalled. The log and the engine retain some of it
+ * regardless.
+ */
 const mostMiB = 100
 const longMs = 120_000
 const none = { streams: 0, watchers: 0, behind: 0 }
@@ -63,7 +66,7 @@ async function putMany(server: Metastore, count: number, valueBytes: number): Pr
   }
 }
 
-/** Mod revisions of each watch's events, in the order in which they came. */
+/** Mod revisions of each watch's events, in arrival order. */
 class Seen {
   readonly byWatch = new Map<bigint, number[]>()
   total = 0
@@ -87,7 +90,7 @@ function revisions(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index + 2)
 }
 
-/** What the process holds after everything that nobody needs is gone, in MiB. */
+/** Memory in use after garbage collection, in MiB. */
 function heldMiB(): number {
   setFlagsFromString('--expose-gc')
   runInNewContext('gc')()
@@ -95,14 +98,14 @@ function heldMiB(): number {
   return (heapUsed + external) / 2 ** 20
 }
 
-describe('a reader that stops', () => {
+describe('a stalled reader', () => {
   test(
-    'while 200 MB are written costs little memory, then gets every event once, in order',
+    'uses little memory while 200 MB are written, then gets every event once, in order',
     {
       timeout: longMs,
     },
     () =>
-      // The cache of rows would take its memory too.
+      // The row cache would skew the measurement.
       withServer({ rowCacheBytes: 0 }, async (server, client) => {
         const stream = await openWatches(client, 1)
         await putMany(server, 20, 100_000)
@@ -120,7 +123,7 @@ describe('a reader that stops', () => {
   )
 
   test(
-    'with 1,000 watches on its stream costs no more, and each gets every event once',
+    'uses no more memory with 1,000 watches on its stream, and each gets every event once',
     {
       timeout: longMs,
     },
@@ -164,7 +167,7 @@ describe('ten thousand watches on one stream', () => {
   )
 })
 
-describe('the end of a stream', () => {
+describe('stream termination', () => {
   const ends: readonly (readonly [string, (stream: WatchStream) => void])[] = [
     ['is cancelled', (stream) => stream.cancel()],
     [
@@ -190,7 +193,7 @@ describe('the end of a stream', () => {
       }),
   )
 
-  test('a connection that is lost releases them', () =>
+  test('a lost connection releases its watches', () =>
     withServer({}, async (server) => {
       const connection = connect(`http://${server.endpoints[0]}`)
       connection.on('error', () => {})
@@ -209,7 +212,7 @@ describe('the end of a stream', () => {
       expect(server.store.watchStatus()).toEqual(none)
     }))
 
-  test('a server that closes releases them', () =>
+  test('closing the server releases all watches', () =>
     withServer({}, async (server, client) => {
       const stream = await openWatches(client, 10)
       await server.close()
@@ -219,8 +222,8 @@ describe('the end of a stream', () => {
     }))
 })
 
-describe('what an operator sets', () => {
-  test('fragments stay below max-request-bytes and 512 KiB, the last is not marked', () =>
+describe('watch settings', () => {
+  test('fragments stay below max-request-bytes plus 512 KiB, and the last is not marked', () =>
     withServer({ maxRequestBytes: 1_000_000 }, async (server, client) => {
       const stream = await openWatches(client, 1, { rangeEnd: Buffer.from('l'), fragment: true })
       create(stream, { rangeEnd: Buffer.from('l') })

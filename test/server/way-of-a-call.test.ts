@@ -7,7 +7,7 @@ import { Metastore } from '../../src/index.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { projectRoot } from '../tidy/source-tree.js'
 
-/** The files that a section of the map of the code names, in order. */
+/** Returns the files listed in a section of the architecture notes, in order. */
 async function filesNamedIn(section: string): Promise<readonly string[]> {
   const map = await readFile(join(projectRoot, 'src', 'README.md'), 'utf8')
   const [, text = ''] = map.split(`## ${section}\n`)
@@ -15,14 +15,14 @@ async function filesNamedIn(section: string): Promise<readonly string[]> {
   return [...body.matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => path)
 }
 
-/** The source files of which a function ran meanwhile, here and in whatever the work caused. */
+/** Returns the source files in which a function ran during `work`. */
 async function filesRunBy(work: () => Promise<unknown>): Promise<ReadonlySet<string>> {
   const session = new Session()
   session.connect()
   try {
     await session.post('Profiler.enable')
     await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
-    // What ran until now does not count.
+    // Discard the coverage collected so far.
     await session.post('Profiler.takePreciseCoverage')
     await work()
     const { result } = await session.post('Profiler.takePreciseCoverage')
@@ -35,7 +35,7 @@ async function filesRunBy(work: () => Promise<unknown>): Promise<ReadonlySet<str
   }
 }
 
-test('a put and a range go through the files that the map of the code names', async () => {
+test('a put and a range run through the files listed in the architecture notes', async () => {
   await using folder = await temporaryFolder('way')
   await using server = await Metastore.create({ dataDirectory: folder.path })
   const client = connect(server.endpoints)

@@ -33,7 +33,7 @@ const etcdFlags = [
   'force-new-cluster unsafe-no-fsync config-file',
 ].flatMap((line) => line.split(' '))
 
-/** What etcd's own sample of a configuration file says, key by key. */
+/** The settings in etcd's sample configuration file. */
 const sampleFile = `
 name: 'default'
 data-dir:
@@ -94,7 +94,7 @@ tls-max-version: 'TLS1.3'
 const noEffect = 'ignoring etcd settings that have no effect in metastore: '
 const unsupported = 'this etcd setting is not supported by metastore'
 
-test.each(etcdFlags)('--%s is a flag here too, whatever it does', (flag) => {
+test.each(etcdFlags)('--%s is recognized', (flag) => {
   const refused = (() => {
     try {
       invoke({ words: [`--${flag}=x`] })
@@ -106,8 +106,8 @@ test.each(etcdFlags)('--%s is a flag here too, whatever it does', (flag) => {
   expect(refused).not.toContain('unknown flag')
 })
 
-describe('flags that tune what is not here', () => {
-  test('are named together in one line, with variables, and change nothing', () => {
+describe('ignored etcd flags', () => {
+  test('are listed in one warning, including variables, and have no effect', () => {
     const words = ['--snapshot-count', '5', '-enable-pprof', '--unsafe-no-fsync=false']
     const invocation = invoke({ words, environment: { ETCD_MAX_WALS: '0', ETCD_LOGGER: 'zap' } })
     const names = 'ETCD_LOGGER, ETCD_MAX_WALS, --snapshot-count, --enable-pprof'
@@ -117,7 +117,7 @@ describe('flags that tune what is not here', () => {
     })
   })
 
-  test('do not stand in the help', () => {
+  test('do not appear in the help', () => {
     const help = invoke({ words: ['--help'] })
     expect(help.kind === 'print' && help.text).not.toContain('snapshot-count')
   })
@@ -130,11 +130,11 @@ describe('flags of unsupported features', () => {
     '--discovery-proxy=',
     '--host-whitelist *',
     '--cert-file=',
-  ])('%s asks for nothing', (line) => {
+  ])('%s is accepted because it disables the feature', (line) => {
     expect(invoke({ words: line.split(' ') })).toEqual(invoke({}))
   })
 
-  test('are refused all at once', () => {
+  test('are all rejected in one error', () => {
     const words = ['--enable-v2', '--enable-log-rotation', '--discovery-srv', 'x']
     expect(refusal({ words }).split('\n')).toEqual([
       `--discovery-srv: ${unsupported}`,
@@ -145,7 +145,7 @@ describe('flags of unsupported features', () => {
 })
 
 describe("etcd's configuration files", () => {
-  test('the sample that comes with etcd is taken as it is', () => {
+  test("accepts etcd's sample file unchanged", () => {
     const invocation = invoke({ words: fromFile, file: sampleFile })
     expect(invocation).toMatchObject({
       configuration: {
@@ -165,7 +165,7 @@ describe("etcd's configuration files", () => {
     })
   })
 
-  test('what stands under a section is the flag of that side', () => {
+  test('maps section keys to client or peer flags', () => {
     const file = [
       'client-transport-security: { cert-file: a, allowed-hostname: [x, y] }',
       'peer-transport-security: { auto-tls: true, key-file: a, cart-file: b }',
@@ -179,7 +179,7 @@ describe("etcd's configuration files", () => {
     ])
   })
 
-  test('all mistakes are named at once, each once', () => {
+  test('reports every error exactly once', () => {
     const file = `
 nam: a
 engine: disk
@@ -217,7 +217,7 @@ test.each([
   ['-1', 0],
   ['-9223372036854775808', 0],
   ['8589934592', 8_589_934_592],
-])('--quota-backend-bytes %s: the quota is %i, where 0 is none', (text, quotaBytes) => {
+])('--quota-backend-bytes %s sets the quota to %i (0 means no limit)', (text, quotaBytes) => {
   const words = ['--quota-backend-bytes', text]
   expect(invoke({ words })).toMatchObject({ configuration: { quotaBytes, quotaAlarmClears: true } })
 })

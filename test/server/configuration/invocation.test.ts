@@ -8,8 +8,8 @@ function configure(given: Given): Configuration {
   return invocation.configuration
 }
 
-describe('what is given', () => {
-  test('nothing: the defaults of etcd, and the LevelDB engine', () => {
+describe('settings', () => {
+  test("default to etcd's values and the LevelDB engine", () => {
     expect(configure({})).toEqual({
       name: 'default',
       engine: 'level',
@@ -68,7 +68,7 @@ describe('what is given', () => {
     })
   })
 
-  test('every flag reaches its place', () => {
+  test('every flag sets its configuration field', () => {
     const words = [
       '--name=one --data-dir=/data --wal-dir /log --engine memory --heartbeat-interval 20',
       '--listen-client-urls https://127.0.0.1:1,https://[::1]:0 --election-timeout 100',
@@ -182,7 +182,7 @@ describe('what is given', () => {
     })
   })
 
-  test('one dash does as well as two, and of a repeated flag the last counts', () => {
+  test('accepts one dash or two, and the last value of a repeated flag wins', () => {
     const { name, dataDirectory } = configure({ words: ['-name', 'a', '-data-dir=/d', '--name=b'] })
     expect({ name, dataDirectory }).toEqual({ name: 'b', dataDirectory: '/d' })
   })
@@ -198,7 +198,7 @@ describe('what is given', () => {
     ['72', 72 * 3_600_000],
     ['90m', 5_400_000],
     ['1h30m', 5_400_000],
-  ])('a retention of %s, without a mode, is that many hours or that time', (text, periodMs) => {
+  ])('a retention of %s without a mode is a number of hours or a duration', (text, periodMs) => {
     const { autoCompaction } = configure({ words: ['--auto-compaction-retention', text] })
     expect(autoCompaction).toEqual(periodMs && { mode: 'periodic', periodMs })
   })
@@ -210,11 +210,11 @@ describe('what is given', () => {
     ['LeaseCheckpointPersist=true, LeaseCheckpoint=T', true],
     ['LeaseCheckpoint=true,LeaseCheckpoint=0', false],
     ['AllAlpha=false,TxnModeWriteWithSharedBuffer=false,LeaseCheckpoint=1', true],
-  ])('the feature gates %j switch checkpoints of leases: %s', (text, on) => {
+  ])('feature gates %j set lease checkpoints to %s', (text, on) => {
     expect(configure({ words: [`--feature-gates=${text}`] }).leaseCheckpoints).toBe(on)
   })
 
-  test('members that have not started yet have no name in what etcdctl prints', () => {
+  test('accepts unstarted members without a name, as printed by etcdctl', () => {
     const own = '--name a --initial-advertise-peer-urls http://a:1 --initial-cluster-state existing'
     const words = [...own.split(' '), '--initial-cluster', '=http://b:1,a=http://a:1']
     expect(configure({ words }).initialCluster).toEqual([
@@ -223,7 +223,7 @@ describe('what is given', () => {
     ])
   })
 
-  test('a switch needs no value', () => {
+  test('a boolean flag needs no value', () => {
     const words = ['--initial-election-tick-advance', '--name', 'x']
     const { name, initialElectionTickAdvance } = configure({ words })
     expect({ name, initialElectionTickAdvance }).toEqual({
@@ -236,20 +236,20 @@ describe('what is given', () => {
     ['--name a', 'a', false],
     ['--name a --initial-advertise-peer-urls http://a:1', 'a', true],
     ['--initial-cluster-token t', 'default', true],
-  ])('%s: a member that founds a cluster alone', (line, name, identityGiven) => {
+  ])('%s: bootstraps a single-member cluster', (line, name, identityGiven) => {
     const configuration = configure({ words: line.split(' ') })
     expect(configuration.initialCluster.map((member) => member.name)).toEqual([name])
     expect(configuration.identityGiven).toBe(identityGiven)
   })
 
-  test('a URL given twice counts once, and spaces after a comma do not matter', () => {
+  test('ignores duplicate URLs and spaces after commas', () => {
     const words = ['--listen-client-urls', 'http://127.0.0.1:1, http://127.0.0.1:1']
     expect(configure({ words }).listenClientUrls).toHaveLength(1)
   })
 })
 
 describe('precedence', () => {
-  test('a flag wins over its variable, a variable over the default; an empty one is not set', () => {
+  test('flags override variables, variables override defaults, and empty variables are unset', () => {
     const environment = { ETCD_NAME: 'variable', ETCD_MAX_TXN_OPS: '7', ETCD_WAL_DIR: '' }
     const { name, maxTxnOps, walDirectory } = configure({ words: ['--name', 'flag'], environment })
     expect({ name, maxTxnOps, walDirectory }).toEqual({
@@ -259,7 +259,7 @@ describe('precedence', () => {
     })
   })
 
-  test('a file replaces flags and variables, and each that loses its effect is named', () => {
+  test('a file overrides flags and variables, with a warning for each', () => {
     const invocation = invoke({
       words: ['--engine', 'memory', ...fromFile],
       environment: { ETCD_NAME: 'variable', ETCD_OTHER: 'x' },
@@ -275,7 +275,7 @@ describe('precedence', () => {
     })
   })
 
-  test('the file can be named by a variable, and the flag wins over it', () => {
+  test('the file can be set by a variable, which the flag overrides', () => {
     const file = 'name: filed'
     const byVariable = { environment: { ETCD_CONFIG_FILE: 'etcd.yaml' }, file }
     expect(configure(byVariable).name).toBe('filed')
@@ -284,7 +284,7 @@ describe('precedence', () => {
     ).toBe('filed')
   })
 
-  test('values in a file are taken as they stand; a bare duration is in nanoseconds', () => {
+  test('file values are read verbatim, and a bare duration is in nanoseconds', () => {
     const file = 'name: 007\nwal-dir:\nwatch-progress-notify-interval: 5000000000'
     const { name, walDirectory, watchProgressIntervalMs } = configure({ words: fromFile, file })
     expect({ name, walDirectory, watchProgressIntervalMs }).toEqual({
@@ -296,19 +296,19 @@ describe('precedence', () => {
     expect(configure({ words: fromFile, file: text }).watchProgressIntervalMs).toBe(5000)
   })
 
-  test('an empty file is a file without settings', () => {
+  test('an empty file sets nothing', () => {
     expect(configure({ words: fromFile, file: '# nothing\n' }).name).toBe('default')
   })
 
-  test('a variable that means nothing is reported, not refused', () => {
+  test('an unknown variable causes a warning, not an error', () => {
     expect(invoke({ environment: { ETCD_VERSION: 'v3', ETCDCTL_API: '3' } })).toMatchObject({
       warnings: ['ETCD_VERSION has no effect: unknown setting'],
     })
   })
 })
 
-describe('what is printed', () => {
-  test('the version begins with the level of the API', () => {
+describe('output', () => {
+  test('--version starts with the etcd API version', () => {
     const invocation = invoke({ words: ['--version'] })
     expect(invocation.kind === 'print' && invocation.text.split('\n')).toEqual([
       'etcd Version: 3.7.1',
@@ -317,7 +317,7 @@ describe('what is printed', () => {
     ])
   })
 
-  test.each(['--help', '-h', '-help'])('%s names every flag with its default', (word) => {
+  test.each(['--help', '-h', '-help'])('%s lists every flag with its default', (word) => {
     const invocation = invoke({ words: [word] })
     const text = invocation.kind === 'print' ? invocation.text.replace(/\s+/g, ' ') : ''
     const flags = 'name data-dir wal-dir engine listen-client-urls advertise-client-urls'

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { type Invocation, readInvocation } from '../../../src/server/configuration/index.js'
 
-/** Everything outside the process that configures it. */
+/** The external sources of configuration. */
 export interface Given {
   readonly words?: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
@@ -9,7 +9,7 @@ export interface Given {
   readonly file?: string
 }
 
-/** Flags that name {@link Given.file}. */
+/** Flags that select {@link Given.file}. */
 export const fromFile = ['--config-file', 'etcd.yaml']
 
 export function invoke({ words = [], environment = {}, file }: Given): Invocation {
@@ -20,7 +20,7 @@ export function invoke({ words = [], environment = {}, file }: Given): Invocatio
   return readInvocation({ words, environment, readFile })
 }
 
-/** What {@link invoke} is refused with. */
+/** Returns the error message from {@link invoke}. */
 export function refusal(given: Given): string {
   try {
     invoke(given)

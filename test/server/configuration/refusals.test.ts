@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { fromFile, refusal } from './invoke.js'
 
-describe('one line says what is wrong, and where', () => {
+describe('reports the problem and its origin in one line', () => {
   const urlForm = 'must be URLs of the form http://host:port, separated by commas'
   const nameRule = 'must not be empty or contain a comma or an equals sign'
   const unsupported = 'this etcd setting is not supported by metastore'
@@ -243,18 +243,18 @@ describe('one line says what is wrong, and where', () => {
     ],
     ['--tls-min-version TLS1.1', '--tls-min-version: must be one of TLS1.2, TLS1.3, not "TLS1.1"'],
     ['--cipher-suites TLS_NO', '--cipher-suites: TLS_NO is not a cipher suite, not "TLS_NO"'],
-  ])('of TLS: %s', (line, message) => {
+  ])('TLS: %s', (line, message) => {
     expect(refusal({ words: (line as string).split(' ') })).toBe(message)
   })
 
-  test('npm start without --, of which only the values arrive', () => {
+  test('npm start without --, which passes only the values', () => {
     const environment = { npm_lifecycle_event: 'start' }
     expect(refusal({ words: ['one'], environment })).toBe(
       '"one": unexpected argument (with npm start, put -- before the flags)',
     )
   })
 
-  test('a variable is named as such', () => {
+  test('names the environment variable', () => {
     expect(refusal({ environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
       'ETCD_MAX_TXN_OPS: must be an integer from 1 to 1000000, not "x"',
     )
@@ -284,7 +284,7 @@ describe('one line says what is wrong, and where', () => {
     expect(refusal({ words: fromFile, file })).toBe(message)
   })
 
-  test('a value with a line break still makes one line', () => {
+  test('a value with a line break still produces one line', () => {
     expect(refusal({ words: ['--engine', 'a\nb'] })).toBe(
       '--engine: must be one of memory, level, not "a\\nb"',
     )
