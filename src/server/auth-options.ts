@@ -70,7 +70,7 @@ export function checkRoles({ users, roles = {} }: AuthOptions): void {
  * concurrently.
  * @internal
  */
-export async function turnOnAuth({ auth }: Store, options: AuthOptions): Promise<void> {
+export async function enableAuth({ auth }: Store, options: AuthOptions): Promise<void> {
   if (auth.status().enabled) return
   const change = async (request: Partial<ChangeAuth>, ...known: readonly ErrorCode[]) => {
     try {

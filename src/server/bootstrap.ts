@@ -90,10 +90,10 @@ export class Bootstrap {
     if (conflict === undefined) return
     const member = `member ${toHexId(this.identity.memberId)}`
     const peer = `member ${toHexId(conflict.peerId)}`
-    if (conflict.answer === 'incompatible') {
+    if (conflict.response === 'incompatible') {
       throw this.#error('data-directory-unusable', `${peer}: ${incompatiblePeer}`)
     }
-    if (conflict.answer !== 'remembers') {
+    if (conflict.response !== 'remembers') {
       const problem = `timed out asking ${peer} whether ${member} has already been bootstrapped; try again`
       throw this.#error('data-directory-unusable', problem)
     }
@@ -200,12 +200,12 @@ interface AskedPeer {
  * Whether a peer has a record that this member has run before. `timed-out` means that it is
  * connected but did not respond in time. An unreachable peer is treated as having no record.
  */
-type PeerAnswer = 'remembers' | 'does-not-remember' | 'timed-out' | 'incompatible'
+type PeerResponse = 'remembers' | 'does-not-remember' | 'timed-out' | 'incompatible'
 
 /** A peer response that prevents a member without data from starting. */
 export interface BootstrapConflict {
   readonly peerId: bigint
-  readonly answer: Exclude<PeerAnswer, 'does-not-remember'>
+  readonly response: Exclude<PeerResponse, 'does-not-remember'>
 }
 
 /**
@@ -228,7 +228,7 @@ export class BootstrapCheck implements PeerReceiver {
   /**
    * Called once the store is open. If the member started with data, peer requests wait until then.
    */
-  answerFrom(history: MemberHistory, statuses?: Pick<MemberStatuses, 'own'>): void {
+  serveFrom(history: MemberHistory, statuses?: Pick<MemberStatuses, 'own'>): void {
     this.#history = history
     this.#statuses = statuses
   }
@@ -250,9 +250,9 @@ export class BootstrapCheck implements PeerReceiver {
     if (signal?.aborted) cancel()
     const conflicts: BootstrapConflict[] = []
     const asked = peers.map(async (peer) => {
-      const answer = await this.#ask(peer, requests)
-      if (answer === 'does-not-remember') return
-      conflicts.push({ peerId: peer.id, answer })
+      const response = await this.#ask(peer, requests)
+      if (response === 'does-not-remember') return
+      conflicts.push({ peerId: peer.id, response })
       cancel()
     })
     await Promise.all(asked)
@@ -271,16 +271,16 @@ export class BootstrapCheck implements PeerReceiver {
   ): Promise<HashKVResponse> {
     const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: anew })
     const { transport } = this.#options
-    const answer = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
-    return HashKVResponse.decode(answer)
+    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
+    return HashKVResponse.decode(response)
   }
 
   /** Fetches another member's status. */
   async statusOf(id: bigint, signal: CancelSignal): Promise<MemberStatus> {
     const request = ProcessRequest.create({ memberStatus: {} })
     const { transport } = this.#options
-    const answer = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
-    return MemberStatus.decode(answer)
+    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
+    return MemberStatus.decode(response)
   }
 
   /** Idempotent. */
@@ -316,7 +316,7 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   /** Tries each of the peer's URLs once, and keeps retrying while the peer may just be slow. */
-  async #ask({ id, peerUrls }: AskedPeer, signal: CancelSignal): Promise<PeerAnswer> {
+  async #ask({ id, peerUrls }: AskedPeer, signal: CancelSignal): Promise<PeerResponse> {
     const { transport, clock, isConnected, isLate = () => false } = this.#options
     const request = ProcessRequest.encode(ProcessRequest.create({ takenPart: {} }))
     for (let left = peerUrls.length; left > 0 && !signal.aborted; ) {

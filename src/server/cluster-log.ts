@@ -33,7 +33,7 @@ export class ClusterLog {
       else this.#changed(member, earlier)
     }
     for (const member of before) {
-      if (members.every(({ id }) => id !== member.id)) this.#tell('removed member', member)
+      if (members.every(({ id }) => id !== member.id)) this.#log('removed member', member)
     }
   }
 
@@ -46,15 +46,15 @@ export class ClusterLog {
   #added(member: MemberInfo, members: readonly MemberInfo[]): void {
     const replaced = members.find(({ id }) => id === member.replaces)
     const fields = replaced && { replacedId: toHexId(replaced.id), replacedName: replaced.name }
-    this.#tell(replaced ? 'added member to replace another' : 'added member', member, fields)
+    this.#log(replaced ? 'added member to replace another' : 'added member', member, fields)
   }
 
   #changed(member: MemberInfo, earlier: MemberInfo): void {
-    if (earlier.peerUrls.join() !== member.peerUrls.join()) this.#tell('updated member', member)
-    if (earlier.isLearner && !member.isLearner) this.#tell('promoted member', member)
+    if (earlier.peerUrls.join() !== member.peerUrls.join()) this.#log('updated member', member)
+    if (earlier.isLearner && !member.isLearner) this.#log('promoted member', member)
   }
 
-  #tell(message: string, { id, name, peerUrls, isLearner }: MemberInfo, more?: LogFields): void {
+  #log(message: string, { id, name, peerUrls, isLearner }: MemberInfo, more?: LogFields): void {
     this.#logger.info(message, { memberId: toHexId(id), name, peerUrls, isLearner, ...more })
   }
 }

@@ -26,7 +26,7 @@ export interface CorruptionCheckOptions {
 }
 
 /** A member that takes longer to return its hash is skipped. */
-const answerTimeoutMs = 600_000
+const responseTimeoutMs = 600_000
 
 /** Gives a restarted member time to catch up and accept reconnecting clients. */
 const afterStartMs = 5000
@@ -174,7 +174,7 @@ export class CorruptionCheck {
   #hashes(revision: number, signal?: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
     return withLinkedSource(signal, (source) => {
       const giveUp = () => source.abort(new MetastoreError('request-timed-out'))
-      const timer = this.#options.clock.schedule(answerTimeoutMs, giveUp)
+      const timer = this.#options.clock.schedule(responseTimeoutMs, giveUp)
       return this.#askAll(revision, source).finally(() => timer.cancel())
     })
   }

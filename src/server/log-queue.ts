@@ -11,7 +11,7 @@ export interface LogQueueOptions {
 
 const maxQueuedBytes = 1024 * 1024
 /** How much of the queue to keep when a flush is running out of time. */
-const lastWordsBytes = 16 * 1024
+const flushTailBytes = 16 * 1024
 const retryMs = 20
 
 /**
@@ -50,7 +50,7 @@ export class LogQueue {
     while (!this.#drain()) {
       const elapsedMs = clock.nowMs() - startMs
       if (elapsedMs >= timeoutMs) return
-      if (elapsedMs >= timeoutMs / 2) this.#trim(lastWordsBytes)
+      if (elapsedMs >= timeoutMs / 2) this.#trim(flushTailBytes)
       await new Promise<void>((resolve) => clock.schedule(retryMs, resolve))
     }
   }

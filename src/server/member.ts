@@ -216,7 +216,7 @@ async function openData(
   await directory?.minVersion.settled()
   const backups = configuration.backups && work
   const statuses = new ProcessStatuses({ store, tls, backups, peers: peers.bootstrapCheck })
-  peers.answerFrom(store, statuses)
+  peers.serveFrom(store, statuses)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   return { store, identity, hasData, peers, tls, work, statuses, storage }
 }
@@ -413,7 +413,7 @@ function clusterListeners(
   return {
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
     onHealed: (learner, replaced) => log.healed(learner, replaced),
-    openToPeers: () => peers.listen().catch(refuseAddition),
+    openToPeers: () => peers.listen().catch(rejectAddition),
     onMembers: (members) => {
       log.members(members)
       peers.follow(members)
@@ -422,7 +422,7 @@ function clusterListeners(
   }
 }
 
-function refuseAddition(error: unknown): never {
+function rejectAddition(error: unknown): never {
   const message = `cannot listen for peers: ${messageOf(error)}; restart this member with --listen-peer-urls`
   throw new MetastoreError('address-unusable', message, { cause: error })
 }

@@ -9,7 +9,7 @@ import { type Client, textClient } from '../client/index.js'
 import { CheckedStore } from '../embedded/checked-store.js'
 import type { EmbeddedStore } from '../embedded/embedded-store.js'
 import type { ReplicatedStore } from '../store/index.js'
-import { type AuthOptions, authOptionsSchema, checkRoles, turnOnAuth } from './auth-options.js'
+import { type AuthOptions, authOptionsSchema, checkRoles, enableAuth } from './auth-options.js'
 import { maxMessageBytes } from './client-host.js'
 import {
   configurationError,
@@ -353,7 +353,7 @@ export class Metastore implements AsyncDisposable {
         )
     }
     const { auth } = options
-    const prepare = auth && ((store: ReplicatedStore) => turnOnAuth(store, auth))
+    const prepare = auth && ((store: ReplicatedStore) => enableAuth(store, auth))
     const starting = Member.start({ configuration, overrides, logger, onFatal, prepare })
     const member = await starting
     const store = new CheckedStore(member.store, {

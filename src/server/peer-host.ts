@@ -177,9 +177,9 @@ export class PeerHost {
   }
 
   /** Called once the store is open, since it records past and removed members. */
-  answerFrom(history: ReplicatedStore, statuses: MemberStatuses): void {
+  serveFrom(history: ReplicatedStore, statuses: MemberStatuses): void {
     this.#members.history = history
-    this.bootstrapCheck.answerFrom(history, statuses)
+    this.bootstrapCheck.serveFrom(history, statuses)
   }
 
   /** Cancels in-flight requests. Idempotent. */

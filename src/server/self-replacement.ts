@@ -30,12 +30,12 @@ export function replacingItself<C extends MemberConfiguration>(
 ): C | undefined {
   const { name, initialCluster, autoReplace, autoReplaceAfterMs } = configuration
   const isAlone = initialCluster.every((member) => member.name === name)
-  if (!autoReplace || isAlone || !isDataUseless(error)) return undefined
+  if (!autoReplace || isAlone || !isDataUnrecoverable(error)) return undefined
   const replaceAfterMs = hasCode(error, 'data-lost') ? autoReplaceAfterMs : 0
   return { ...configuration, replacedMember: name, replaceAfterMs }
 }
 
 /** Whether the member can recover only by fetching the data from its peers. */
-function isDataUseless(error: unknown): boolean {
+function isDataUnrecoverable(error: unknown): boolean {
   return hasCode(error, 'data-lost', 'data-corrupt', 'log-corrupt')
 }

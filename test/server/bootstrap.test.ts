@@ -45,18 +45,18 @@ test('a member may start when its peers are new or cannot be reached', async () 
 
 test('a member must not start without data when one peer remembers it', async () => {
   const network = new InMemoryNetwork()
-  checkOf(network, one).answerFrom(new KnownMembers([other]))
-  checkOf(network, other).answerFrom(new KnownMembers([self, one]))
+  checkOf(network, one).serveFrom(new KnownMembers([other]))
+  checkOf(network, other).serveFrom(new KnownMembers([self, one]))
   const check = checkOf(network, self)
   expect(await check.findConflict(peers, undefined)).toEqual({
     peerId: other,
-    answer: 'remembers',
+    response: 'remembers',
   })
 })
 
 test('an initial member can start later than the others', async () => {
   const network = new InMemoryNetwork()
-  checkOf(network, one, { hasData: true }).answerFrom(new KnownMembers([one, other]))
+  checkOf(network, one, { hasData: true }).serveFrom(new KnownMembers([one, other]))
   expect(await checkOf(network, self).findConflict(peers, undefined)).toBeUndefined()
 })
 
@@ -68,10 +68,10 @@ test('a peer with data responds once its store is open', async () => {
   const stranger = network.transport(other)
   stranger.start(peer)
   await stranger.sendRequest(one, Buffer.alloc(0), new CancelSource()).catch(() => {})
-  peer.answerFrom(new KnownMembers([self]))
+  peer.serveFrom(new KnownMembers([self]))
   expect(await found).toEqual({
     peerId: one,
-    answer: 'remembers',
+    response: 'remembers',
   })
 })
 
@@ -82,7 +82,7 @@ test('a member must not start when a connected peer times out', async () => {
   const check = checkOf(network, self, given)
   expect(await check.findConflict(peers, undefined)).toEqual({
     peerId: one,
-    answer: 'timed-out',
+    response: 'timed-out',
   })
   const unconnected = checkOf(network, self, { ...given, isConnected: false })
   expect(await unconnected.findConflict(peers, undefined)).toBeUndefined()
@@ -90,7 +90,7 @@ test('a member must not start when a connected peer times out', async () => {
 
 test('every URL of a peer is tried', async () => {
   const network = new InMemoryNetwork()
-  checkOf(network, one).answerFrom(new KnownMembers([self]))
+  checkOf(network, one).serveFrom(new KnownMembers([self]))
   const transport = network.transport(self)
   const { sendRequest } = transport
   let tries = 0
@@ -102,13 +102,13 @@ test('every URL of a peer is tried', async () => {
   const check = checkOf(network, self, { transport })
   expect(await check.findConflict(twice, undefined)).toEqual({
     peerId: one,
-    answer: 'remembers',
+    response: 'remembers',
   })
 })
 
 test('a peer that is too busy to accept a connection is asked again', async () => {
   const network = new InMemoryNetwork()
-  checkOf(network, one).answerFrom(new KnownMembers([self]))
+  checkOf(network, one).serveFrom(new KnownMembers([self]))
   const transport = network.transport(self)
   const { sendRequest } = transport
   let tries = 0
@@ -119,7 +119,7 @@ test('a peer that is too busy to accept a connection is asked again', async () =
   const options = { transport, clock: systemClock, hasData: false }
   const check = new BootstrapCheck({ ...options, isConnected: () => false, isLate: () => true })
   const only = [{ id: one, peerUrls: ['http://peer2'] }]
-  expect(await check.findConflict(only, undefined)).toEqual({ peerId: one, answer: 'remembers' })
+  expect(await check.findConflict(only, undefined)).toEqual({ peerId: one, response: 'remembers' })
 })
 
 test('aborting the start rejects with the reason of the signal', async () => {

@@ -56,7 +56,7 @@ async function make(choice: Choice = {}): Promise<void> {
 }
 
 /** Returns the error message, after checking that the failed open changed nothing. */
-async function refusal(choice: Choice = {}): Promise<string> {
+async function rejection(choice: Choice = {}): Promise<string> {
   const reject = () =>
     open(choice).then(
       () => undefined,
@@ -170,23 +170,23 @@ describe('a separate log directory', () => {
 
   test('is required on every start, cannot be added later, and cannot be used as a data directory', async () => {
     await make({ walDirectory: walPath })
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${path}: was created with a separate log directory; specify it with --wal-dir`,
     )
     const other = join(root, 'other')
-    expect(await refusal({ walDirectory: other })).toBe(
+    expect(await rejection({ walDirectory: other })).toBe(
       `log directory ${other}: does not contain this member's write-ahead log`,
     )
-    expect(await refusal({ walDirectory: join(path, 'wal') })).toBe(
+    expect(await rejection({ walDirectory: join(path, 'wal') })).toBe(
       `log directory ${join(path, 'wal')}: must not contain or be inside the data directory`,
     )
     path = walPath
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${walPath}: contains only a member's write-ahead log (--wal-dir), not its data`,
     )
     path = other
     await make()
-    expect(await refusal({ walDirectory: walPath })).toBe(
+    expect(await rejection({ walDirectory: walPath })).toBe(
       `data directory ${other}: contains its own write-ahead log; --wal-dir cannot be added later`,
     )
   })
@@ -204,32 +204,32 @@ describe('rejects in one line and leaves unchanged', () => {
   test('a foreign directory', async () => {
     await mkdir(join(path, 'log'), { recursive: true })
     await writeFile(join(path, 'log', '1'), 'somebody else wrote this')
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${path}: is not empty and has no member.json, so it is not a metastore directory`,
     )
   })
 
   test('a file in place of the directory', async () => {
     await writeFile(join(root, 'deep'), '')
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${path}: a component of the path is not a directory`,
     )
     path = join(root, 'deep')
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${path}: a component of the path is not a directory`,
     )
   })
 
   test('data of another engine', async () => {
     await make()
-    expect(await refusal({ identity: { engine: 'level' } })).toBe(
+    expect(await rejection({ identity: { engine: 'level' } })).toBe(
       `data directory ${path}: was created with engine "memory", not "level" (--engine)`,
     )
   })
 
   test('data of another member', async () => {
     await make()
-    expect(await refusal({ identity: { memberId: 3n } })).toBe(
+    expect(await rejection({ identity: { memberId: 3n } })).toBe(
       `data directory ${path}: belongs to member 0000000000000002 of cluster 0000000000000001; ` +
         'the flags make member 0000000000000003 of cluster 0000000000000001',
     )
@@ -240,7 +240,7 @@ describe('rejects in one line and leaves unchanged', () => {
     await rm(path, { recursive: true })
     const other = join(root, 'other')
     await make({ walDirectory: other, identity: { memberId: 3n } })
-    expect(await refusal({ walDirectory: walPath, byDefault: true })).toBe(
+    expect(await rejection({ walDirectory: walPath, byDefault: true })).toBe(
       `data directory ${path}: belongs to a different member than the log directory`,
     )
   })
@@ -248,7 +248,7 @@ describe('rejects in one line and leaves unchanged', () => {
   test('data in a newer format, regardless of the rest of its record', async () => {
     await make()
     await writeFile(join(path, 'member.json'), '{"formatVersion": 2, "shape": "new"}')
-    expect(await refusal()).toBe(
+    expect(await rejection()).toBe(
       `data directory ${path}: needs a release of metastore newer than ${metastoreVersion}: member.json has member record format 2, and this release reads up to 1`,
     )
   })
@@ -256,13 +256,13 @@ describe('rejects in one line and leaves unchanged', () => {
   test.each(['', '{"formatVersion": 1}', '[]'])('a damaged record: %j', async (text) => {
     await make()
     await writeFile(join(path, 'member.json'), text)
-    expect(await refusal()).toBe(`data directory ${path}: member.json is corrupt`)
+    expect(await rejection()).toBe(`data directory ${path}: member.json is corrupt`)
   })
 
   test('a member whose log is missing', async () => {
     await make()
     await rm(join(path, 'log'), { recursive: true })
-    expect(await refusal()).toBe(`data directory ${path}: subdirectory "log" is missing`)
+    expect(await rejection()).toBe(`data directory ${path}: subdirectory "log" is missing`)
   })
 
   test('a second owner in the same process', async () => {
@@ -282,9 +282,9 @@ describe('rejects in one line and leaves unchanged', () => {
     for (const name of [root, join(root, 'deep'), path]) await chmod(name, 0o555)
     await chmod(join(path, 'member.json'), 0o444)
     const reason = 'permission denied: it must be readable and writable'
-    expect(await refusal({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
+    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
     path = join(root, 'deep', 'another')
-    expect(await refusal({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
+    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
     for (const name of [root, join(root, 'deep')]) await chmod(name, 0o755)
   })
 })

@@ -9,13 +9,13 @@ import { waitFor } from '../support/wait-for.js'
 
 const names = ['a', 'b', 'c'] as const
 
-async function foundingMembers(): Promise<Record<string, string>> {
+async function parseInitialMembers(): Promise<Record<string, string>> {
   const ports = await freePorts(names.length)
   return Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]))
 }
 
 test('three embedded servers form an in-memory cluster', async () => {
-  const initialCluster = await foundingMembers()
+  const initialCluster = await parseInitialMembers()
   const servers = await Promise.all(names.map((name) => createMetastore({ name, initialCluster })))
   const [first, , third] = servers
   const client = new Etcd3({ hosts: [...(first?.endpoints ?? [])] })
@@ -35,7 +35,7 @@ test('three embedded servers form an in-memory cluster', async () => {
 
 test('a closing leader transfers leadership and restarts from its data', async () => {
   await using folder = await temporaryFolder('embedded')
-  const initialCluster = await foundingMembers()
+  const initialCluster = await parseInitialMembers()
   const start = (name: string) =>
     createMetastore({
       name,
@@ -64,7 +64,7 @@ test('a closing leader transfers leadership and restarts from its data', async (
 })
 
 test('every member logs the leader and each leader change', async () => {
-  const initialCluster = await foundingMembers()
+  const initialCluster = await parseInitialMembers()
   const lines: Record<string, string[]> = { a: [], b: [], c: [] }
   const start = async (name: string) => {
     const destination = { write: (line: string) => void lines[name]?.push(line) }
@@ -93,7 +93,7 @@ test('every member logs the leader and each leader change', async () => {
 })
 
 test('an initial member can start later than the others, but cannot restart without its data', async () => {
-  const initialCluster = await foundingMembers()
+  const initialCluster = await parseInitialMembers()
   const start = (name: string) => createMetastore({ name, initialCluster })
   const founders = await Promise.all(['a', 'b'].map(start))
   await founders[0]?.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })

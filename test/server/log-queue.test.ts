@@ -3,14 +3,14 @@ import { LogQueue } from '../../src/server/log-queue.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 /** A queue whose output accepts only a limited number of bytes. */
-function setUp(room: number) {
-  const output = { room, text: '', dropped: 0, isBroken: false }
+function setUp(capacity: number) {
+  const output = { capacity, text: '', dropped: 0, isBroken: false }
   const clock = new FakeClock()
   const queue = new LogQueue({
     write(bytes) {
       if (output.isBroken) throw new Error('ENOSPC')
-      const taken = Math.min(output.room, bytes.length)
-      output.room -= taken
+      const taken = Math.min(output.capacity, bytes.length)
+      output.capacity -= taken
       output.text += bytes.toString('utf8', 0, taken)
       return taken
     },
@@ -29,7 +29,7 @@ test('a full output drops the oldest lines beyond 1 MiB, and reports them when i
   const lines = kibLines(1100)
   for (const line of lines) queue.write(line)
   expect(output.dropped).toBe(75)
-  output.room = Number.POSITIVE_INFINITY
+  output.capacity = Number.POSITIVE_INFINITY
   await clock.advance(20)
   expect(output.text).toBe([lines[0], 'dropped 75\n', ...lines.slice(76)].join(''))
 })
@@ -40,7 +40,7 @@ test('a broken output loses lines until it works again', () => {
   output.isBroken = true
   queue.write('second\n')
   queue.write('third\n')
-  Object.assign(output, { isBroken: false, room: 100 })
+  Object.assign(output, { isBroken: false, capacity: 100 })
   queue.write('fourth\n')
   expect(output).toMatchObject({ text: 'fi\ndropped 2\nfourth\n', dropped: 2 })
 })
@@ -53,7 +53,7 @@ test.each([
   for (const line of [...kibLines(1000), 'fatal\n']) queue.write(line)
   const flushed = queue.flush(1000)
   for (let step = 0; step < 50; step++) {
-    output.room = bytesPerStep
+    output.capacity = bytesPerStep
     await clock.advance(20)
   }
   await flushed

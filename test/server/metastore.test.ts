@@ -33,7 +33,7 @@ async function create(options?: MetastoreOptions): Promise<Metastore> {
   return server
 }
 
-async function refusal(options: MetastoreOptions): Promise<{ code: string; message: string }> {
+async function rejection(options: MetastoreOptions): Promise<{ code: string; message: string }> {
   const error: unknown = await create(options).then(
     () => undefined,
     (reason: unknown) => reason,
@@ -247,8 +247,8 @@ describe.each(engineNames)('with a data directory, engine %s', (engine) => {
     for (const name of await readdir(logFolder)) {
       await writeFile(join(logFolder, name), 'this is no log')
     }
-    expect(await refusal(options)).toMatchObject({ code: 'log-corrupt' })
-    expect(await refusal(options)).toMatchObject({ code: 'log-corrupt' })
+    expect(await rejection(options)).toMatchObject({ code: 'log-corrupt' })
+    expect(await rejection(options)).toMatchObject({ code: 'log-corrupt' })
   })
 })
 
@@ -272,7 +272,7 @@ describe('rejects', () => {
     [{ prot: 1 } as MetastoreOptions, 'prot: unknown option'],
     [{ port: '1' } as unknown as MetastoreOptions, 'port: '],
   ])('%j', async (options, beginning) => {
-    const { code, message } = await refusal(options)
+    const { code, message } = await rejection(options)
     expect(code).toBe('configuration-invalid')
     expect(message.slice(0, beginning.length)).toBe(beginning)
   })
@@ -281,7 +281,7 @@ describe('rejects', () => {
     const other = await listen()
     const { port } = other.address() as { port: number }
     const dataDirectory = join(folder.path, 'data')
-    expect(await refusal({ port, dataDirectory })).toMatchObject({
+    expect(await rejection({ port, dataDirectory })).toMatchObject({
       code: 'address-unusable',
       message: `cannot listen on 127.0.0.1:${port}: the address is already in use`,
     })
@@ -292,7 +292,7 @@ describe('rejects', () => {
   test('a data directory that another server has open', async () => {
     const dataDirectory = join(folder.path, 'data')
     const server = await create({ dataDirectory })
-    expect(await refusal({ dataDirectory })).toMatchObject({
+    expect(await rejection({ dataDirectory })).toMatchObject({
       code: 'data-directory-unusable',
       message: `data directory ${dataDirectory}: is in use by another process`,
     })

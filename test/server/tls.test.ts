@@ -144,8 +144,8 @@ test.each([
 test('rejects a TLS client at an http URL, and the built-in server logs it', async () => {
   await using server = await serve('--listen-client-urls', 'http://127.0.0.1:0')
   expect(await server.connect()).toBe('closed')
-  const refusal = 'rejected a connection: the client sent a TLS handshake to a plaintext port'
-  const logged = server.lines.some(({ message }) => message === refusal)
+  const rejection = 'rejected a connection: the client sent a TLS handshake to a plaintext port'
+  const logged = server.lines.some(({ message }) => message === rejection)
   expect(logged).toBe(testHost === 'own')
 })
 

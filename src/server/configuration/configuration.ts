@@ -16,7 +16,7 @@ import {
   settingNames,
   settings,
 } from './settings.js'
-import { type FoundingMember, foundingMembers, type HostUrl, type SocketUrl } from './urls.js'
+import { type HostUrl, type InitialMember, parseInitialMembers, type SocketUrl } from './urls.js'
 import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
 
 /** A member's validated configuration. */
@@ -38,7 +38,7 @@ export interface Configuration {
   readonly peerTls: TlsConfiguration | undefined
   readonly initialAdvertisePeerUrls: readonly string[]
   /** Includes this member. */
-  readonly initialCluster: readonly FoundingMember[]
+  readonly initialCluster: readonly InitialMember[]
   readonly initialClusterState: InitialClusterState
   readonly initialClusterToken: string
   /**
@@ -272,7 +272,9 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   const peerUrls = values['initial-advertise-peer-urls'].map((url) => url.text)
   const text = values['initial-cluster']
   const founders =
-    text === '' ? [{ name: values.name, peerUrls }] : foundingMembers(text, values.name, peerUrls)
+    text === ''
+      ? [{ name: values.name, peerUrls }]
+      : parseInitialMembers(text, values.name, peerUrls)
   checks.compare('initial-cluster', ['name', 'initial-advertise-peer-urls'], () =>
     typeof founders === 'string' ? `${founders}, in ${quote(text)}` : undefined,
   )
@@ -466,12 +468,12 @@ function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof s
   const checking = [requires, revocationList, allowedHosts, allowedCommonNames].find(isGiven)
   const required = checking ?? (isGiven(names.authorities) ? names.authorities : undefined)
   const isAuto = values[names.auto]
-  const besideAuto = [names.certificate, names.key, required].find(isGiven)
+  const conflicting = [names.certificate, names.key, required].find(isGiven)
   const pair = `--${names.certificate} and --${names.key}`
   const rules: readonly (readonly [SettingName | undefined | false, string])[] = [
     [
-      isAuto && besideAuto && names.auto,
-      `generates a self-signed certificate and cannot be combined with --${besideAuto}`,
+      isAuto && conflicting && names.auto,
+      `generates a self-signed certificate and cannot be combined with --${conflicting}`,
     ],
     [hasIdentity && !isGiven(names.key) && names.certificate, `requires --${names.key}`],
     [!hasIdentity && isGiven(names.key) && names.key, `requires --${names.certificate}`],

@@ -16,4 +16,4 @@ export {
   type RawValue,
   type SettingName,
 } from './settings.js'
-export type { FoundingMember, HostUrl, SocketUrl } from './urls.js'
+export type { HostUrl, InitialMember, SocketUrl } from './urls.js'

@@ -235,7 +235,7 @@ function withTwoDashes(word: string): string {
 }
 
 /** Address flags that users may know from other servers. */
-const flagsOfOthers: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
+const addressFlags: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
 
 function translate(error: CommanderError): Error {
   const [named, suggestion] = error.message.replace(/^error: /, '').split('\n')
@@ -244,7 +244,7 @@ function translate(error: CommanderError): Error {
   if (error.code === 'commander.unknownOption' && flag !== undefined) {
     if (isOtherFlag(flag.replace(/^-+/, ''))) return configurationError(unsupportedProblem(flag))
     const ofCommander = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
-    const hint = flagsOfOthers.has(flag)
+    const hint = addressFlags.has(flag)
       ? ' (to set the address, use --listen-client-urls http://localhost:2379)'
       : ofCommander
     return configurationError(`${excerpt(flag)}: unknown flag${hint}`, error)

@@ -12,17 +12,17 @@ import {
 } from './urls.js'
 import {
   anyText,
+  booleanValue,
   commaList,
   duration,
   durationOrZero,
   emptyOr,
   type FeatureGate,
   featureGates,
+  integer,
   oneOf,
   quotaBytes,
   readWith,
-  truth,
-  wholeNumber,
 } from './values.js'
 
 const member = 'Member:'
@@ -96,7 +96,7 @@ export const settings = {
     placeholder: '<milliseconds>',
     description: 'Interval between Raft heartbeats',
     defaultText: '100',
-    schema: wholeNumber(1, 10_000),
+    schema: integer(1, 10_000),
   }),
   'election-timeout': setting<number>({
     group: member,
@@ -104,7 +104,7 @@ export const settings = {
     description:
       'Time without a heartbeat before a follower starts an election; at least 5 heartbeat intervals',
     defaultText: '1000',
-    schema: wholeNumber(1, 50_000),
+    schema: integer(1, 50_000),
   }),
   'watch-progress-notify-interval': setting<number>({
     group: member,
@@ -160,35 +160,35 @@ export const settings = {
     description:
       'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
     defaultText: 'true',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'max-learners': setting<number>({
     group: cluster,
     placeholder: '<count>',
     description: 'Maximum number of learners (non-voting members)',
     defaultText: '1',
-    schema: wholeNumber(1, 100),
+    schema: integer(1, 100),
   }),
   'strict-reconfig-check': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
     description: 'Reject membership changes that could cause a loss of quorum',
     defaultText: 'true',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'auto-promote': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
     description: 'Promote learners automatically once they have caught up',
     defaultText: 'false',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'auto-replace': setting<boolean>({
     group: cluster,
     placeholder: '[boolean]',
     description: 'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
     defaultText: 'false',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'auto-replace-after': setting<number>({
     group: cluster,
@@ -214,7 +214,7 @@ export const settings = {
     description:
       'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
     defaultText: 'false',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'corrupt-check-time': setting<number>({
     group: cluster,
@@ -248,7 +248,7 @@ export const settings = {
     description:
       'Number of log entries (up to 64 MiB) retained for slow followers; a follower that is further behind receives a snapshot',
     defaultText: '10000',
-    schema: wholeNumber(1, 10_000_000),
+    schema: integer(1, 10_000_000),
   }),
   'auto-compaction-mode': setting<'periodic' | 'revision'>({
     group: compaction,
@@ -288,7 +288,7 @@ export const settings = {
     placeholder: '<count>',
     description: 'Number of most recent backups to keep',
     defaultText: '7',
-    schema: wholeNumber(1, 1_000_000),
+    schema: integer(1, 1_000_000),
   }),
   'max-txn-ops': setting<number>({
     group: limits,
@@ -296,14 +296,14 @@ export const settings = {
     description:
       'Maximum number of operations in each list (compare, success, failure) of a transaction',
     defaultText: '128',
-    schema: wholeNumber(1, 1_000_000),
+    schema: integer(1, 1_000_000),
   }),
   'max-request-bytes': setting<number>({
     group: limits,
     placeholder: '<bytes>',
     description: 'Maximum size of a write request',
     defaultText: '1572864',
-    schema: wholeNumber(1, 1_073_741_824),
+    schema: integer(1, 1_073_741_824),
   }),
   'quota-backend-bytes': setting<number>({
     group: limits,
@@ -319,21 +319,21 @@ export const settings = {
     description:
       'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
     defaultText: 'true',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   'row-cache-bytes': setting<number>({
     group: limits,
     placeholder: '<bytes>',
     description: 'Size of the cache for recently read or written keys and values; 0 disables it',
     defaultText: '67108864',
-    schema: wholeNumber(0, 17_179_869_184),
+    schema: integer(0, 17_179_869_184),
   }),
   'max-concurrent-streams': setting<number>({
     group: limits,
     placeholder: '<count>',
     description: 'Maximum number of concurrent streams per connection',
     defaultText: '4294967295',
-    schema: wholeNumber(1, 4_294_967_295),
+    schema: integer(1, 4_294_967_295),
   }),
   'max-client-connections': setting<number>({
     group: limits,
@@ -341,7 +341,7 @@ export const settings = {
     description:
       'Maximum number of client connections; 0 means as many as the file descriptor limit allows',
     defaultText: '0',
-    schema: wholeNumber(0, 4_294_967_295),
+    schema: integer(0, 4_294_967_295),
   }),
   ...securitySettings,
   'listen-metrics-urls': setting<readonly HostUrl[] | undefined>({
@@ -365,14 +365,14 @@ export const settings = {
     placeholder: '[boolean]',
     description: 'Serve the HTTP/JSON API on the client URLs',
     defaultText: 'true',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   ui: setting<boolean>({
     group: serving,
     placeholder: '[boolean]',
     description: 'Serve the web UI on the client URLs; requires --enable-grpc-gateway',
     defaultText: 'true',
-    schema: truth(),
+    schema: booleanValue(),
   }),
   cors: setting<readonly string[] | undefined>({
     group: serving,

@@ -101,7 +101,7 @@ function parseUrl(text: string): HostUrl | string {
   return { text: `${scheme}${text.slice(scheme?.length)}`, host, port, isSecure }
 }
 
-export interface FoundingMember {
+export interface InitialMember {
   readonly name: string
   /** In the order they were given. */
   readonly peerUrls: readonly string[]
@@ -111,11 +111,11 @@ export interface FoundingMember {
  * Parses the initial members from `name=url,name=url`, where names can repeat. Returns an error
  * message for invalid input, using etcd's wording where there is one.
  */
-export function foundingMembers(
+export function parseInitialMembers(
   text: string,
   name: string,
   ownUrls: readonly string[],
-): readonly FoundingMember[] | string {
+): readonly InitialMember[] | string {
   const urlsByName = new Map<string, string[]>()
   const seen = new Set<string>()
   for (const part of text.split(',')) {

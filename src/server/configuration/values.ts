@@ -54,7 +54,7 @@ export function readWith<T extends object>(read: (text: string) => T | string): 
 }
 
 /** A decimal integer from `smallest` to `largest`, inclusive. */
-export function wholeNumber(smallest: number, largest: number): ValueSchema<number> {
+export function integer(smallest: number, largest: number): ValueSchema<number> {
   const problem = `must be an integer from ${smallest} to ${largest}`
   return v.pipe(
     v.string(),
@@ -81,7 +81,7 @@ export function oneOf<const Word extends string>(words: readonly Word[]): ValueS
 }
 
 /** A boolean in Go syntax. */
-export function truth(): ValueSchema<boolean> {
+export function booleanValue(): ValueSchema<boolean> {
   return v.pipe(
     v.string(),
     v.regex(/^(1|t|T|true|TRUE|True|0|f|F|false|FALSE|False)$/, 'must be true or false'),
@@ -133,7 +133,7 @@ export function retention(
 ): ValueSchema<CompactionRetention | undefined> {
   if (mode === 'revision') {
     return v.pipe(
-      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+      integer(0, Number.MAX_SAFE_INTEGER),
       v.transform((revisions) =>
         revisions === 0 ? undefined : { mode: 'revision' as const, revisions },
       ),
@@ -150,7 +150,7 @@ export function retention(
 }
 
 /** TLS 1.3 suites are always allowed, as in Go. */
-const suitesOfTls13 = [
+const tls13Suites = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
   'TLS_AES_128_GCM_SHA256',
@@ -167,7 +167,7 @@ export interface CipherSuites {
 /** TLS 1.2 cipher suites, by their Go (as in etcd) or OpenSSL names. */
 export function cipherSuites(): ValueSchema<CipherSuites> {
   return readWith((text) => {
-    const names: string[] = [...suitesOfTls13]
+    const names: string[] = [...tls13Suites]
     for (const part of text.split(',').map((each) => each.trim())) {
       if (names.includes(part)) continue
       const name = openSslName(part)

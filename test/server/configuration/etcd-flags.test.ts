@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { fromFile, invoke, refusal } from './invoke.js'
+import { fromFile, invoke, rejection } from './invoke.js'
 
 /** All flags of etcd 3.7.1 that take a value. */
 const etcdFlags = [
@@ -136,7 +136,7 @@ describe('flags of unsupported features', () => {
 
   test('are all rejected in one error', () => {
     const words = ['--enable-v2', '--enable-log-rotation', '--discovery-srv', 'x']
-    expect(refusal({ words }).split('\n')).toEqual([
+    expect(rejection({ words }).split('\n')).toEqual([
       `--discovery-srv: ${unsupported}`,
       `--enable-log-rotation: ${unsupported}`,
       `--enable-v2: ${unsupported}`,
@@ -171,7 +171,7 @@ describe("etcd's configuration files", () => {
       'peer-transport-security: { auto-tls: true, key-file: a, cart-file: b }',
       'socket-options: { reuse-port: true }',
     ].join('\n')
-    expect(refusal({ words: fromFile, file }).split('\n')).toEqual([
+    expect(rejection({ words: fromFile, file }).split('\n')).toEqual([
       'peer-transport-security.cart-file in etcd.yaml: unknown setting',
       'client-transport-security.cert-file in etcd.yaml: requires --key-file',
       'peer-transport-security.auto-tls in etcd.yaml: generates a self-signed certificate and ' +
@@ -189,7 +189,7 @@ initial-cluster: b=http://localhost:2380
 auto-compaction-retention: much
 discovery: x
 peer-transport-security: tls`
-    expect(refusal({ words: fromFile, file }).split('\n')).toEqual([
+    expect(rejection({ words: fromFile, file }).split('\n')).toEqual([
       'nam in etcd.yaml: unknown setting',
       'peer-transport-security in etcd.yaml: must be a map of settings',
       `discovery in etcd.yaml: ${unsupported}`,

@@ -21,7 +21,7 @@ export function invoke({ words = [], environment = {}, file }: Given): Invocatio
 }
 
 /** Returns the error message from {@link invoke}. */
-export function refusal(given: Given): string {
+export function rejection(given: Given): string {
   try {
     invoke(given)
   } catch (error) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { fromFile, refusal } from './invoke.js'
+import { fromFile, rejection } from './invoke.js'
 
 describe('reports the problem and its origin in one line', () => {
   const urlForm = 'must be URLs of the form http://host:port, separated by commas'
@@ -185,7 +185,7 @@ describe('reports the problem and its origin in one line', () => {
     ['-enable-log-rotation=true', `--enable-log-rotation: ${unsupported}`],
     ['--enable-log-rotation', `--enable-log-rotation: ${unsupported}`],
   ])('%s', (line, message) => {
-    expect(refusal({ words: (line as string).split(' ') })).toBe(message)
+    expect(rejection({ words: (line as string).split(' ') })).toBe(message)
   })
 
   const identity = '--cert-file c --key-file k'
@@ -244,24 +244,24 @@ describe('reports the problem and its origin in one line', () => {
     ['--tls-min-version TLS1.1', '--tls-min-version: must be one of TLS1.2, TLS1.3, not "TLS1.1"'],
     ['--cipher-suites TLS_NO', '--cipher-suites: TLS_NO is not a cipher suite, not "TLS_NO"'],
   ])('TLS: %s', (line, message) => {
-    expect(refusal({ words: (line as string).split(' ') })).toBe(message)
+    expect(rejection({ words: (line as string).split(' ') })).toBe(message)
   })
 
   test('npm start without --, which passes only the values', () => {
     const environment = { npm_lifecycle_event: 'start' }
-    expect(refusal({ words: ['one'], environment })).toBe(
+    expect(rejection({ words: ['one'], environment })).toBe(
       '"one": unexpected argument (with npm start, put -- before the flags)',
     )
   })
 
   test('names the environment variable', () => {
-    expect(refusal({ environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
+    expect(rejection({ environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
       'ETCD_MAX_TXN_OPS: must be an integer from 1 to 1000000, not "x"',
     )
-    expect(refusal({ environment: { ETCD_DISCOVERY_SRV: 'x' } })).toBe(
+    expect(rejection({ environment: { ETCD_DISCOVERY_SRV: 'x' } })).toBe(
       `ETCD_DISCOVERY_SRV: ${unsupported}`,
     )
-    expect(refusal({ environment: { ETCD_CONFIG_FILE: 'x' } })).toBe(
+    expect(rejection({ environment: { ETCD_CONFIG_FILE: 'x' } })).toBe(
       'ETCD_CONFIG_FILE x: cannot be read: no such file',
     )
   })
@@ -281,11 +281,11 @@ describe('reports the problem and its origin in one line', () => {
       '--config-file etcd.yaml: invalid YAML: Map keys must be unique at line 2, column 1',
     ],
   ])('in a file: %s', (file, message) => {
-    expect(refusal({ words: fromFile, file })).toBe(message)
+    expect(rejection({ words: fromFile, file })).toBe(message)
   })
 
   test('a value with a line break still produces one line', () => {
-    expect(refusal({ words: ['--engine', 'a\nb'] })).toBe(
+    expect(rejection({ words: ['--engine', 'a\nb'] })).toBe(
       '--engine: must be one of memory, level, not "a\\nb"',
     )
   })
