@@ -27,7 +27,7 @@ describe('a body', () => {
     ['that ends too early', '{"key":', 3, /unexpected EOF/],
     ['with a list', '[{"key":"YQ=="}]', 3, /invalid character '\['/],
     ['with a number for bytes', '{"key":5}', 3, /RangeRequest\.key/],
-    ['that is too long', JSON.stringify({ key: 'a'.repeat(5_000_000) }), 8, /more than \d+ bytes/],
+    ['that is too long', JSON.stringify({ key: 'a'.repeat(5_000_000) }), 8, /exceeds \d+ bytes/],
   ])('%s is refused', async (_what, body, code, message) => {
     const answer = await server.post('/v3/kv/range', body)
     expect(JSON.parse(answer.text)).toEqual({ code, message: expect.stringMatching(message) })
