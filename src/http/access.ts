@@ -4,21 +4,21 @@ import { excerpt } from '../base/quoting.js'
 import type { Exchange, Fields } from './exchange.js'
 
 export interface AccessRules {
-  /** Origins whose scripts may use the server; `*`: all. */
+  /** Allowed CORS origins, or `*` for all. */
   readonly origins: ReadonlySet<string>
-  /** The names in `Host` under which the server answers in plain text; `*`: all. */
+  /** Allowed `Host` names for plaintext requests, or `*` for all. */
   readonly hosts: ReadonlySet<string>
 }
 
 /**
- * Decides whether a request is answered at all. Browsers send the requests of any page to a server on the user's own
- * machine. They say in `Origin` whose page it is, and programs other than browsers send no such field.
+ * Applies the origin and host checks. Any website can make a browser send requests to a server on
+ * the user's machine. Browsers identify the site in `Origin`; other clients omit that header.
  *
- * A page of the server itself may use it. But when the name of a foreign page is made to point at this machine (DNS
- * rebinding), its requests look as if they came from the server's own page. So the server has to be called by an address,
- * by `localhost`, or by a name among {@link AccessRules.hosts}. Over TLS the certificate sees to that.
+ * Same-origin requests are allowed, but DNS rebinding can make a foreign site look same-origin. The
+ * host must therefore be an IP address, `localhost` or one of {@link AccessRules.hosts}. Over TLS,
+ * the certificate already prevents this.
  *
- * Answers true after it has refused the request.
+ * Returns true if it has rejected the request.
  */
 export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): boolean {
   const host = nameOf(exchange.header('host'))
@@ -50,12 +50,12 @@ function corsFields(origin: string): Fields {
   }
 }
 
-/** The host in a `Host` field, without the port and the brackets of an IPv6 address. */
+/** Returns the host in a `Host` header, without the port or IPv6 brackets. */
 function nameOf(field = ''): string {
   return /^(?:\[(.*)\]|([^:]*))(?::\d*)?$/.exec(field)?.slice(1).join('').toLowerCase() ?? ''
 }
 
-/** Whether no foreign page can have that name. */
+/** Whether the host is safe from DNS rebinding. */
 function isOwnName(host: string): boolean {
   return host === 'localhost' || isIP(host) !== 0
 }

@@ -12,38 +12,37 @@ import type { SocketPeer } from '../rpc/call-context.js'
 
 export type Fields = Readonly<Record<string, string>>
 
-/** Hears of a response on its way. */
+/** Observes the progress of a response. */
 export interface ExchangeListener {
-  /** So many bytes of the response's body have left for the client. */
+  /** Called when response body bytes have been written. */
   onSent(bytes: number): void
-  /** The client is gone before the end of the response. */
+  /** The client disconnected before the response was complete. */
   onLost(): void
 }
 
 const noListener: ExchangeListener = { onSent() {}, onLost() {} }
 
-/** One request and its response, whatever version of HTTP carries them. */
+/** A request and its response, independent of the HTTP version. */
 export abstract class Exchange {
   listener: ExchangeListener = noListener
   /** Receives the errors passed to {@link fail}. */
   onInternalError: (error: unknown) => void = () => {}
-  /** Sent with the response, whoever makes it. */
+  /** Headers added to every response on this exchange. */
   readonly extraFields: Record<string, string> = {}
   abstract readonly method: string
   /** Path and query, such as `/health?serializable=true`. */
   abstract readonly target: string
   abstract readonly peer: SocketPeer
-  /** The body of the request. */
   abstract readonly body: Readable
 
-  /** The value of a header field, whose name is given in lower case. */
+  /** Returns a request header. `name` must be lowercase. */
   abstract header(name: string): string | undefined
-  /** Sends the headers of a response whose body follows. */
+  /** Sends the response headers. */
   abstract begin(status: number, fields: Fields): void
-  /** Sends a part of the body. */
+  /** Sends a chunk of the body. */
   abstract write(bytes: Buffer): void
   abstract end(): void
-  /** Ends the exchange without the rest of its response. */
+  /** Aborts the exchange without completing the response. */
   abstract abort(): void
 
   /** For unexpected exceptions in callbacks: reports the error and aborts this exchange only. */
@@ -52,7 +51,7 @@ export abstract class Exchange {
     this.abort()
   }
 
-  /** Sends a whole response. */
+  /** Sends a complete response. */
   respond(status: number, fields: Fields, text: string): void {
     const bytes = Buffer.from(text)
     this.begin(status, { ...fields, 'content-length': String(bytes.length) })
@@ -65,7 +64,7 @@ export abstract class Exchange {
     this.respond(status, { 'content-type': 'application/json', ...fields }, text)
   }
 
-  /** Sends a text that no browser takes for anything else. */
+  /** Sends plain text with MIME sniffing disabled. */
   respondText(status: number, text: string, fields: Fields = {}): void {
     const type = {
       'content-type': 'text/plain; charset=utf-8',
@@ -75,13 +74,13 @@ export abstract class Exchange {
   }
 }
 
-/** An exchange on a stream of our own HTTP/2. */
+/** An exchange on a stream of the built-in HTTP/2 server. */
 export class Http2Exchange extends Exchange implements StreamListener {
   readonly peer: SocketPeer
   readonly body = new Readable({ read: () => this.#takeMore() })
   readonly #stream: Http2Stream
   readonly #request: RequestHeaders
-  /** Bytes of the body that the client may not replace by others yet. */
+  /** Body bytes not yet returned to the flow-control window. */
   #unconsumedBytes = 0
 
   constructor(stream: Http2Stream, request: RequestHeaders, peer: SocketPeer) {
@@ -90,7 +89,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
     this.#request = request
     this.peer = peer
     stream.listener = this
-    // Who reads the body hears of its end in the middle by `onLost`.
+    // Readers learn of a truncated body through `onLost`.
     containErrors(this.body, (thrown) => this.fail(thrown))
   }
 

@@ -12,11 +12,11 @@ import { type BytesForm, JsonMessages } from './json-messages.js'
 
 export interface GatewayOptions {
   readonly calls: CallStarter
-  /** Of one message, encoded. */
+  /** Maximum size of an encoded message. */
   readonly maxReceiveBytes: number
 }
 
-/** The path of each method behind `/v3/`. Those of etcd are the same as in its own gateway. */
+/** Method paths under `/v3/`. The paths of etcd's methods match its gateway. */
 const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'etcdserverpb.KV': {
     'kv/range': 'Range',
@@ -111,12 +111,12 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
   },
 }
 
-/** The status of HTTP for each code of gRPC, as etcd's gateway has it. */
+/** HTTP status by gRPC code, as in etcd's gateway. */
 const httpStatuses: readonly number[] = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
 ]
 
-/** How long the body of a request that is no stream may take. */
+/** Timeout for reading the body of a non-streaming request. */
 const bodyTimeoutMs = 30_000
 
 interface GatewayMethod {
@@ -124,7 +124,7 @@ interface GatewayMethod {
   readonly limits: RequestLimits
 }
 
-/** Answers calls in JSON: it hands them to the handlers of gRPC, and knows nothing of what they do. */
+/** Translates JSON requests into calls to the gRPC handlers. */
 export class Gateway {
   readonly #options: GatewayOptions
   readonly #messages = new JsonMessages()
@@ -143,7 +143,7 @@ export class Gateway {
     }
   }
 
-  /** `path`: what follows `/v3/`. */
+  /** `path` is the part after `/v3/`. */
   async serve(exchange: Exchange, path: string, query: URLSearchParams): Promise<void> {
     const found = this.#methods.get(path)
     if (found === undefined) {
@@ -176,7 +176,7 @@ export class Gateway {
   }
 }
 
-/** The messages of one call, made of the JSON in the body of its request. */
+/** Converts the JSON request body into the messages of one call. */
 class Requests {
   readonly #method: DescMethod
   readonly #limits: RequestLimits
@@ -198,7 +198,7 @@ class Requests {
     this.#messages = messages
     this.#form = form
     this.#maxReceiveBytes = maxReceiveBytes
-    // Bytes take a third more in base64, and other fields take more than their encoding.
+    // Base64 adds a third, and other fields are also larger in JSON than in protobuf.
     const maxBytes = 2 * maxReceiveBytes
     const sender = { peer: exchange.peer, metadata: (key: string) => metadataOf(exchange, key) }
     const options = { maxBytes, limits, sender }
@@ -208,7 +208,7 @@ class Requests {
     )
   }
 
-  /** Reads the only request of a call that takes no more. Answers what is wrong with it. */
+  /** Reads the single request of a non-streaming call. Returns an error status if it is invalid. */
   async prepare(): Promise<CallStatus | undefined> {
     if (this.#isStream) return undefined
     try {
@@ -220,7 +220,7 @@ class Requests {
     }
   }
 
-  /** The next message; undefined: there is none. */
+  /** Returns the next message, or undefined at the end. */
   async next(): Promise<Buffer | undefined> {
     if (this.#isStream) {
       const json = await this.#body.next()
@@ -238,7 +238,7 @@ class Requests {
   #encode(json: string): Buffer {
     const encoded = this.#messages.encode(this.#method.input, json, this.#form, this.#limits)
     if (encoded.length > this.#maxReceiveBytes) {
-      // The words of Go's gRPC server, to which etcd's gateway sends its requests.
+      // Matches the grpc-go error that etcd's gateway passes on.
       const sizes = `${encoded.length} vs. ${this.#maxReceiveBytes}`
       const message = `grpc: received message larger than max (${sizes})`
       throw new BodyError('ResourceExhausted', message)
@@ -247,7 +247,7 @@ class Requests {
   }
 }
 
-/** Metadata that clients of HTTP send under its own name. */
+/** Metadata that HTTP clients send without the `grpc-metadata-` prefix. */
 const plainHeaders = new Set(['authorization', 'traceparent', 'tracestate'])
 
 function metadataOf(exchange: Exchange, key: string): string | undefined {
@@ -255,7 +255,7 @@ function metadataOf(exchange: Exchange, key: string): string | undefined {
   return value ?? (plainHeaders.has(key) ? exchange.header(key) : undefined)
 }
 
-/** Carries one call as JSON. Responses of a stream are lines. */
+/** JSON transport for one call. Streamed responses are newline-delimited. */
 class GatewayCall implements CallTransport {
   readonly timeoutMs = undefined
   readonly #exchange: Exchange
@@ -263,7 +263,7 @@ class GatewayCall implements CallTransport {
   readonly #requests: Requests
   readonly #decode: (bytes: Buffer) => JsonValue
   #call: ServerCall | undefined
-  /** The response of a call that has only one; it goes out with the status. */
+  /** The unary response, which is sent together with the status. */
   #response: JsonValue | undefined
   #hasBegun = false
 
@@ -349,7 +349,7 @@ class GatewayCall implements CallTransport {
   }
 }
 
-/** etcd's gateway hands on a header of the gRPC response. */
+/** etcd's gateway forwards this gRPC response header. */
 const successFields = { 'grpc-metadata-content-type': 'application/grpc' }
 
 function respondStatus(exchange: Exchange, { code, message }: CallStatus): void {
@@ -361,7 +361,7 @@ function respondStatus(exchange: Exchange, { code, message }: CallStatus): void 
 function statusOf(error: unknown): CallStatus {
   return {
     code: error instanceof BodyError ? error.code : statusNumbers.InvalidArgument,
-    // The JSON and protobuf libraries repeat names and values whole.
+    // The JSON and protobuf libraries quote names and values in full.
     message: abridge(messageOf(error), maxQuotedBytes),
   }
 }

@@ -5,15 +5,15 @@ import { AlarmAction, AlarmType } from '../wire/index.js'
 import type { Exchange } from './exchange.js'
 import type { WorkCounts } from './work-counts.js'
 
-/** Fails with what is wrong. */
+/** Rejects with the reason if the check fails. */
 type Check = () => Promise<void>
 
-/** The pages on which load balancers and supervisors look whether the member can work. */
+/** Health endpoints for load balancers and supervisors. */
 export class HealthPages {
   readonly #store: Store
   readonly #work: WorkCounts
   readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>
-  /** The write that tries whether writes commit; all who ask meanwhile share it. */
+  /** The probe write in flight, shared by concurrent health checks. */
   #probe: Promise<unknown> | undefined
 
   constructor(store: Store, work: WorkCounts) {
@@ -31,7 +31,7 @@ export class HealthPages {
     }
   }
 
-  /** `/health`: one answer for the member and its cluster, as etcd has had it from the beginning. */
+  /** Serves `/health`, etcd's combined member and cluster health check. */
   async health(exchange: Exchange, query: URLSearchParams): Promise<void> {
     const isSerializable = query.get('serializable') === 'true'
     const reason = await this.#problem(isSerializable, new Set(query.getAll('exclude')))
@@ -45,7 +45,10 @@ export class HealthPages {
     }
   }
 
-  /** `/livez` and `/readyz`, with all their checks or the one of `name`. Answers false where there is no such check. */
+  /**
+   * Serves `/livez` or `/readyz`, running all checks or only `name`. Returns false for an unknown
+   * check.
+   */
   async checks(
     exchange: Exchange,
     page: 'livez' | 'readyz',
@@ -74,7 +77,7 @@ export class HealthPages {
     return true
   }
 
-  /** Why the member cannot work; empty: it can. */
+  /** Returns why the member is unhealthy, or an empty string. */
   async #problem(isSerializable: boolean, excluded: ReadonlySet<string>): Promise<string> {
     const { alarms } = this.#store.storageStatus()
     const names = alarms.map(({ alarm }) => alarmNames.get(alarm) ?? 'UNKNOWN')
@@ -100,7 +103,7 @@ export class HealthPages {
     await this.#store.range({ key: Buffer.of(0), keysOnly: true, limit: 1, serializable })
   }
 
-  /** Commits a command that changes nothing: a disk that hangs, or is full, still lets the leader answer reads. */
+  /** Commits a no-op, because a leader with a hung or full disk can still serve reads. */
   async #write(): Promise<void> {
     this.#probe ??= this.#store
       .alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NONE })
@@ -110,7 +113,7 @@ export class HealthPages {
     try {
       await this.#probe
     } catch (error) {
-      // Writes are refused so while others are committed as fast as possible.
+      // Backpressure means that other writes are committing, so the member is healthy.
       if (!hasCode(error, 'too-many-requests')) throw error
     }
   }

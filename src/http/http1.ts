@@ -5,20 +5,22 @@ import { containErrors } from '../base/contain-errors.js'
 import { SocketPeer } from '../rpc/call-context.js'
 import { Exchange, type Fields } from './exchange.js'
 
-/** A client whose request headers are not complete by then is disconnected. */
+/** Clients that take longer to send their request headers are disconnected. */
 const headersTimeoutMs = 10_000
-/** How often that is looked at. */
+/** How often the header timeout is checked. */
 const checkIntervalMs = 2_000
 const keepAliveTimeoutMs = 60_000
 const maxHeaderBytes = 32 * 1024
 
-/** Speaks HTTP/1.1 on connections that somebody else accepts. */
+/** Serves HTTP/1.1 on connections accepted elsewhere. */
 export class Http1Server {
   readonly #server: Server
   readonly #peers = new WeakMap<Socket, SocketPeer>()
   #isDraining = false
 
-  /** `onInternalError` receives what is thrown while a request is handled; its connection is closed. */
+  /**
+   * `onInternalError` receives exceptions from request handling. The affected connection is closed.
+   */
   constructor(
     onExchange: (exchange: Exchange) => unknown,
     onInternalError: (error: unknown) => void,
@@ -26,7 +28,7 @@ export class Http1Server {
     this.#server = createServer(
       {
         headersTimeout: headersTimeoutMs,
-        // How long a body may take depends on the call: those of streams may stay open.
+        // Body timeouts are set per call, because streaming requests stay open.
         requestTimeout: 0,
         connectionsCheckingInterval: checkIntervalMs,
         keepAliveTimeout: keepAliveTimeoutMs,
@@ -49,11 +51,11 @@ export class Http1Server {
         serve().catch(onThrown)
       },
     )
-    // Node begins to look for slow clients when a server listens. This one never does.
+    // Node starts checking timeouts on `listening`, which this server would otherwise never emit.
     this.#server.emit('listening')
   }
 
-  /** Takes a paused socket, of which nothing was read. */
+  /** The socket must be paused, with no data consumed. */
   accept(socket: Socket): void {
     if (socket.destroyed) return
     this.#server.emit('connection', socket)
@@ -106,7 +108,7 @@ class Http1Exchange extends Exchange {
   }
 
   begin(status: number, fields: Fields): void {
-    // The rest of a body that nobody waits for would come before the next request.
+    // Close the connection, because the unread rest of the body would block the next request.
     const { complete, headers } = this.#request
     const hasBody = headers['content-length'] ?? headers['transfer-encoding']
     if (hasBody !== undefined && !complete && fields['content-length'] !== undefined) {
@@ -115,7 +117,7 @@ class Http1Exchange extends Exchange {
     this.#response.writeHead(status, { ...this.extraFields, ...fields })
   }
 
-  /** Headers and body in one write. */
+  /** Sends the headers and body in one write. */
   override respond(status: number, fields: Fields, text: string): void {
     this.begin(status, { ...fields, 'content-length': String(Buffer.byteLength(text)) })
     this.#response.end(text)

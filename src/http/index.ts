@@ -14,7 +14,7 @@ interface Loaded {
   readonly http1: Http1Server
 }
 
-/** Answers what comes to a host and is no gRPC call. The first such request loads all that it takes. */
+/** Serves a host's non-gRPC requests. The implementation is loaded on the first request. */
 export class WebServer implements WebHandler {
   readonly #options: SiteOptions
   readonly #calls: CallStarter

@@ -6,9 +6,9 @@ import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
 import { type BodyHolder, evictedStatus } from '../rpc/body-budget.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../rpc/request-limits.js'
 
-/** A request that is refused because of its body. */
+/** A request rejected because of its body. */
 export class BodyError extends Error {
-  /** One of gRPC's codes. */
+  /** The gRPC status code. */
   readonly code: number
 
   constructor(status: StatusName, message: string) {
@@ -18,15 +18,15 @@ export class BodyError extends Error {
 }
 
 export interface JsonBodyOptions {
-  /** Of one value. */
+  /** Maximum size of one JSON object. */
   readonly maxBytes: number
-  /** A value that is not complete so long after it was asked for is not waited for any more. Default: for ever. */
+  /** Timeout for reading one object. Unlimited by default. */
   readonly timeoutMs?: number
   readonly limits: RequestLimits
   readonly sender: Sender
 }
 
-/** Reads the JSON objects in the body of a request, one after the other. */
+/** Reads a sequence of JSON objects from a request body. */
 export class JsonBody {
   readonly #body: Readable
   readonly #options: JsonBodyOptions
@@ -39,8 +39,8 @@ export class JsonBody {
   }
 
   /**
-   * The text of the next object, whose syntax is not checked yet; undefined: there is none.
-   * @throws BodyError; or what the body fails with
+   * Returns the unvalidated text of the next object, or undefined at the end.
+   * @throws BodyError, or the body stream's error
    */
   async next(): Promise<string | undefined> {
     const { maxBytes, timeoutMs } = this.#options
@@ -48,8 +48,9 @@ export class JsonBody {
     const text = new ObjectText(this.#options)
     try {
       for (;;) {
-        // The rest of a rejected body is discarded unparsed. Closing the connection while the client
-        // still sends would hide the status from it, and it needs a 401 to know that it must log in.
+        // Discard the rest of a rejected body unparsed. Closing the connection while the client is
+        // still sending would hide the status, and the client needs the 401 to know that it must
+        // log in.
         const end = text.failure === undefined ? this.#object.find(this.#bytes) : undefined
         const part = this.#bytes.subarray(0, end)
         this.#bytes = part.length === this.#bytes.length ? emptyBuffer : this.#bytes.subarray(end)
@@ -81,7 +82,7 @@ export class JsonBody {
   }
 }
 
-/** The memory of a Buffer object, which dominates when a body arrives in tiny chunks. */
+/** Memory overhead of a Buffer, which dominates when a body arrives in tiny chunks. */
 const partOverheadBytes = 128
 
 /** The bytes of one object, kept only while the sender's limits and the shared budget allow it. */
@@ -142,7 +143,10 @@ class ObjectText {
   }
 }
 
-/** Resolves when a part of the body has come, or its end. @throws BodyError at the deadline */
+/**
+ * Resolves when body data arrives or the body ends.
+ * @throws BodyError at the deadline
+ */
 function arrival(body: Readable, deadlineMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const events = ['readable', 'end', 'close', 'error']
@@ -165,18 +169,21 @@ const backslash = 0x5c
 const opening = 0x7b
 const closing = 0x7d
 
-/** Finds where an object ends whose bytes come in pieces. */
+/** Finds the end of a JSON object that arrives in chunks. */
 class ObjectEnd {
   #depth = 0
   #isInString = false
   #isEscaped = false
 
-  /** Whether a part of an object was there, and not its end. */
+  /** Whether an object has started but not ended. */
   get hasBegun(): boolean {
     return this.#depth > 0
   }
 
-  /** How many of `bytes` belong to the object; undefined: all, and it goes on. @throws BodyError */
+  /**
+   * Returns the offset just past the object's end, or undefined if the object continues.
+   * @throws BodyError
+   */
   find(bytes: Buffer): number | undefined {
     for (let at = 0; at < bytes.length; at++) {
       const byte = bytes[at]
@@ -193,7 +200,7 @@ class ObjectEnd {
   }
 }
 
-/** Between objects there is nothing else. */
+/** Only whitespace is allowed between objects. */
 function requireSpace(byte = 0): void {
   if ([0x20, 0x09, 0x0a, 0x0d].includes(byte)) return
   const found = String.fromCharCode(byte)

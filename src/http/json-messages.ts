@@ -16,22 +16,22 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { descriptors } from './generated/descriptors.js'
 import { type ElementLimit, fieldsByName, parseMessage } from './json-parser.js'
 
-/** `base64`: as protobuf writes bytes in JSON. `text`: as they are, which keys and values mostly are. */
+/** How bytes fields appear in JSON: `base64` (the protobuf mapping) or UTF-8 `text`. */
 export type BytesForm = 'base64' | 'text'
 
-/** Turns messages from JSON into their encoding and back, by the proto files. */
+/** Converts between JSON and protobuf using the proto descriptors. */
 export class JsonMessages {
   readonly #registry: FileRegistry = createFileRegistry(
     fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')),
   )
 
-  /** `path` as in gRPC, such as `/etcdserverpb.KV/Put`. Undefined: there is no such method. */
+  /** Looks up a method by gRPC path, such as `/etcdserverpb.KV/Put`. */
   method(path: string): DescMethod | undefined {
     const [, service = '', name = ''] = path.split('/')
     return this.#registry.getService(service)?.methods.find((method) => method.name === name)
   }
 
-  /** @throws Error that says what of the JSON is no such message */
+  /** @throws Error if the JSON does not match the message type */
   encode(type: DescMessage, text: string, form: BytesForm, limit: ElementLimit): Uint8Array {
     const json = parseMessage(type, text, limit)
     const value = form === 'text' ? mapBytes(type, json, toBase64) : json
@@ -44,7 +44,10 @@ export class JsonMessages {
   }
 }
 
-/** Text as base64. Bytes that are no text come as `{ "base64": "…" }`, as {@link toText} gives them. */
+/**
+ * Converts text to base64. Binary data arrives as `{ "base64": "…" }`, as produced by
+ * {@link toText}.
+ */
 function toBase64(value: JsonValue): JsonValue {
   if (typeof value === 'string') return Buffer.from(value).toString('base64')
   const isBytes = typeof value === 'object' && value !== null && 'base64' in value
@@ -61,7 +64,7 @@ function toText(base64: JsonValue): JsonValue {
   }
 }
 
-/** The same message with another value for each field of bytes. */
+/** Returns a copy of the message with `change` applied to every bytes field. */
 function mapBytes(
   type: DescMessage,
   json: JsonValue,

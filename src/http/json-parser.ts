@@ -9,13 +9,16 @@ import { messageOf } from '../base/errors.js'
 
 /** Bounds the work that parsing one request may cause. */
 export interface ElementLimit {
-  /** List elements and unknown fields, on all levels together. */
+  /** Maximum number of list elements and unknown fields, across all nesting levels. */
   readonly maxElements: number
-  /** The error for a request that has more. */
+  /** Creates the error for a request that exceeds the limit. */
   tooManyElements(): Error
 }
 
-/** Of objects and arrays. Protobuf allows 100 levels of messages, each of which may be in a list. */
+/**
+ * Maximum nesting of objects and arrays. Protobuf allows 100 message levels, each of which may be
+ * in a list.
+ */
 const maxDepth = 200
 
 /**
@@ -30,7 +33,9 @@ export function parseMessage(type: DescMessage, text: string, limit: ElementLimi
 
 const fieldTables = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>()
 
-/** The fields of a message by both of their names, such as `range_end` and `rangeEnd`. */
+/**
+ * Returns a message's fields keyed by both proto and JSON name, such as `range_end` and `rangeEnd`.
+ */
 export function fieldsByName(type: DescMessage): ReadonlyMap<string, DescField> {
   let fields = fieldTables.get(type)
   if (fields === undefined) {
@@ -53,7 +58,7 @@ const closeBracket = 0x5d
 const openBrace = 0x7b
 const closeBrace = 0x7d
 
-/** Walks messages and lists itself, and hands every other value to `JSON.parse`. */
+/** Parses messages and lists directly, and delegates other values to `JSON.parse`. */
 class MessageParser {
   readonly #text: string
   readonly #limit: ElementLimit
@@ -222,8 +227,8 @@ const maxNumberLength = 100
 const maxLongDigits = 20
 
 /**
- * Rewrites a number such as `1.5e3` as plain digits, without rounding. `fromJson` checks the range,
- * and judges text that is not a decimal number.
+ * Rewrites a number such as `1.5e3` as plain digits, without rounding. `fromJson` checks the range
+ * and validates non-decimal text.
  */
 function exactInteger(field: DescField, text: string): string {
   if (text.length > maxNumberLength) throw invalidInteger(field, text)

@@ -31,25 +31,25 @@ type Labels = Readonly<Record<string, string>>
 
 interface Sample {
   readonly labels?: Labels
-  /** The library keeps the text of these, as long as the object is the same. */
+  /** The metrics library caches the formatted labels by object identity. */
   readonly sharedLabels?: Labels
   readonly value: number
-  /** Default: the name of the family. */
+  /** Defaults to the metric family name. */
   readonly metricName?: string
 }
 
-/** As etcd has it, and some scrapers compare it. */
+/** Matches etcd exactly, because some scrapers compare it. */
 const contentType = 'text/plain; version=0.0.4; charset=utf-8; escaping=underscores'
 
-/** What gRPC calls its status codes, by their numbers. */
+/** gRPC status names by code. */
 const codeNames: ReadonlyMap<number, string> = new Map([
   [0, 'OK'],
   ...Object.entries(statusNumbers).map(([name, code]): [number, string] => [code, name]),
 ])
 
 /**
- * `/metrics`, with etcd's names, types and labels. Nothing is counted twice: a scrape reads what the member knows or
- * counts anyway.
+ * Serves `/metrics` with etcd's names, types and labels. A scrape reads the member's existing state
+ * and counters.
  */
 export class MetricsPage {
   readonly #registry = new Registry()
@@ -150,7 +150,7 @@ export class MetricsPage {
       'Size of the data in use, in bytes.',
       () => storage().inUseBytes,
     )
-    // Rules for alerts divide by the quota: without one they find that there is room for ever.
+    // Alert rules divide by the quota, so report +Inf instead of 0 when there is none.
     gauge('etcd_server_quota_backend_bytes', 'Storage quota in bytes, or +Inf if unlimited.', () =>
       storage().quotaBytes > 0 ? storage().quotaBytes : Number.POSITIVE_INFINITY,
     )
@@ -345,7 +345,8 @@ export class MetricsPage {
       'Messages sent to gRPC clients.',
       ({ sentMessages }) => sentMessages,
     )
-    // Each method could end in 17 ways. Those that have never occurred would be most of the page.
+    // Omit error codes that have never occurred. With 17 codes per method, they would dominate the
+    // output.
     counter('grpc_server_handled_total', 'RPCs completed, by status code.', () =>
       methods.flatMap(({ counts, sharedLabels }) =>
         counts.ended.flatMap((value, code) =>
@@ -365,7 +366,9 @@ export class MetricsPage {
     )
   }
 
-  /** Adds families of one type, which are read anew for each scrape. */
+  /**
+   * Returns a function that registers metric families of one type, which are read on each scrape.
+   */
   #adder(type: 'gauge' | 'counter' | 'histogram') {
     return (name: string, help: string, read: () => number | readonly Sample[]): void => {
       const get = async () => {
@@ -373,15 +376,15 @@ export class MetricsPage {
         const values = typeof found === 'number' ? [{ value: found }] : found
         return { name, help, type, values, aggregator: 'sum' }
       }
-      // A registry calls no more of a metric than this, though its type promises more.
+      // The registry uses only these members of the Metric type.
       this.#registry.registerMetric({ name, get } as unknown as Metric)
     }
   }
 }
 
 /**
- * Processor time, memory and files of the process, and how late its event loop is. All members in the process share them:
- * the library begins to watch the process, and has no way to end that.
+ * Process metrics: CPU time, memory, file descriptors and event loop lag. All members in a process
+ * share them, because the library cannot stop collecting once it has started.
  */
 function processMetrics(): Registry {
   if (register.getSingleMetric('process_cpu_seconds_total') === undefined) collectDefaultMetrics()
@@ -395,7 +398,7 @@ function labelsOf({ method }: CountedMethod): Labels {
 
 const noLabels: Labels = {}
 
-/** Prometheus wants to know how many values are at most as large as each bound. */
+/** Prometheus buckets are cumulative. */
 function samplesOf(
   name: string,
   { bounds, counts, sum }: Histogram,

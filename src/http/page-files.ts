@@ -7,8 +7,8 @@ import { packagePath } from '../base/package-files.js'
 import type { Exchange, Fields } from './exchange.js'
 
 /**
- * The page runs its own scripts and talks to its own server, and nothing else. `require-trusted-types-for`: the browser
- * itself refuses to make markup of a text, whatever a key or a value holds.
+ * Restricts the web UI to its own scripts and server. Trusted Types make the browser refuse to
+ * interpret keys or values as markup.
  */
 const pageFields: Fields = {
   'content-security-policy': [
@@ -35,13 +35,13 @@ const types: Readonly<Record<string, string>> = {
 
 interface PageFile {
   readonly bytes: Buffer
-  /** Set by the first request that takes it. */
+  /** Set by the first request that accepts gzip. */
   zipped?: Promise<Buffer>
   readonly fields: Fields
   readonly tag: string
 }
 
-/** The files of the page for people. They are few and small, so they are held in memory. */
+/** Static files of the web UI. They are small, so they are kept in memory. */
 export class PageFiles {
   readonly #files: ReadonlyMap<string, PageFile>
 
@@ -49,7 +49,7 @@ export class PageFiles {
     this.#files = files
   }
 
-  /** Rejects where the page was not built. */
+  /** Rejects if the web UI has not been built. */
   static async read(folder = packagePath('dist', 'ui')): Promise<PageFiles> {
     const entries = await readdir(folder, { recursive: true, withFileTypes: true })
     const files = entries
@@ -62,7 +62,7 @@ export class PageFiles {
     return new PageFiles(new Map(await Promise.all(read)))
   }
 
-  /** Answers false where the page has no such file. */
+  /** Returns false if the file does not exist. */
   async serve(exchange: Exchange, path: string): Promise<boolean> {
     const file = this.#files.get(path)
     if (file === undefined) return false
@@ -84,7 +84,7 @@ export class PageFiles {
 async function readPageFile(file: string, path: string): Promise<PageFile> {
   const bytes = await readFile(file)
   const tag = `"${createHash('sha256').update(bytes).digest('base64url').slice(0, 22)}"`
-  // The name of every other file changes with what is in it.
+  // All other files have a content hash in their name.
   const caching = path === '/index.html' ? 'no-cache' : 'public, max-age=31536000, immutable'
   const fields = {
     ...pageFields,

@@ -13,20 +13,20 @@ import type { WorkCounts } from './work-counts.js'
 export interface SiteOptions {
   readonly store: ReplicatedStore
   readonly work: WorkCounts
-  /** As `/version` tells them. */
+  /** Reported by `/version`. */
   readonly versions: { readonly api: string; readonly storage: string }
   readonly access: AccessRules
-  /** Which pages there are. `monitoring`: metrics and health alone. */
+  /** Which endpoints to serve. `monitoring` serves only metrics and health. */
   readonly pages: 'all' | 'monitoring'
-  /** Whether calls are served as JSON. */
+  /** Whether to serve the JSON gateway. */
   readonly hasGateway: boolean
-  /** Whether there is a page for people. It needs the gateway. */
+  /** Whether to serve the web UI, which requires the gateway. */
   readonly hasPage: boolean
   readonly maxReceiveBytes: number
   readonly logger: Logger
 }
 
-/** All pages of a member, whatever version of HTTP they are asked for in. */
+/** Routes a member's HTTP requests, independent of the HTTP version. */
 export class Site {
   readonly #options: SiteOptions
   readonly #calls: CallStarter
@@ -41,7 +41,7 @@ export class Site {
     this.#health = new HealthPages(options.store, options.work)
   }
 
-  /** Never rejects: whatever goes wrong costs this exchange alone. */
+  /** Never rejects. An error affects only this exchange. */
   async serve(exchange: Exchange): Promise<void> {
     try {
       await this.#serve(exchange)
@@ -53,7 +53,7 @@ export class Site {
           message: 'internal error; see the server log for details',
         })
       } catch {
-        // A part of another response has left already.
+        // The response has already started.
         exchange.abort()
       }
     }
@@ -72,7 +72,7 @@ export class Site {
     exchange.respondText(404, '404 page not found\n')
   }
 
-  /** Answers false where there is no such page. */
+  /** Returns false if the path is unknown. */
   async #serveClients(exchange: Exchange, path: string, query: URLSearchParams): Promise<boolean> {
     if (path === '/version') {
       if (isGet(exchange)) this.#respondVersion(exchange)
@@ -97,7 +97,7 @@ export class Site {
     if (exchange.method !== 'HEAD' && !isGet(exchange)) return true
     const files = await this.#loadPage()
     const isServed = await files.serve(exchange, path)
-    // A script of the page calls as soon as it runs. Until then there is time to load what answers it.
+    // Preload the gateway, which the script calls as soon as it runs.
     if (path.endsWith('.js')) this.#loadGateway().catch(() => {})
     return isServed
   }
@@ -134,7 +134,8 @@ export class Site {
     this.#metrics ??= import('./metrics.js')
       .then(({ MetricsPage }) => new MetricsPage({ ...this.#options, calls: this.#calls }))
       .catch((error: unknown) => {
-        // The next scrape may have more luck, as when the process had no file descriptor left.
+        // Retry on the next scrape. The cause may be temporary, such as running out of file
+        // descriptors.
         this.#metrics = undefined
         throw error
       })
@@ -151,7 +152,7 @@ export class Site {
     return this.#page
   }
 
-  /** The first JSON call loads what reads and writes protobuf's JSON, which a start need not wait for. */
+  /** Loads the protobuf JSON library on first use, to keep startup fast. */
   #loadGateway(): Promise<Gateway> {
     const { maxReceiveBytes } = this.#options
     this.#gateway ??= import('./gateway.js')
@@ -164,7 +165,7 @@ export class Site {
   }
 }
 
-/** Answers false after it has refused the request. */
+/** Responds with 405 and returns false unless the method is GET. */
 function isGet(exchange: Exchange): boolean {
   if (exchange.method === 'GET') return true
   exchange.respondText(405, 'Method Not Allowed\n', { allow: 'GET' })

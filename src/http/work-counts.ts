@@ -5,31 +5,31 @@ import type { ConnectionLimit } from '../rpc/connection-limit.js'
 import type { Interceptor } from '../rpc/interceptor.js'
 import { TopicCounts } from '../topics/index.js'
 
-/** Clients could fill the memory with versions that they make up. Further ones count as `unknown`. */
+/** Bounds the label values that clients can create. Further versions are counted as `unknown`. */
 const maxClientVersions = 16
 
-/** Seconds, as etcd counts what waits for a disk: from 1 ms, each bound twice the last one. */
+/** etcd's disk latency buckets in seconds, doubling from 1 ms. */
 const diskSeconds = doubled(0.001, 14)
-/** The same for the way to another member and back: from 0.1 ms. */
+/** Peer round-trip buckets in seconds, doubling from 0.1 ms. */
 const networkSeconds = doubled(0.0001, 16)
 
-/** What a member counts of its work while nobody looks. `/metrics` reads it. */
+/** A member's counters, exposed by `/metrics`. */
 export class WorkCounts {
   leaderChanges = 0
-  /** When the newest good backup was made, in milliseconds since 1970. Undefined: there is none that is known here. */
+  /** Unix time in milliseconds of the latest valid backup, if one is known. */
   lastBackupMs: number | undefined
-  /** Whether a backup is due, and the last attempt has failed. */
+  /** Whether a backup is due and the last attempt failed. */
   isBackupFailing = false
-  /** How often `/health` said yes, and no. */
+  /** Successful and failed `/health` checks. */
   healthy = 0
   unhealthy = 0
-  /** How long writes to the log took to be on the disk, in seconds. */
+  /** WAL fsync latency in seconds. */
   readonly logSyncs = new Histogram(diskSeconds)
-  /** The same of batches of the engine. */
+  /** Storage engine commit latency in seconds. */
   readonly engineCommits = new Histogram(diskSeconds)
   readonly topics = new TopicCounts()
   readonly clientRequests = new ClientRequests()
-  /** By kind of listener: `client`, `peer` or `metrics`. */
+  /** Keyed by listener type: `client`, `peer` or `metrics`. */
   readonly connections = new Map<string, ConnectionLimit>()
   readonly #peers = new Map<bigint, PeerCounts>()
 
@@ -45,7 +45,6 @@ export class WorkCounts {
 }
 
 export class PeerCounts {
-  /** Of messages, in bytes. */
   sentBytes = 0
   receivedBytes = 0
   /** Messages that could not be sent. */
@@ -54,7 +53,7 @@ export class PeerCounts {
   readonly roundTrips = new Histogram(networkSeconds)
 }
 
-/** Counts calls by the version of the API that their clients name. */
+/** Counts requests by client API version. */
 class ClientRequests {
   readonly unary = new Map<string, number>()
   readonly stream = new Map<string, number>()
