@@ -15,32 +15,35 @@ import { Streams } from './streams.js'
 
 export interface ConnectionOptions {
   readonly settings: OwnSettings
-  /** Shared by the connections of a server. */
+  /** Shared by all connections of a server. */
   readonly flushScheduler: FlushScheduler
-  /** Milliseconds since any start. Never goes back. */
+  /** Monotonic time in milliseconds. */
   readonly nowMs: () => number
   /**
-   * A request begins. To hear more of it, set the stream's listener. Equal requests mostly come with the same headers
-   * object, so that what was made of it can be used again.
+   * Called for each new request. Set the stream's listener to receive its body. Identical requests
+   * usually share a headers object, so values derived from it can be cached.
    */
   readonly onStream: (stream: Http2Stream, headers: RequestHeaders) => void
-  /** The connection is closed. Called once. */
+  /** Called once, when the connection has closed. */
   readonly onClose: (connection: Http2Connection) => void
-  /** What the client has sent first is not HTTP/2, for this reason. The connection ends. */
+  /** Called before the connection is closed because the client is not using HTTP/2. */
   readonly onWrongProtocol?: ((reason: string) => void) | undefined
-  /** A listener has thrown an error, which is a mistake of this program. The connection ends. */
+  /** Called when a listener throws, which indicates a bug. The connection is closed. */
   readonly onInternalError: (error: unknown) => void
 }
 
-/** For how many ticks a client may take next to nothing of what waits for it. */
+/** Ticks for which a client may stall while responses are pending. */
 const maxStalledTicks = 6
 
-/** Less than this in that time, which is some 500 bytes a second, counts as nothing. */
+/**
+ * A client that reads less than this in that period (about 500 bytes per second) is considered
+ * stalled.
+ */
 const minProgressBytes = 64 * 1024
 
 const pingPayload = Buffer.alloc(8)
 
-/** The server's side of one HTTP/2 connection (RFC 9113). It owns the socket. */
+/** The server side of an HTTP/2 connection (RFC 9113). Owns the socket. */
 export class Http2Connection {
   readonly #socket: Socket
   readonly #options: ConnectionOptions
@@ -52,7 +55,7 @@ export class Http2Connection {
   readonly #keepalive = new Keepalive()
   readonly #stallDetector = new StallDetector()
   #goAwayReceived = false
-  /** `closing`: we have sent our last, and wait for the client to close. */
+  /** In `closing`, we have finished sending and are waiting for the client to close. */
   #state: 'open' | 'draining' | 'closing' | 'closed' = 'open'
 
   constructor(socket: Socket, options: ConnectionOptions) {
@@ -83,7 +86,7 @@ export class Http2Connection {
     this.#listen()
   }
 
-  /** Takes no more requests, and closes the connection after the last of those under way. */
+  /** Stops accepting requests and closes the connection once those in flight have finished. */
   drain(): void {
     if (this.#state !== 'open') return
     this.#state = 'draining'
@@ -93,10 +96,10 @@ export class Http2Connection {
   }
 
   /**
-   * To be called at regular intervals: it closes connections whose clients are gone.
-   * - After `keepaliveTicks` without a frame, the client gets a ping. It has one tick to answer.
-   * - A client that does not complete its preface, does not close when told to, or takes next to nothing of what waits
-   *   for it, loses the connection whatever it sends.
+   * Call periodically to close dead connections.
+   * - After `keepaliveTicks` without a frame, the client is pinged and has one tick to respond.
+   * - A client that stalls on its preface, on closing or on reading is disconnected, whatever it
+   * sends.
    */
   tick(keepaliveTicks: number): void {
     const isBehind = this.#writeBuffer.isCongested || this.#streams.hasBacklog
@@ -129,7 +132,7 @@ export class Http2Connection {
       this.#fail(thrown)
       return
     }
-    // Who does not read our answers is not read either, or the answers would pile up.
+    // Stop reading from a client that is not reading responses, or they would pile up.
     if (this.#writeBuffer.isCongested) this.#socket.pause()
   }
 
@@ -149,7 +152,7 @@ export class Http2Connection {
     this.#closeIfDone()
   }
 
-  /** Closes the connection if one side has sent GOAWAY and no stream is open. */
+  /** Closes the connection if either side has sent GOAWAY and no stream is open. */
   #closeIfDone(): void {
     const isGoing = this.#state === 'draining' || (this.#goAwayReceived && this.#state === 'open')
     if (isGoing && this.#streams.table.size === 0) this.#close()
@@ -159,11 +162,14 @@ export class Http2Connection {
     this.#state = 'closing'
     this.#writeBuffer.flush()
     this.#socket.end()
-    // The client's end is only heard of while the socket is read.
+    // The client's FIN is only detected while the socket is being read.
     this.#socket.resume()
   }
 
-  /** The client has closed its side. Without its WINDOW_UPDATEs, responses could not be finished. */
+  /**
+   * The client has half-closed the socket. Responses cannot finish without its WINDOW_UPDATE
+   * frames.
+   */
   #onEnd(): void {
     this.#close()
     this.#streams.closeAll()
@@ -176,7 +182,7 @@ export class Http2Connection {
     this.#options.onClose(this)
   }
 
-  /** Something was written to the socket, or the socket has sent what was written. */
+  /** Called after a flush and when the socket drains. */
   #onDrain(): void {
     if (this.#writeBuffer.isOverLimit) this.#socket.destroy()
     if (this.#writeBuffer.isCongested) return
@@ -190,12 +196,12 @@ export class Http2Connection {
   }
 }
 
-/** Tells when a client from which nothing comes should get a ping, and when it has not answered that. */
+/** Decides when to ping an idle client and when the ping has timed out. */
 class Keepalive {
   #idleTicks = 0
   #isPingSent = false
 
-  /** Anything that comes in shows that the client is there. */
+  /** Any incoming data shows that the client is alive. */
   onReceived(): void {
     this.#idleTicks = 0
     this.#isPingSent = false
@@ -210,7 +216,7 @@ class Keepalive {
   }
 }
 
-/** Counts the ticks in which a number that should grow has grown too little. */
+/** Counts ticks without sufficient progress. */
 class StallDetector {
   #ticks = 0
   #position: number | undefined
@@ -220,7 +226,10 @@ class StallDetector {
     this.#position = undefined
   }
 
-  /** Answers the ticks since `position` has last grown by `minProgress`, with this one. */
+  /**
+   * Returns the number of ticks, including this one, since `position` last advanced by
+   * `minProgress`.
+   */
   tick(position: number, minProgress: number): number {
     if (this.#position === undefined || position >= this.#position + minProgress) {
       this.#position = position

@@ -17,21 +17,21 @@ export interface FrameHandlerOptions {
   readonly peerSettings: PeerSettings
   readonly maxHeaderListBytes: number
   readonly onStream: (stream: ServerStream, headers: RequestHeaders) => void
-  /** The client will begin no more streams. */
+  /** The client will open no more streams. */
   readonly onGoAway: () => void
-  /** Whether we have told the client that we take no more streams. */
+  /** Whether we have sent GOAWAY. */
   readonly isDraining: () => boolean
 }
 
-/** The connection's window: how many bytes of body may be on their way to us on all streams together. */
+/** The connection-level receive window, shared by all streams. */
 const receiveWindowBytes = 4 * 1024 * 1024
 
-/** Does what the frames of a client ask for, or refuses them (RFC 9113, sections 5 and 6). */
+/** Applies or rejects a client's frames (RFC 9113, sections 5 and 6). */
 export class FrameHandler implements FrameListener {
   readonly #options: FrameHandlerOptions
   readonly #streams: Streams
   readonly #headerDecoder: HeaderDecoder
-  /** Bytes that have come in since the last WINDOW_UPDATE for the connection. */
+  /** Bytes received since the last connection-level WINDOW_UPDATE. */
   #creditBytes = 0
 
   constructor(options: FrameHandlerOptions) {
@@ -48,7 +48,8 @@ export class FrameHandler implements FrameListener {
       this.#trailers(openStream, endStream, bytes.subarray(start, end))
       return
     }
-    // Each block is decoded, also that of a refused request: the next ones depend on the dynamic table.
+    // Decode the block even if the request is rejected, because later blocks depend on the dynamic
+    // table.
     const request = this.#headerDecoder.decodeRequest(bytes, start, end)
     if (streamId % 2 === 0) throw protocolError(`invalid client stream ID ${streamId}`)
     if (streamId <= table.lastId) {
@@ -85,7 +86,7 @@ export class FrameHandler implements FrameListener {
       throw new StreamError(streamId, errorCodes.streamClosed, 'DATA after END_STREAM')
     }
     if (stream.closed) {
-      // The response is complete, so that nobody needs the rest of the request.
+      // The response is complete, so the rest of the request is not needed.
       if (endStream) this.#streams.onRemoteEnd(stream)
       else this.#streams.reset(stream, errorCodes.noError)
       return
@@ -125,7 +126,7 @@ export class FrameHandler implements FrameListener {
     this.#streams.increaseSendWindow(streamId, bytes)
   }
 
-  /** RST_STREAM is not allowed on an idle stream, so that an error there ends the connection. */
+  /** RST_STREAM is not allowed on an idle stream, so an error on one closes the connection. */
   streamError(error: StreamError): void {
     if (!this.#isIdle(error.streamId)) this.#streams.resetForError(error)
     else if (!this.#options.isDraining()) throw new ConnectionError(error.code, error.message)
@@ -153,8 +154,8 @@ export class FrameHandler implements FrameListener {
   }
 
   /**
-   * Gives the connection's window back without waiting until the bytes are consumed. Otherwise one stream that nobody
-   * reads could stop all others. The windows of the streams, and a limit on all of them, bound what is held in memory.
+   * Replenishes the connection window before the bytes are consumed, so that one unread stream
+   * cannot block the others. Memory is bounded by the stream windows and a limit on their total.
    */
   #creditConnection(bytes: number): void {
     this.#creditBytes += bytes
@@ -165,13 +166,16 @@ export class FrameHandler implements FrameListener {
 
   #checkNotIdle(streamId: number, frame: string): void {
     if (!this.#isIdle(streamId)) return
-    // While we drain, the client may have begun streams that we have ignored.
+    // While draining, the client may have opened streams that we ignored.
     const isOfClient = streamId % 2 === 1
     if (isOfClient && this.#options.isDraining()) return
     throw protocolError(`${frame} on idle stream ${streamId}`)
   }
 
-  /** Whether nobody has begun the stream. Those with even ids would be begun by the server, which never does. */
+  /**
+   * Whether the stream has not been opened. Even IDs belong to the server, which never opens
+   * streams.
+   */
   #isIdle(streamId: number): boolean {
     return streamId > this.#streams.table.lastId || streamId % 2 === 0
   }

@@ -10,10 +10,10 @@ import {
   StreamError,
 } from './protocol.js'
 
-/** The first byte of a connection over TLS (RFC 8446, section 5.1). */
+/** The first byte of a TLS connection (RFC 8446, section 5.1). */
 const tlsHandshakeRecord = 0x16
 
-/** Takes each frame as it comes in. The payload is `bytes` from `start` to `end`. */
+/** Receives each frame. The payload is `bytes` from `start` to `end`. */
 export interface FrameSink {
   frame(
     type: number,
@@ -25,10 +25,10 @@ export interface FrameSink {
   ): void
 }
 
-/** The length of a frame comes first in its header. */
+/** Size of the length field at the start of a frame header. */
 const lengthBytes = 3
 
-/** Splits the bytes that a client sends into frames. It keeps at most one incomplete frame. */
+/** Splits incoming bytes into frames. Buffers at most one incomplete frame. */
 export class FrameParser {
   readonly #sink: FrameSink
   #incomplete: Buffer = emptyBuffer
@@ -38,19 +38,22 @@ export class FrameParser {
     this.#sink = sink
   }
 
-  /** Whether the client has sent the text with which HTTP/2 begins. */
+  /** Whether the client has sent the HTTP/2 preface string. */
   get isHttp2(): boolean {
     return this.#prefaceReceived
   }
 
-  /** @throws ConnectionError when the preface is wrong or a frame too large; and what the sink throws */
+  /**
+   * @throws ConnectionError on an invalid preface or oversized frame. Errors from the sink
+   * propagate.
+   */
   push(chunk: Buffer): void {
     const rest = this.#incomplete
     if (rest.length === 0) {
       this.#read(chunk)
       return
     }
-    // Only the incomplete frame is copied, and not all that has come after it.
+    // Copy only enough to complete the pending frame.
     const missing =
       this.#prefaceReceived && rest.length >= lengthBytes ? missingBytes(rest) : chunk.length
     this.#read(Buffer.concat([rest, chunk.subarray(0, missing)]))
@@ -97,7 +100,7 @@ export class FrameParser {
   }
 }
 
-/** How much of a frame has not come yet. */
+/** Returns the number of bytes needed to complete the frame. */
 function missingBytes(frame: Buffer): number {
   return frameHeaderBytes + readUInt24(frame, 0) - frame.length
 }
@@ -106,11 +109,11 @@ function readUInt24(bytes: Buffer, at: number): number {
   return ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
 }
 
-/** Hears of the frames of a client, after their form has been checked. */
+/** Receives well-formed frames. */
 export interface FrameListener {
-  /** A whole header block, of one HEADERS frame or with its CONTINUATION frames. */
+  /** A complete header block, including any CONTINUATION frames. */
   headers(streamId: number, endStream: boolean, bytes: Buffer, start: number, end: number): void
-  /** `flowBytes`: what counts for flow control, which is the body and its padding. */
+  /** `flowBytes` is the flow-controlled size: data plus padding. */
   data(
     streamId: number,
     endStream: boolean,
@@ -124,11 +127,11 @@ export interface FrameListener {
   ping(payload: Buffer): void
   goAway(): void
   windowUpdate(streamId: number, bytes: number): void
-  /** The client has broken a rule, and only one stream has to end for it. */
+  /** A protocol violation that affects only one stream. */
   streamError(error: StreamError): void
 }
 
-/** A header block of which CONTINUATION frames are still to come. */
+/** A header block that is awaiting CONTINUATION frames. */
 interface IncompleteBlock {
   readonly streamId: number
   readonly endStream: boolean
@@ -139,10 +142,10 @@ interface IncompleteBlock {
 const priorityBytes = 5
 const dependsOnItself = 'stream depends on itself'
 
-/** In how many frames a header block may come. More are an attack (CVE-2024-27316). */
+/** Maximum frames per header block, to prevent CONTINUATION floods (CVE-2024-27316). */
 const maxBlockFrames = 32
 
-/** Checks the form of each frame (RFC 9113, section 6), joins the fragments of header blocks, and limits floods. */
+/** Validates frames (RFC 9113, section 6), reassembles header blocks and rate-limits floods. */
 export class FrameDecoder implements FrameSink {
   readonly #listener: FrameListener
   readonly #limits: RateLimits
@@ -161,7 +164,7 @@ export class FrameDecoder implements FrameSink {
     return this.#settingsReceived
   }
 
-  /** @throws ConnectionError when the connection has to end */
+  /** @throws ConnectionError if the connection must be closed */
   frame(
     type: number,
     frameFlags: number,
@@ -331,12 +334,12 @@ export class FrameDecoder implements FrameSink {
   }
 }
 
-/** The stream that a priority makes another one depend on. */
+/** Reads the stream dependency of a priority field. */
 function dependency(bytes: Buffer, at: number): number {
   return bytes.readUInt32BE(at) & 0x7fff_ffff
 }
 
-/** The length of the padding at the end of a payload, which stands in its first byte. */
+/** Reads the padding length from the first payload byte. */
 function paddingBytes(bytes: Buffer, start: number, end: number): number {
   if (start === end) throw sizeError('padded frame', 0)
   const padding = bytes[start] ?? 0
@@ -367,22 +370,22 @@ function protocolError(message: string): ConnectionError {
   return new ConnectionError(errorCodes.protocolError, message)
 }
 
-/** What a client may do often, but not without limit, because it costs the server more than the client. */
+/** Actions that are rate-limited because they cost the server more than the client. */
 export type LimitedAction = 'reset' | 'ping' | 'settings' | 'empty'
 
-/** How many are allowed at once, and how many a second after that. Clients stay far below. */
+/** Burst and sustained rate limits. Well-behaved clients stay far below them. */
 const limits: Readonly<Record<LimitedAction, { burst: number; perSecond: number }>> = {
-  // Streams that the client has reset ("rapid reset", CVE-2023-44487), and those that we reset because of an error.
-  // The burst lets a client cancel all its calls at once.
+  // Streams reset by the client ("rapid reset", CVE-2023-44487) or by us after an error. The burst
+  // lets a client cancel all its calls at once.
   reset: { burst: 10_000, perSecond: 2000 },
-  // Clients measure the round trip with pings, one after the other.
+  // Clients send back-to-back pings to measure the round-trip time.
   ping: { burst: 20_000, perSecond: 20_000 },
   settings: { burst: 100, perSecond: 10 },
-  // Frames without effect: DATA without body or end of stream, PRIORITY, acknowledgements, unknown types.
+  // No-op frames: empty DATA without END_STREAM, PRIORITY, ACKs and unknown types.
   empty: { burst: 10_000, perSecond: 1000 },
 }
 
-/** Limits what one connection may do. */
+/** Per-connection rate limits. */
 class RateLimits {
   readonly #nowMs: () => number
   readonly #buckets = new Map<LimitedAction, TokenBucket>()
@@ -404,7 +407,7 @@ class RateLimits {
   }
 }
 
-/** A token bucket: it holds `burst` tokens at first and at most, and gets `perSecond` new ones. */
+/** Starts full with `burst` tokens and refills at `perSecond`. */
 class TokenBucket {
   readonly #burst: number
   readonly #perMs: number
@@ -420,7 +423,7 @@ class TokenBucket {
     this.#refilledMs = nowMs()
   }
 
-  /** Takes one token. False: there is none. */
+  /** Takes one token. Returns false if the bucket is empty. */
   take(): boolean {
     const nowMs = this.#nowMs()
     const refill = (nowMs - this.#refilledMs) * this.#perMs

@@ -3,7 +3,7 @@ import { emptyBuffer } from '../base/bytes.js'
 import { setImmediate } from '../base/timers.js'
 import { flags, frameHeaderBytes, frameTypes } from './protocol.js'
 
-/** Of the debug data in GOAWAY. */
+/** Maximum size of the GOAWAY debug data. */
 const maxReasonBytes = 256
 
 /** Writes frames into a connection's write buffer. */
@@ -14,7 +14,7 @@ export class FrameWriter {
     this.#buffer = buffer
   }
 
-  /** One DATA frame, whose payload is `prefix` and `body` together. */
+  /** Writes one DATA frame containing `prefix` followed by `body`. */
   data(streamId: number, prefix: Buffer, body: Buffer): void {
     const out = this.#buffer
     const at = out.reserve(frameHeaderBytes + prefix.length)
@@ -23,7 +23,7 @@ export class FrameWriter {
     out.append(body)
   }
 
-  /** A header block: one HEADERS frame, and CONTINUATION frames where it is longer than a frame. */
+  /** Writes a header block as a HEADERS frame, plus CONTINUATION frames if needed. */
   headers(streamId: number, block: Buffer, endStream: boolean, maxFrameBytes: number): void {
     const endFlag = endStream ? flags.endStream : 0
     if (block.length <= maxFrameBytes) {
@@ -101,28 +101,32 @@ function writeHeader(
   buffer[at + 8] = streamId
 }
 
-/** The size of the buffer for small writes at first, and the size up to which it doubles. */
+/** Initial and maximum size of the buffer for small writes. */
 const minBufferBytes = 4 * 1024
 const maxBufferBytes = 32 * 1024
 
-/** Longer pieces are handed to the socket as they are, and not copied. */
+/** Larger chunks are passed to the socket without copying. */
 const maxCopiedBytes = 4 * 1024
 
-/** With so many unsent bytes, no more DATA frames should be written. Headers and control frames still are. */
+/**
+ * DATA frames wait once this many bytes are unsent. Headers and control frames are still written.
+ */
 const highWaterMarkBytes = 1024 * 1024
 
 /**
- * With so many unsent bytes, the connection is closed. The longest DATA frame that a peer can ask for has half of them:
- * the rest are headers and control frames for a peer that does not read.
+ * The connection is closed once this many bytes are unsent. The largest possible DATA frame
+ * accounts for half; the rest is headers and control frames for a peer that is not reading.
  */
 const maxUnsentBytes = 32 * 1024 * 1024
 
-/** Collects what a connection sends, and writes it to the socket once in each turn of the event loop. */
+/** Buffers a connection's output and writes it to the socket once per event loop turn. */
 export class WriteBuffer {
   readonly #socket: Socket
   readonly #scheduler: FlushScheduler
   readonly #onDrain: () => void
-  /** What the next flush writes, but for the bytes of the buffer from `#chunkStart` to `#chunkEnd`. */
+  /**
+   * Chunks for the next flush, excluding the open range `#chunkStart` to `#chunkEnd` of the buffer.
+   */
   #chunks: Buffer[] = []
   #chunkBytes = 0
   #buffer: Buffer = Buffer.allocUnsafeSlow(minBufferBytes)
@@ -131,7 +135,7 @@ export class WriteBuffer {
   #isScheduled = false
   #writtenBytes = 0
 
-  /** `onDrain` is called after each flush, and when the socket has sent all that was written to it. */
+  /** `onDrain` is called after each flush and when the socket drains. */
   constructor(socket: Socket, scheduler: FlushScheduler, onDrain: () => void) {
     this.#socket = socket
     this.#scheduler = scheduler
@@ -139,12 +143,12 @@ export class WriteBuffer {
     socket.on('drain', onDrain)
   }
 
-  /** Bytes that the operating system has not taken yet. */
+  /** Bytes not yet handed to the kernel. */
   get unsentBytes(): number {
     return this.#chunkBytes + this.#chunkEnd - this.#chunkStart + this.#socket.writableLength
   }
 
-  /** Bytes that the operating system has taken since the connection began. */
+  /** Total bytes handed to the kernel. */
   get sentBytes(): number {
     return this.#writtenBytes - this.#socket.writableLength
   }
@@ -154,17 +158,20 @@ export class WriteBuffer {
     return this.unsentBytes >= highWaterMarkBytes
   }
 
-  /** Whether the connection has to be closed, because the peer does not read at all. */
+  /** Whether the connection must be closed because the peer is not reading. */
   get isOverLimit(): boolean {
     return this.unsentBytes >= maxUnsentBytes
   }
 
-  /** The buffer in which {@link reserve} has made room last. */
+  /** The buffer that the last {@link reserve} offset refers to. */
   get buffer(): Buffer {
     return this.#buffer
   }
 
-  /** Makes room for `length` bytes, at most 16 KiB, and answers where. The caller fills all of it at once. */
+  /**
+   * Reserves `length` bytes (at most 16 KiB) and returns their offset. The caller must fill them
+   * immediately.
+   */
   reserve(length: number): number {
     if (this.#chunkEnd + length > this.#buffer.length) this.#replaceBuffer(length)
     if (!this.#isScheduled) this.#schedule()
@@ -173,7 +180,7 @@ export class WriteBuffer {
     return start
   }
 
-  /** `bytes` must not be changed any more. */
+  /** The caller must not modify `bytes` afterwards. */
   append(bytes: Buffer): void {
     const { length } = bytes
     if (length <= maxCopiedBytes) {
@@ -205,7 +212,7 @@ export class WriteBuffer {
       for (const chunk of chunks) socket.write(chunk)
       socket.uncork()
     }
-    // The operating system has taken everything, so that nobody reads the buffer any more.
+    // The kernel has accepted everything, so the buffer can be reused.
     if (socket.writableLength === 0) this.#rewind()
     this.#onDrain()
   }
@@ -237,13 +244,13 @@ export class WriteBuffer {
 }
 
 /**
- * Flushes the write buffers of a server's connections at the end of each turn of the event loop. All connections share
- * one, so that a turn costs one callback however many of them have sent something.
+ * Flushes write buffers at the end of each event loop turn. It is shared by all connections of a
+ * server, so a turn costs one callback regardless of how many have written.
  */
 export class FlushScheduler {
   #scheduled: WriteBuffer[] = []
 
-  /** Flushes `buffer` at the end of this turn. To be called once in a turn. */
+  /** Schedules a flush of `buffer`. Call at most once per buffer and event loop turn. */
   add(buffer: WriteBuffer): void {
     if (this.#scheduled.push(buffer) === 1) setImmediate(this.#flush)
   }

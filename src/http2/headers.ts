@@ -4,7 +4,7 @@ import { HpackEncoder, type OutgoingField } from './hpack/encoder.js'
 import { type HeaderField, HpackError } from './hpack/tables.js'
 import { ConnectionError, errorCodes } from './protocol.js'
 
-/** Header fields that are sent often. Each connection encodes them once, and then sends the same bytes. */
+/** Frequently sent header fields. Each connection caches their encoding. */
 export class PreparedHeaders {
   readonly fields: readonly OutgoingField[]
 
@@ -13,17 +13,17 @@ export class PreparedHeaders {
   }
 }
 
-/** Room for the few fields that responses repeat. */
+/** Large enough for the few fields that responses repeat. */
 const encoderTableBytes = 1024
 
 /** Encodes the header blocks that a connection sends. */
 export class HeaderEncoder {
   readonly #encoder = new HpackEncoder({ maxTableBytes: encoderTableBytes })
-  /** Blocks by what they were made of. They hold as long as the dynamic table does not change. */
+  /** Cached encodings, valid until the dynamic table changes. */
   readonly #blocks = new Map<PreparedHeaders, Buffer>()
   #blocksVersion = -1
 
-  /** The client's SETTINGS_HEADER_TABLE_SIZE. */
+  /** Applies the client's SETTINGS_HEADER_TABLE_SIZE. */
   setPeerTableBytes(bytes: number): void {
     this.#encoder.setPeerTableBytes(bytes)
   }
@@ -43,17 +43,21 @@ export class HeaderEncoder {
   }
 }
 
-/** How many header blocks of requests are remembered, and how long each may be. Clients repeat a few short ones. */
+/**
+ * Entry count and entry size limits of the header block cache. Clients repeat a few short blocks.
+ */
 const maxRememberedBlocks = 64
 const maxRememberedBytes = 256
 
 /** Decodes the header blocks that a connection receives. */
 export class HeaderDecoder {
   readonly #decoder: HpackDecoder
-  /** Requests by their header blocks, in latin1. They hold as long as the dynamic table does not change. */
+  /** Decoded headers keyed by header block (latin1), valid until the dynamic table changes. */
   readonly #requests = new Map<string, RequestHeaders>()
   #requestsVersion = 0
-  /** The last remembered block, which is compared first: many clients make the same call again and again. */
+  /**
+   * The most recent cached block. It is checked first because clients often repeat the same call.
+   */
   readonly #lastBlock = Buffer.allocUnsafe(maxRememberedBytes)
   #lastBytes = 0
   #lastRequest: RequestHeaders | undefined
@@ -63,8 +67,9 @@ export class HeaderDecoder {
   }
 
   /**
-   * The headers of a request; a string says why the request is malformed. Equal blocks mostly get the same object.
-   * @throws ConnectionError when the block cannot be decoded
+   * Returns the request headers, or an error message if the request is malformed. Identical blocks
+   * usually return the same object.
+   * @throws ConnectionError if the block cannot be decoded
    */
   decodeRequest(bytes: Buffer, start: number, end: number): RequestHeaders | string {
     if (this.#requestsVersion !== this.#decoder.tableVersion) this.#forgetRequests()
@@ -98,7 +103,7 @@ export class HeaderDecoder {
     return tooLarge ? 'too many header fields' : RequestHeaders.of(fields)
   }
 
-  /** Compares byte by byte, which is faster than Node's comparison for so few. */
+  /** For short blocks, a loop is faster than `Buffer.compare`. */
   #isLastBlock(bytes: Buffer, start: number, end: number): boolean {
     const length = this.#lastBytes
     if (end - start !== length) return false
@@ -119,15 +124,14 @@ export class HeaderDecoder {
   }
 }
 
-/** The header fields of a request, after the checks of RFC 9113, 8.2 and 8.3. */
+/** Request headers, validated according to RFC 9113, 8.2 and 8.3. */
 export class RequestHeaders {
   readonly method: string
   readonly path: string
-  /** The host and port that the client asked for; undefined: it says so in `host`, if at all. */
+  /** The requested host and port. If undefined, the client may have sent `host` instead. */
   readonly authority: string | undefined
-  /** Without the pseudo-header fields, such as `:path`. */
+  /** Excludes pseudo-headers such as `:path`. */
   readonly fields: readonly HeaderField[]
-  /** undefined: the request does not say how long its body is. */
   readonly contentLength: number | undefined
 
   private constructor(pseudo: ReadonlyMap<string, string>, fields: readonly HeaderField[]) {
@@ -139,7 +143,7 @@ export class RequestHeaders {
     this.contentLength = length === undefined ? undefined : Number(length)
   }
 
-  /** The value of a field, whose name is given in lower case. Several values are joined by `, `. */
+  /** Returns a header value. `name` must be lowercase. Multiple values are joined with `, `. */
   get(name: string): string | undefined {
     let found: string | undefined
     for (const field of this.fields) {
@@ -149,7 +153,7 @@ export class RequestHeaders {
     return found
   }
 
-  /** The headers that a list of fields makes; a string says why the request is malformed. */
+  /** Validates a field list. Returns an error message if the request is malformed. */
   static of(list: readonly HeaderField[]): RequestHeaders | string {
     const pseudo = new Map<string, string>()
     let at = 0
@@ -182,7 +186,7 @@ const requestPseudoFields: ReadonlySet<string> = new Set([
   ':authority',
 ])
 
-/** Fields about the connection, which HTTP/2 forbids. */
+/** Connection-specific headers, which HTTP/2 forbids. */
 const connectionFields: ReadonlySet<string> = new Set([
   'connection',
   'proxy-connection',
@@ -191,7 +195,7 @@ const connectionFields: ReadonlySet<string> = new Set([
   'upgrade',
 ])
 
-/** Why a list of header fields or trailers, without pseudo-header fields, is malformed; undefined: it is not. */
+/** Validates regular headers or trailers. Returns an error message if they are malformed. */
 export function findMistake(fields: readonly HeaderField[]): string | undefined {
   for (const { name, value } of fields) {
     if (!isFieldName(name)) return `invalid header name ${quote(name)}`
@@ -204,7 +208,7 @@ export function findMistake(fields: readonly HeaderField[]): string | undefined 
   return undefined
 }
 
-/** A token of RFC 9110, 5.6.2, in lower case. */
+/** A lowercase token (RFC 9110, 5.6.2). */
 function isFieldName(name: string): boolean {
   return /^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name)
 }

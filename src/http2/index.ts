@@ -1,10 +1,10 @@
 /**
- * The server's side of HTTP/2 (RFC 9113), with HPACK (RFC 7541). It is made for many small requests: a connection sends
- * all that it answers in one turn of the event loop with one write, and does not decode or encode header blocks again
- * that repeat. It knows nothing of gRPC.
+ * An HTTP/2 server (RFC 9113) with HPACK (RFC 7541), optimized for many small requests. Each
+ * connection batches the output of one event loop turn into a single write and caches repeated
+ * header blocks. It is independent of gRPC.
  *
- * An {@link Http2Connection} owns a socket that somebody else has accepted, plain or over TLS. It hands each request to
- * `onStream`, as an {@link Http2Stream} with its {@link RequestHeaders}:
+ * An {@link Http2Connection} owns an accepted plaintext or TLS socket. It passes each request to
+ * `onStream` as an {@link Http2Stream} with its {@link RequestHeaders}:
  *
  *     const flushScheduler = new FlushScheduler()
  *     const noContent = new PreparedHeaders([{ name: ':status', value: '204' }])
@@ -13,13 +13,13 @@
  *         onStream: (stream) => stream.respond(noContent, true) })
  *     })
  *
- * Everything that a client can make the server hold or do has a limit: open streams, the size of header lists, frames
- * without effect, resets, pings, settings, requests that nobody consumes, and responses that the client does not read.
- * A client that breaks a rule gets the error that the RFC names, and loses the stream or the connection. `tick`, called
- * at regular intervals, closes connections whose clients are gone.
+ * All client-driven resource use is bounded: open streams, header list size, no-op frames, resets,
+ * pings, settings, unconsumed requests and unread responses. A protocol violation closes the stream
+ * or connection with the error that the RFC specifies. Call `tick` periodically to close dead
+ * connections.
  *
- * Not supported, because gRPC does not need them: server push, priorities (read and ignored), and the upgrade from
- * HTTP/1.1.
+ * Server push, priorities (parsed but ignored) and the HTTP/1.1 upgrade are not supported, because
+ * gRPC does not need them.
  */
 export { type ConnectionOptions, Http2Connection } from './connection.js'
 export { FlushScheduler } from './frame-writer.js'

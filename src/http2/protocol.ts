@@ -12,7 +12,7 @@ export const frameTypes = {
   continuation: 0x9,
 } as const
 
-/** Flags of frames (RFC 9113, section 6). `acknowledge` is for SETTINGS and PING. */
+/** Frame flags (RFC 9113, section 6). `acknowledge` applies to SETTINGS and PING. */
 export const flags = {
   endStream: 0x1,
   acknowledge: 0x1,
@@ -39,17 +39,17 @@ export const errorCodes = {
 
 export const frameHeaderBytes = 9
 
-/** The longest payload that we accept. It is the default of the protocol, and clients do not ask for more. */
+/** The largest frame payload that we accept, which is the protocol default. */
 export const maxFrameBytes = 16_384
 
-/** Flow-control windows: what they start with, and how large they may grow. */
+/** Initial and maximum flow-control window sizes. */
 export const defaultWindowBytes = 65_535
 export const maxWindowBytes = 0x7fff_ffff
 
 /** The first bytes of each connection (RFC 9113, section 3.4). */
 export const clientPreface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
-/** The client has broken a rule for which the connection ends, after a GOAWAY with the code. */
+/** A protocol violation that closes the connection with GOAWAY. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError'
   readonly code: number
@@ -60,7 +60,7 @@ export class ConnectionError extends Error {
   }
 }
 
-/** The client has broken a rule for which one stream ends, with RST_STREAM. */
+/** A protocol violation that resets one stream with RST_STREAM. */
 export class StreamError extends Error {
   override readonly name = 'StreamError'
   readonly streamId: number
@@ -73,7 +73,7 @@ export class StreamError extends Error {
   }
 }
 
-/** The ids of settings (RFC 9113, 6.5.2). */
+/** Setting identifiers (RFC 9113, 6.5.2). */
 const ids = {
   headerTableSize: 0x1,
   enablePush: 0x2,
@@ -87,10 +87,13 @@ const entryBytes = 6
 /** The largest MAX_FRAME_SIZE that the protocol allows. */
 const maxSettableFrameBytes = 0xff_ffff
 
-/** The settings of a client, as far as they matter to a server. */
+/** The client settings that affect a server. */
 export class PeerSettings {
   headerTableBytes = 4096
-  /** The smallest size since the frame before: one frame may set the size several times, and a smaller one evicts. */
+  /**
+   * The smallest size since the previous frame. A frame may set the size several times, and each
+   * decrease evicts entries.
+   */
   minHeaderTableBytes = 4096
   initialWindowBytes = defaultWindowBytes
   maxFrameBytes = maxFrameBytes
@@ -136,13 +139,13 @@ export class PeerSettings {
 /** The settings that a server sends to its clients. */
 export interface OwnSettings {
   readonly maxConcurrentStreams: number
-  /** At least 65,535, which is what clients assume until they have read the settings. */
+  /** At least 65,535, which clients assume until they receive the settings. */
   readonly initialWindowBytes: number
-  /** The size of all fields of one request. Its header block may not be longer either. */
+  /** Maximum size of a request's headers, both decoded and encoded. */
   readonly maxHeaderListBytes: number
 }
 
-/** The payload of the SETTINGS frame for them. */
+/** Returns the SETTINGS frame payload. */
 export function encodeSettings(settings: OwnSettings): Buffer {
   const entries = [
     [ids.maxConcurrentStreams, settings.maxConcurrentStreams],

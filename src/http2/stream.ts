@@ -4,57 +4,59 @@ import type { OutgoingField } from './hpack/encoder.js'
 import { errorCodes, maxWindowBytes, StreamError } from './protocol.js'
 
 /**
- * Hears what comes in on a stream, and how the response goes out. An error that it throws is a mistake of this program,
- * and ends the connection.
+ * Receives a stream's events. An exception from a listener is treated as a bug and closes the
+ * connection.
  */
 export interface StreamListener {
   /**
-   * A part of the request's body: `bytes` from `start` to `end`. `bytes` is never written to again, but may be much
-   * longer than the part, so copy what is kept for long. The part counts against the client's window until
-   * {@link Http2Stream.consumed} is called for it.
+   * A chunk of the request body: `bytes` from `start` to `end`. `bytes` is never reused, but may be
+   * much larger than the chunk, so copy long-lived data. The chunk counts against the flow-control
+   * window until it is reported to {@link Http2Stream.consumed}.
    */
   onData(bytes: Buffer, start: number, end: number): void
-  /** The request is complete. Not called after the end of the response. */
+  /** The request is complete. Not called once the response has ended. */
   onEnd(): void
-  /** The client has reset the stream, or the connection is lost. Nothing can be sent any more. */
+  /** The client reset the stream or the connection was lost. Nothing more can be sent. */
   onReset(): void
-  /** So many bytes of the response's body have gone into the connection's write buffer. */
+  /** Called when response body bytes have moved to the connection's write buffer. */
   onSent(bytes: number): void
 }
 
-/** One request and its response. After its end or a reset, what is sent on it is dropped without an error. */
+/** A request and its response. Writes after the end or a reset are silently dropped. */
 export interface Http2Stream {
-  /** Odd, and higher than those of earlier streams of the connection. */
+  /** Odd, and increasing within a connection. */
   readonly id: number
-  /** To be set when the stream begins, before the event loop goes on. */
+  /** Must be set synchronously when the stream opens. */
   listener: StreamListener
-  /** Whether nothing can be sent any more: the response has ended, or the stream was reset. */
+  /** Whether the response has ended or the stream was reset. */
   readonly closed: boolean
-  /** Bytes of the response's body that wait for flow control or for the socket. */
+  /** Response body bytes blocked by flow control or the socket. */
   readonly pendingBytes: number
-  /** Sends the headers of the response. `end`: they are the whole response. */
+  /** Sends the response headers. If `end` is true, they complete the response. */
   respond(headers: PreparedHeaders | readonly OutgoingField[], end: boolean): void
   /**
-   * Sends `prefix` and `body` as a part of the response's body, in one DATA frame if possible. `prefix` is copied,
-   * `body` must not be changed any more. What cannot be sent yet is kept without a limit of the stream's own, so who
-   * sends much should wait for {@link StreamListener.onSent}.
+   * Sends `prefix` and `body` as response data, in one DATA frame if possible. `prefix` is copied;
+   * `body` must not be modified afterwards. Unsent data is buffered without a per-stream limit, so
+   * bulk senders should wait for {@link StreamListener.onSent}.
    */
   send(prefix: Buffer, body: Buffer): void
-  /** The same for a body in parts. They are joined into as few frames as possible. */
+  /** Like {@link send} for a body in several parts, using as few frames as possible. */
   sendParts(prefix: Buffer, parts: readonly Buffer[]): void
-  /** Ends the response with trailers, after all of its body. */
+  /** Ends the response with trailers once the body has been sent. */
   end(trailers: PreparedHeaders | readonly OutgoingField[]): void
   /** Resets the stream with one of {@link errorCodes}. */
   reset(code: number): void
-  /** Reports that `bytes` of the request's body have been processed. The client may send as many more. */
+  /**
+   * Reports `bytes` of the request body as processed, returning them to the flow-control window.
+   */
   consumed(bytes: number): void
 }
 
-/** What a stream needs of its connection. */
+/** The connection as seen by a stream. */
 export interface StreamConnection {
-  /** How many bytes the client takes on all streams together. */
+  /** The connection-level send window. */
   sendWindowBytes: number
-  /** The longest frame that the client accepts. */
+  /** The largest frame that the client accepts. */
   readonly maxFrameBytes: number
   /** Whether DATA frames should wait, because the client reads more slowly than we send. */
   readonly isCongested: boolean
@@ -64,9 +66,11 @@ export interface StreamConnection {
     endStream: boolean,
   ): void
   writeData(stream: ServerStream, prefix: Buffer, body: Buffer): void
-  /** `bytes` were added to the stream's `pendingBytes`. This resets the stream if too much is pending. */
+  /**
+   * `bytes` were added to the stream's `pendingBytes`. Resets the stream if too much is pending.
+   */
   onPending(stream: ServerStream, bytes: number): void
-  /** `bytes` were taken off the stream's `pendingBytes`. */
+  /** `bytes` were subtracted from the stream's `pendingBytes`. */
   onPendingSent(stream: ServerStream, bytes: number): void
   onConsumed(stream: ServerStream, bytes: number): void
   /** The response is complete. */
@@ -76,26 +80,24 @@ export interface StreamConnection {
 
 const noListener: StreamListener = { onData() {}, onEnd() {}, onReset() {}, onSent() {} }
 
-/** The server's side of a stream. */
 export class ServerStream implements Http2Stream {
   readonly id: number
   listener: StreamListener = noListener
-  /** How many bytes the client takes on this stream. A change of its settings can make it negative. */
+  /** The stream-level send window. A SETTINGS change can make it negative. */
   sendWindowBytes: number
-  /** Bytes of the request's body that the listener has not reported as consumed. */
+  /** Request body bytes that the listener has not reported as consumed. */
   unconsumedBytes = 0
-  /** Consumed bytes that the next WINDOW_UPDATE will give back to the client. */
+  /** Consumed bytes to be returned by the next WINDOW_UPDATE. */
   creditBytes = 0
   /** Whether the request is complete. */
   remoteEnded = false
   #localEnded = false
   #closed = false
   readonly #connection: StreamConnection
-  /** What the request's `content-length` says. */
   readonly #contentLength: number | undefined
   #receivedBytes = 0
   #pending: PendingBody | undefined
-  /** They wait for the end of the pending body. */
+  /** Held until the pending body has been sent. */
   #trailers: PreparedHeaders | readonly OutgoingField[] | undefined
 
   constructor(
@@ -157,8 +159,8 @@ export class ServerStream implements Http2Stream {
   }
 
   /**
-   * Compares the length of the request's body with its `content-length`. To be called for each part.
-   * @throws StreamError when they differ
+   * Checks the body length against `content-length`. Call for each chunk.
+   * @throws StreamError on a mismatch
    */
   checkLength(bytes: number, isLast: boolean): void {
     const expectedBytes = this.#contentLength
@@ -179,12 +181,12 @@ export class ServerStream implements Http2Stream {
     if (bytes > 0 && !this.closed) this.#connection.onConsumed(this, bytes)
   }
 
-  /** Whether some of the pending body fits into the window of this stream. */
+  /** Whether there is pending data and the stream's window is open. */
   get canSend(): boolean {
     return this.pendingBytes > 0 && this.sendWindowBytes > 0
   }
 
-  /** Sends one frame of the pending body. Only if the stream {@link canSend}, and the connection's window is open. */
+  /** Sends one frame of pending data. Requires {@link canSend} and an open connection window. */
   sendPendingFrame(): void {
     const connection = this.#connection
     const pending = this.#pending
@@ -197,7 +199,7 @@ export class ServerStream implements Http2Stream {
     if (this.#trailers !== undefined) this.#writeTrailers(this.#trailers)
   }
 
-  /** @throws StreamError when the window becomes larger than the protocol allows */
+  /** @throws StreamError if the window overflows */
   increaseSendWindow(bytes: number): void {
     if (this.sendWindowBytes + bytes > maxWindowBytes) {
       throw new StreamError(this.id, errorCodes.flowControlError, 'flow-control window overflow')
@@ -205,7 +207,7 @@ export class ServerStream implements Http2Stream {
     this.sendWindowBytes += bytes
   }
 
-  /** The stream is over. `isReset`: the listener has to hear that it did not end by itself. */
+  /** Closes the stream. If `isReset` is true, notifies the listener. */
   close(isReset: boolean): void {
     if (this.#closed) return
     this.#closed = true
@@ -232,10 +234,10 @@ export class ServerStream implements Http2Stream {
   }
 }
 
-/** The part of a response's body that waits for flow control or for the socket. */
+/** Response data blocked by flow control or the socket. */
 class PendingBody {
   #parts: Buffer[] = []
-  /** How many bytes of the first part have been taken. */
+  /** Offset into the first part. */
   #takenBytes = 0
   #bytes = 0
 
@@ -249,7 +251,7 @@ class PendingBody {
     this.#bytes += part.length
   }
 
-  /** Takes the next bytes, at most `maxBytes`. They are copied only if they are of several parts. */
+  /** Removes and returns up to `maxBytes`. Copies only if the result spans several parts. */
   take(maxBytes: number): Buffer {
     const slices: Buffer[] = []
     let bytesLeft = maxBytes

@@ -19,23 +19,23 @@ export interface StreamsOptions {
   readonly settings: OwnSettings
   /** Called each time the last open stream has closed. */
   readonly onIdle: () => void
-  /** Hears of errors that listeners throw when they hear that the connection is lost. */
+  /** Receives exceptions that listeners throw while handling a lost connection. */
   readonly onInternalError: (error: unknown) => void
 }
 
-/** The limit for the bodies of a connection's requests that have come in and are not consumed. */
+/** Per-connection limit on request data that has been received but not consumed. */
 const maxUnconsumedBytes = 64 * 1024 * 1024
 
-/** With more pending bodies of responses than this, the client may not begin further requests. */
+/** New streams are refused while more response data than this is pending. */
 const backlogBytes = 64 * 1024 * 1024
 
-/** The limit for them. It is higher, because requests that have begun before are still answered. */
+/** Hard limit on pending response data. It is higher because open streams still get responses. */
 const maxPendingBytes = 256 * 1024 * 1024
 
-/** What a stream with a pending body costs beside the body, roughly. */
+/** Approximate memory overhead of a stream with pending data. */
 const pendingStreamBytes = 2048
 
-/** The streams of a connection: how they begin and end, and flow control for what they send and receive. */
+/** Manages the lifecycle and flow control of a connection's streams. */
 export class Streams implements StreamConnection {
   sendWindowBytes = defaultWindowBytes
   readonly table = new StreamTable()
@@ -59,12 +59,12 @@ export class Streams implements StreamConnection {
     return this.#options.writeBuffer.isCongested
   }
 
-  /** Whether the client may not begin further requests for now. */
+  /** Whether new streams must be refused. */
   get isFull(): boolean {
     return this.table.size >= this.#options.settings.maxConcurrentStreams || this.hasBacklog
   }
 
-  /** Whether the client has to take responses before it may begin further requests. */
+  /** Whether the client must read responses before opening more streams. */
   get hasBacklog(): boolean {
     return this.#pendingBytes > backlogBytes
   }
@@ -75,8 +75,9 @@ export class Streams implements StreamConnection {
   }
 
   /**
-   * The client takes more: on one stream, which may be over, or on all of them together if `streamId` is 0.
-   * @throws ConnectionError, StreamError when the window becomes larger than the protocol allows
+   * Increases the send window of a stream (which may be closed), or of the connection if `streamId`
+   * is 0.
+   * @throws ConnectionError or StreamError if the window overflows
    */
   increaseSendWindow(streamId: number, bytes: number): void {
     if (streamId === 0) {
@@ -93,7 +94,7 @@ export class Streams implements StreamConnection {
     this.#sendQueue.run()
   }
 
-  /** The client's settings have changed. Its INITIAL_WINDOW_SIZE applies to streams that are open, too. */
+  /** Applies new client settings. INITIAL_WINDOW_SIZE also affects open streams. */
   onPeerSettings(windowChangeBytes: number): void {
     for (const stream of this.table.all()) {
       if (stream.sendWindowBytes + windowChangeBytes > maxWindowBytes) {
@@ -109,8 +110,8 @@ export class Streams implements StreamConnection {
   }
 
   /**
-   * Counts a part of a request's body that has come in.
-   * @throws StreamError when the client has sent more than it may
+   * Accounts for received request data.
+   * @throws StreamError if the client exceeds a limit
    */
   countReceived(stream: ServerStream, bytes: number): void {
     stream.unconsumedBytes += bytes
@@ -124,16 +125,16 @@ export class Streams implements StreamConnection {
     }
   }
 
-  /** The request of a stream is complete. */
+  /** Handles the end of a request. */
   onRemoteEnd(stream: ServerStream): void {
     stream.remoteEnded = true
     if (stream.closed) this.#close(stream, false)
     else stream.listener.onEnd()
   }
 
-  /** The request of a stream is complete with this last part of its body. */
+  /** Handles the final chunk of a request body. */
   onLastData(stream: ServerStream, bytes: Buffer, start: number, end: number): void {
-    // Comes first, because the listener may answer at once, which then closes the stream.
+    // Set this first, because the listener may respond synchronously and close the stream.
     stream.remoteEnded = true
     if (start < end) stream.listener.onData(bytes, start, end)
     if (!stream.closed) stream.listener.onEnd()
@@ -143,7 +144,7 @@ export class Streams implements StreamConnection {
     this.#close(stream, !stream.closed)
   }
 
-  /** Resets the stream of an error. It may be over already. */
+  /** Resets the stream that caused the error, even if it is already closed. */
   resetForError({ streamId, code }: StreamError): void {
     this.#options.writer.resetStream(streamId, code)
     this.table.rememberReset(streamId)
@@ -151,7 +152,7 @@ export class Streams implements StreamConnection {
     if (stream !== undefined) this.#close(stream, !stream.closed)
   }
 
-  /** The connection is lost. */
+  /** Closes all streams after the connection is lost. */
   closeAll(): void {
     for (const stream of this.table.all()) {
       try {
@@ -162,7 +163,7 @@ export class Streams implements StreamConnection {
     }
   }
 
-  /** Resets the streams whose response is complete and whose request is not, now and from now on. */
+  /** Resets all current and future streams whose response completes before their request. */
   resetHalfClosed(): void {
     this.#allowsHalfClosed = false
     for (const stream of this.table.halfClosed()) this.reset(stream, errorCodes.noError)
@@ -237,7 +238,7 @@ export class Streams implements StreamConnection {
     if (this.table.size === 0) this.#options.onIdle()
   }
 
-  /** Nobody will consume what has come in on the stream. */
+  /** Releases received data that will never be consumed. */
   #dropUnconsumed(stream: ServerStream): void {
     this.#unconsumedBytes -= stream.unconsumedBytes
     stream.unconsumedBytes = 0
@@ -245,8 +246,8 @@ export class Streams implements StreamConnection {
 }
 
 /**
- * The streams whose pending bodies can be sent. They take turns, one frame each. Streams whose own window is closed are
- * not in the queue, so that they cost nothing however many there are.
+ * Sends pending data round-robin, one frame per stream. Streams with a closed window are not
+ * queued, so they cost nothing.
  */
 class SendQueue {
   readonly #connection: StreamConnection
@@ -257,7 +258,7 @@ class SendQueue {
     this.#connection = connection
   }
 
-  /** Adds the stream if it can send something. */
+  /** Queues the stream if it can send. */
   add(stream: ServerStream): void {
     if (stream.canSend) this.#streams.add(stream)
   }
@@ -266,7 +267,7 @@ class SendQueue {
     if (this.#streams.size > 0) this.#streams.delete(stream)
   }
 
-  /** Sends as much as the connection's window and the socket take. */
+  /** Sends as much as the connection window and the socket allow. */
   run(): void {
     if (this.#isRunning || this.#streams.size === 0) return
     this.#isRunning = true
@@ -286,20 +287,20 @@ class SendQueue {
 /** How many streams a client may leave open after their response. Beyond that, the oldest one is reset. */
 const maxHalfClosed = 100
 
-/** For how many streams that we have reset frames of the client are ignored, which it may have sent before it knew. */
+/** Number of reset streams to remember, so that frames already in flight can be ignored. */
 const maxRememberedResets = 10_000
 
-/** The largest size of the array of streams. A power of two. */
+/** Maximum size of the slot array. Must be a power of two. */
 const maxSlots = 1024
 
-/** The open streams of a connection, and which streams were reset. */
+/** Tracks a connection's open and recently reset streams. */
 export class StreamTable {
   /**
-   * A hash table whose hash is the stream id. It is cheaper than a Map for streams that come and go with every call. It
-   * has at least twice as many slots as there are streams, up to `maxSlots`.
+   * A hash table indexed by stream ID, which is cheaper than a Map for short-lived streams. It has
+   * at least twice as many slots as streams, up to `maxSlots`.
    */
   #slots: (ServerStream | undefined)[] = [undefined, undefined]
-  /** Streams whose slot a later stream has taken. */
+  /** Streams displaced from their slot by a newer stream. */
   readonly #displaced = new Map<number, ServerStream>()
   #size = 0
   /** Streams whose response is complete and whose request is not: "half-closed (local)" in RFC 9113, 5.1. */
@@ -318,7 +319,7 @@ export class StreamTable {
     return this.#displaced.size === 0 ? undefined : this.#displaced.get(id)
   }
 
-  /** Only for a stream whose id is not in the table. */
+  /** The stream's ID must not already be in the table. */
   add(stream: ServerStream): void {
     this.#size++
     if (this.#size * 2 > this.#slots.length && this.#slots.length < maxSlots) this.#grow()
@@ -339,7 +340,7 @@ export class StreamTable {
     if (this.#halfClosed.size > 0) this.#halfClosed.delete(stream)
   }
 
-  /** Answers the oldest half-closed stream when there are too many. */
+  /** Returns the oldest half-closed stream if the limit is exceeded. */
   addHalfClosed(stream: ServerStream): ServerStream | undefined {
     this.#halfClosed.add(stream)
     if (this.#halfClosed.size <= maxHalfClosed) return undefined
@@ -367,7 +368,7 @@ export class StreamTable {
     return [...this.#displaced.values(), ...inSlots]
   }
 
-  /** The ids of a client's streams are odd, so that their lowest bit says nothing. */
+  /** Client stream IDs are always odd, so the lowest bit is dropped. */
   #slotOf(id: number): number {
     return (id >>> 1) & (this.#slots.length - 1)
   }

@@ -8,17 +8,16 @@ import {
   staticTable,
 } from './tables.js'
 
-/** What a header block contains. */
 export interface DecodedBlock {
-  /** All fields in their order, or those before the one that exceeded the limit. */
+  /** The fields in order, up to the size limit. */
   readonly fields: readonly HeaderField[]
-  /** The size of the whole list as RFC 9113, 10.5.1 counts it. */
+  /** Size of the full header list, as defined in RFC 9113, 10.5.1. */
   readonly listBytes: number
-  /** Some fields are left out because the list exceeds `maxListBytes`. The dynamic table has got them all the same. */
+  /** Whether fields were dropped because of `maxListBytes`. They still update the dynamic table. */
   readonly tooLarge: boolean
 }
 
-/** The first bits of a field say how it is represented (RFC 7541, section 6). */
+/** The leading bits of a field select its representation (RFC 7541, section 6). */
 const indexedFlag = 0x80
 const incrementalFlag = 0x40
 const sizeUpdateFlag = 0x20
@@ -27,7 +26,7 @@ const incrementalMask = 0x3f
 const sizeUpdateMask = 0x1f
 const literalMask = 0x0f
 
-/** Decodes the header blocks of one connection. It has to get all of them, in their order. */
+/** Decodes a connection's header blocks. It must receive every block, in order. */
 export class HpackDecoder {
   readonly #maxTableBytes: number
   readonly #maxListBytes: number
@@ -35,9 +34,9 @@ export class HpackDecoder {
   readonly #table: DynamicTable
 
   /**
-   * `maxTableBytes`: the SETTINGS_HEADER_TABLE_SIZE that was sent to the peer. The peer assumes 4096 until it has read
-   * it, so a smaller value is safe only if the peer reads it before it sends a block.
-   * `maxListBytes`: the limit for the decoded fields of a block. It stops blocks of few bytes that decode to many.
+   * `maxTableBytes` is the SETTINGS_HEADER_TABLE_SIZE sent to the peer. The peer assumes 4096 until
+   * it reads the setting, so a smaller value is safe only if it does so before sending a block.
+   * `maxListBytes` limits the decoded size of a block, which guards against compression bombs.
    */
   constructor(options: { readonly maxTableBytes: number; readonly maxListBytes: number }) {
     this.#maxTableBytes = options.maxTableBytes
@@ -46,8 +45,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Changes with each change of the dynamic table. As long as it stays the same, equal blocks decode to equal fields,
-   * and a block that has not changed it does not need to be decoded again.
+   * Changes whenever the dynamic table does. While it is unchanged, identical blocks decode to
+   * identical fields, so results can be cached.
    */
   get tableVersion(): number {
     return this.#table.version
@@ -110,7 +109,7 @@ const maxInteger = 0xffff_ffff
 const huffmanFlag = 0x80
 const lengthMask = 0x7f
 
-/** Reads the integers and strings of a header block, one after another (RFC 7541, section 5). */
+/** Reads HPACK integers and strings (RFC 7541, section 5). */
 export class BlockReader {
   readonly #block: Buffer
   readonly #huffman: HuffmanDecoder
@@ -125,12 +124,12 @@ export class BlockReader {
     return this.#position < this.#block.length
   }
 
-  /** The next byte, without going on. Only if the block {@link hasMore}. */
+  /** Returns the next byte without consuming it. Requires {@link hasMore}. */
   peek(): number {
     return this.#block[this.#position] as number
   }
 
-  /** `prefixMask`: the bits of the first byte that belong to the integer. */
+  /** `prefixMask` selects the integer's bits in the first byte. */
   integer(prefixMask: number): number {
     if (!this.hasMore()) throw truncated()
     const prefix = (this.#block[this.#position++] as number) & prefixMask

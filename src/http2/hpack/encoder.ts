@@ -1,12 +1,12 @@
 import { huffmanBytes, writeHuffman } from './huffman.js'
 import { defaultTableBytes, EncoderTable, type HeaderField, HpackError } from './tables.js'
 
-/** A field to be sent. */
 export interface OutgoingField extends HeaderField {
   /**
-   * Whether the field goes into the dynamic table (RFC 7541, 6.2). `incremental`, the default: yes, if it fits.
-   * `none`: no, because its value does not come again. `never`: intermediaries must not index it either; for secrets,
-   * which could be guessed from the size of a block.
+   * Whether to add the field to the dynamic table (RFC 7541, 6.2).
+   * - `incremental` (default): add it if it fits.
+   * - `none`: for values that do not repeat.
+   * - `never`: intermediaries must not index it either. For secrets, which block sizes could leak.
    */
   readonly indexing?: 'incremental' | 'none' | 'never'
 }
@@ -24,33 +24,36 @@ const maxSizeUpdates = 2
 const maxIntegersPerField = 3
 const hasWideCharacter = /[\u0100-\uffff]/
 
-/** Encodes the header blocks of one connection. They have to be sent in the order in which they are encoded. */
+/** Encodes a connection's header blocks. They must be sent in encoding order. */
 export class HpackEncoder {
   readonly #maxTableBytes: number
   readonly #table: EncoderTable
-  /** The table size that the last size update has told the peer's decoder. */
+  /** The table size last announced to the peer's decoder. */
   #announcedBytes = defaultTableBytes
-  /** The smallest SETTINGS_HEADER_TABLE_SIZE of the peer since the last block. */
+  /** The peer's smallest SETTINGS_HEADER_TABLE_SIZE since the last block. */
   #minPeerBytes = defaultTableBytes
   #tableVersion = 0
 
   /**
-   * `maxTableBytes`: the limit of the dynamic table, however much the peer allows. 0: there is no dynamic table, and
-   * equal fields are encoded alike on all connections, except for size updates that a peer forces.
+   * `maxTableBytes` caps the dynamic table regardless of the peer's setting. With 0, identical
+   * fields encode identically on all connections, apart from size updates forced by the peer.
    */
   constructor(options: { readonly maxTableBytes: number }) {
     this.#maxTableBytes = options.maxTableBytes
     this.#table = new EncoderTable(Math.min(defaultTableBytes, options.maxTableBytes))
   }
 
-  /** Changes with each change of the dynamic table. As long as it stays the same, equal fields are encoded alike. */
+  /**
+   * Changes whenever the dynamic table does. While it is unchanged, identical fields encode
+   * identically.
+   */
   get tableVersion(): number {
     return this.#tableVersion
   }
 
   /**
-   * The peer's SETTINGS_HEADER_TABLE_SIZE. If it changes the table, the next block begins with the size updates of
-   * RFC 7541, 4.2.
+   * Applies the peer's SETTINGS_HEADER_TABLE_SIZE. If the table changes, the next block starts with
+   * size updates (RFC 7541, 4.2).
    */
   setPeerTableBytes(bytes: number): void {
     this.#minPeerBytes = Math.min(this.#minPeerBytes, bytes)
@@ -59,8 +62,9 @@ export class HpackEncoder {
   }
 
   /**
-   * The bytes of one header block, which must be sent.
-   * @throws HpackError when a name or value has a character above 255. The dynamic table has not changed then.
+   * Encodes a header block, which the caller must then send.
+   * @throws HpackError if a name or value has a character above 255. The dynamic table is left
+   * unchanged.
    */
   encode(fields: readonly OutgoingField[]): Buffer {
     const writer = new BlockWriter(maxBlockBytes(fields))
@@ -114,25 +118,28 @@ function maxBlockBytes(fields: readonly OutgoingField[]): number {
   return bytes
 }
 
-/** The longest encoding of an integer of 32 bits. */
+/** Maximum encoded size of a 32-bit integer. */
 const maxIntegerBytes = 6
 
 const huffmanFlag = 0x80
 const lengthMask = 0x7f
-/** Shorter texts are written byte by byte, which is faster than Node's `write`. */
+/** For shorter strings, a loop is faster than `Buffer.write`. */
 const longTextBytes = 32
 
-/** Writes the integers and strings of a header block, one after another (RFC 7541, section 5). */
+/** Writes HPACK integers and strings (RFC 7541, section 5). */
 export class BlockWriter {
   readonly #out: Buffer
   #position = 0
 
-  /** `maxBytes`: an upper bound for what will be written. */
+  /** `maxBytes` is an upper bound on the block size. */
   constructor(maxBytes: number) {
     this.#out = Buffer.allocUnsafe(maxBytes)
   }
 
-  /** `flags`: the first bits. `prefixMask`: the other bits of the first byte, which belong to the integer. */
+  /**
+   * `flags` fills the high bits of the first byte, and `prefixMask` selects the integer's bits in
+   * it.
+   */
   integer(flags: number, prefixMask: number, value: number): void {
     if (value < prefixMask) {
       this.#out[this.#position++] = flags | value
@@ -146,7 +153,7 @@ export class BlockWriter {
     this.#out[this.#position++] = rest
   }
 
-  /** In Huffman code if that is shorter. */
+  /** Uses Huffman coding if that is shorter. */
   string(text: string): void {
     const encodedBytes = huffmanBytes(text)
     if (encodedBytes < text.length) {
@@ -158,7 +165,6 @@ export class BlockWriter {
     }
   }
 
-  /** What has been written. */
   finish(): Buffer {
     return this.#out.subarray(0, this.#position)
   }

@@ -1,6 +1,6 @@
 import { HpackError } from './tables.js'
 
-/** EOS, which no string may contain. The first bits of its code pad a string to whole bytes. */
+/** The EOS symbol, which must not appear in a string. A prefix of its code is used as padding. */
 export const endOfString = 256
 
 /** The length in bits of each symbol's code (RFC 7541, appendix B). */
@@ -18,8 +18,8 @@ export const codeBits = Uint8Array.from([
 ])
 
 /**
- * The code of each symbol, in the lowest bits. HPACK's Huffman code is canonical, so that the codes follow from their
- * lengths: in the order of length and symbol, each code is the one before it plus one.
+ * Each symbol's code, right-aligned. HPACK's Huffman code is canonical, so the codes can be derived
+ * from their lengths: sorted by length and symbol, each is the previous one plus one.
  */
 export const codes = assignCodes()
 
@@ -41,14 +41,16 @@ function bitsOf(symbol: number): number {
   return codeBits[symbol] as number
 }
 
-/** The length of a text when {@link writeHuffman} writes it. */
+/** Returns the Huffman-encoded length of `text`. */
 export function huffmanBytes(text: string): number {
   let bits = 0
   for (let at = 0; at < text.length; at++) bits += codeBits[text.charCodeAt(at)] as number
   return (bits + 7) >>> 3
 }
 
-/** Writes a text into `out` at `start`, padded with ones to whole bytes. Answers the position behind it. */
+/**
+ * Writes `text` to `out` at `start`, padded with ones to a byte boundary. Returns the end offset.
+ */
 export function writeHuffman(text: string, out: Buffer, start: number): number {
   let position = start
   let partial = 0
@@ -74,8 +76,8 @@ const charBufferBytes = 256
 const states = 256
 const maxPaddingBits = 7
 
-// One step of the decoder reads four bits. It is a number with the next state in its lowest byte, a decoded symbol in
-// the byte above, and two flags: whether there is a symbol, and whether it was the end of string.
+// Each decoder step consumes four bits. A step packs the next state into its low byte and the
+// decoded symbol into the next byte, followed by two flags: symbol present, and EOS.
 const symbolShift = 8
 const hasSymbolShift = 16
 const endOfStringFlag = 1 << 17
@@ -85,13 +87,13 @@ const steps = buildSteps()
 const mayEnd = findEnds()
 
 /**
- * Decodes strings by a table of 16 KiB, which tells the next step for each state and each four bits. As no code is
- * shorter than five bits, a step completes at most one symbol.
+ * Decodes strings with a 16 KiB transition table indexed by state and nibble. Codes are at least
+ * five bits long, so each step emits at most one symbol.
  */
 export class HuffmanDecoder {
   readonly #chars = Buffer.allocUnsafe(charBufferBytes)
 
-  /** @throws HpackError when the padding is wrong or the string holds the end-of-string symbol. */
+  /** @throws HpackError if the padding is invalid or the string contains EOS */
   decode(block: Buffer, start: number, end: number): string {
     const chars = this.#chars
     let text = ''
@@ -121,8 +123,8 @@ export class HuffmanDecoder {
 }
 
 /**
- * The tree of codes: for each state, what follows a bit 0 and a bit 1. That is the next state, or for a complete code
- * the complement of its symbol, which is negative.
+ * Builds the code tree. Each state has an entry for bit 0 and bit 1, containing either the next
+ * state or, for a leaf, the (negative) complement of its symbol.
  */
 function buildTree(): Int16Array {
   const tree = new Int16Array(states * 2)
@@ -171,12 +173,12 @@ function findEnds(): Uint8Array {
   return ends
 }
 
-/** A method that Node's buffers have, and its types do not declare. */
+/** A Buffer method that Node's type declarations omit. */
 interface Latin1Buffer {
   latin1Slice(start: number, end: number): string
 }
 
-/** The same as `toString('latin1')`, which is slower because it looks the encoding up. */
+/** Equivalent to `toString('latin1')`, but skips the encoding lookup. */
 export function latin1Slice(bytes: Buffer, start: number, end: number): string {
   return (bytes as unknown as Latin1Buffer).latin1Slice(start, end)
 }

@@ -1,12 +1,12 @@
-/** A name and a value. Both are strings in which each code unit stands for one byte. */
+/** The name and value are byte strings, with one code unit per byte. */
 export interface HeaderField {
   readonly name: string
   readonly value: string
 }
 
 /**
- * A header block breaks the rules of HPACK, or a field cannot be encoded. The connection of such a block ends with
- * COMPRESSION_ERROR.
+ * An invalid header block or a field that cannot be encoded. An invalid block closes the connection
+ * with COMPRESSION_ERROR.
  */
 export class HpackError extends Error {
   override readonly name = 'HpackError'
@@ -14,12 +14,12 @@ export class HpackError extends Error {
 
 const fieldOverheadBytes = 32
 
-/** What a field counts for in a dynamic table (RFC 7541, 4.1), and in the size of a header list (RFC 9113, 10.5.1). */
+/** A field's size in the dynamic table (RFC 7541, 4.1) and in a header list (RFC 9113, 10.5.1). */
 export function fieldBytes(field: HeaderField): number {
   return field.name.length + field.value.length + fieldOverheadBytes
 }
 
-/** The index of a name, and the index of each value that the table holds with it. */
+/** The static table indexes of a name and its values. */
 interface StaticName {
   readonly index: number
   readonly values: ReadonlyMap<string, number>
@@ -89,7 +89,7 @@ const rows: readonly (readonly [name: string, value?: string])[] = [
   ['www-authenticate'],
 ]
 
-/** The static table of RFC 7541, appendix A. Its first entry has the index 1. */
+/** The static table (RFC 7541, appendix A). HPACK indexes start at 1. */
 export const staticTable: readonly HeaderField[] = rows.map(([name, value = '']) => ({
   name,
   value,
@@ -111,12 +111,12 @@ function byName(fields: readonly HeaderField[]): Map<string, StaticName> {
 
 const initialCapacity = 16
 
-/** The size of dynamic tables until SETTINGS_HEADER_TABLE_SIZE says otherwise (RFC 9113, 6.5.2). */
+/** The dynamic table size until SETTINGS_HEADER_TABLE_SIZE changes it (RFC 9113, 6.5.2). */
 export const defaultTableBytes = 4096
 
 /**
- * The dynamic table of an encoder or decoder: the newest fields, as many as fit into `maxBytes`. They stand in a
- * circular array, so that inserting and evicting cost the same however many there are.
+ * The HPACK dynamic table: the most recent fields that fit in `maxBytes`. A ring buffer makes
+ * insertion and eviction O(1).
  */
 export class DynamicTable {
   #slots: (HeaderField | undefined)[] = emptySlots(initialCapacity)
@@ -141,18 +141,18 @@ export class DynamicTable {
     return this.#maxBytes
   }
 
-  /** Changes with each change of the table. */
+  /** Changes whenever the table does. */
   get version(): number {
     return this.#version
   }
 
-  /** `age` 0: the newest field. Undefined beyond the oldest one. */
+  /** Age 0 is the newest field. Returns undefined if out of range. */
   at(age: number): HeaderField | undefined {
     if (age >= this.#length) return undefined
     return this.#slots[(this.#newest - age) & (this.#slots.length - 1)]
   }
 
-  /** Evicts as many old fields as the new one needs. A field larger than the whole table leaves it empty. */
+  /** Evicts old fields to make space. A field larger than the table empties it. */
   insert(field: HeaderField): void {
     const bytes = fieldBytes(field)
     this.#evictTo(this.#maxBytes - bytes)
@@ -196,13 +196,13 @@ function emptySlots(capacity: number): (HeaderField | undefined)[] {
   return new Array<HeaderField | undefined>(capacity).fill(undefined)
 }
 
-/** The fields of one name in the dynamic table. Each is known by the number of its insertion, which never changes. */
+/** The dynamic table entries for one name, identified by their stable insertion numbers. */
 interface DynamicName {
   newest: number
   readonly values: Map<string, number>
 }
 
-/** Finds the index of a field in the static and the dynamic table without searching through them. */
+/** Looks up field indexes in the static and dynamic tables in constant time. */
 export class EncoderTable {
   readonly #table: DynamicTable
   readonly #names = new Map<string, DynamicName>()
@@ -216,7 +216,7 @@ export class EncoderTable {
     return this.#table.maxBytes
   }
 
-  /** The index of the field with its value, or 0. */
+  /** Returns the index of an exact match, or 0. */
   indexOf({ name, value }: HeaderField): number {
     const known = staticNames.get(name)?.values.get(value)
     if (known !== undefined) return known
@@ -237,7 +237,7 @@ export class EncoderTable {
     return fieldBytes(field) <= this.#table.maxBytes
   }
 
-  /** Only for a field that {@link fits} and is not in the table. */
+  /** The field must {@link fits | fit} and must not already be in the table. */
   insert({ name, value }: HeaderField): void {
     this.#table.insert({ name, value })
     const insertion = this.#insertions++
@@ -258,7 +258,7 @@ export class EncoderTable {
     return staticTable.length + this.#insertions - insertion
   }
 
-  /** Fields are evicted in the order of their insertion, so that `newest` is the last one of its name to go. */
+  /** Eviction is FIFO, so `newest` stays valid until the name's last entry is evicted. */
   #forget({ name, value }: HeaderField): void {
     const inTable = this.#names.get(name)
     inTable?.values.delete(value)
