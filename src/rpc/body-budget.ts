@@ -9,7 +9,7 @@ export const evictedStatus: CallStatus = {
 /** One request's claim on a {@link BodyBudget}. */
 export interface BodyHolder {
   readonly isAuthenticated: boolean
-  /** The holder must drop its bytes and fail its request. The budget has released them already. */
+  /** The holder must drop its bytes and fail its request. The budget has already released them. */
   evict(): void
 }
 

@@ -6,17 +6,17 @@ import type { CancelSignal } from '../base/cancel-signal.js'
 import type { MetastoreError } from '../base/errors.js'
 import type { RequestTiming } from '../base/request-timing.js'
 
-/** The client's end of a call's connection. */
+/** The client side of a call's connection. */
 export interface Peer {
-  /** Such as `127.0.0.1:41234`. */
+  /** For example, `127.0.0.1:41234`. */
   readonly address: string
-  /** The client's TLS certificate; undefined: it has shown none that the server trusts. */
+  /** The client's TLS certificate, if it presented a trusted one. */
   readonly certificate: PeerCertificate | undefined
 }
 
 export type CallEndListener = (status: CallStatus) => void
 
-/** What handlers and interceptors know of a call, whatever host carries it. */
+/** The transport-independent view of a call, for handlers and interceptors. */
 export interface CallContext {
   /**
    * Aborts when the client cancels the call or disconnects, when the deadline passes, and when the host closes. The
@@ -24,34 +24,34 @@ export interface CallContext {
    */
   readonly signal: CancelSignal
   /**
-   * Ends the call from outside its handler: aborts {@link signal}, and fails the handler's read of further requests
-   * with `reason`. The call's status is made of `reason`, unless the handler throws something else. A second call
-   * does nothing.
+   * Cancels the call from outside its handler: aborts {@link signal} and fails further request
+   * reads with `reason`. The status is derived from `reason` unless the handler throws something
+   * else. Idempotent.
    */
   abort(reason: MetastoreError): void
   /**
-   * `listener` is called once, with the status that the call ends with, also when its client is gone. It must not
+   * Calls `listener` once with the final status, even if the client has disconnected. It must not
    * throw.
    */
   onEnd(listener: CallEndListener): void
-  /** The time from the start of the call to its deadline; undefined: the client has set no deadline. */
+  /** The call's timeout, measured from its start. Undefined if the client set no deadline. */
   readonly timeoutMs: number | undefined
   /**
-   * The value of a metadata key, which is given in lower case. Several values are joined by `, `. The value of a key
-   * that ends with `-bin` is base64.
+   * Returns a metadata value. `key` must be lowercase. Multiple values are joined with `, `, and
+   * values of `-bin` keys are base64.
    */
   metadata(key: string): string | undefined
   readonly peer: Peer
-  /** On whose behalf the call is made. An interceptor sets it; reading it on a host without one throws. */
+  /** The caller's identity, set by an interceptor. Reading it throws if it has not been set. */
   caller: Caller
-  /** Set by an interceptor that wants to know where the call spends its time. */
+  /** Set by an interceptor to collect a timing breakdown. */
   timing: RequestTiming | undefined
-  /** The size of the messages that have come so far, and of those that were sent. */
+  /** Message bytes received and sent so far. */
   readonly receivedBytes: number
   readonly sentBytes: number
 }
 
-/** How a call ended: one of gRPC's status codes, and a text for people. */
+/** A gRPC status code and a human-readable message. */
 export interface CallStatus {
   readonly code: number
   readonly message: string
@@ -59,16 +59,16 @@ export interface CallStatus {
 
 /** The request that an error belongs to. */
 export interface FailedCall {
-  /** Such as `/etcdserverpb.KV/Put`. */
+  /** For example, `/etcdserverpb.KV/Put`. */
   readonly path: string
-  /** Why its signal was aborted; undefined if it was not. */
+  /** The abort reason, if the call's signal was aborted. */
   readonly reason: unknown
 }
 
-/** Makes the status that a client gets of what a handler threw. Must not throw. */
+/** Converts a handler's exception into a status. Must not throw. */
 export type ErrorToStatus = (thrown: unknown, call?: FailedCall) => CallStatus
 
-/** The status codes that this folder uses itself. */
+/** The status codes used in this module. */
 export const statusCodes = {
   ok: 0,
   unknown: 2,
@@ -78,7 +78,7 @@ export const statusCodes = {
   unavailable: 14,
 } as const
 
-/** The client's end of a socket. */
+/** The remote side of a socket. */
 export class SocketPeer implements Peer {
   readonly address: string
   /** Whether the connection is encrypted. */
@@ -93,7 +93,7 @@ export class SocketPeer implements Peer {
     this.#socket = socket
   }
 
-  /** Read at most once for a connection, because Node decodes the certificate each time. */
+  /** Cached, because Node decodes the certificate on every read. */
   get certificate(): PeerCertificate | undefined {
     if (!(this.#socket instanceof TLSSocket) || !this.#socket.authorized) return undefined
     this.#certificate ??= this.#socket.getPeerCertificate() || undefined

@@ -1,18 +1,18 @@
 import { Histogram } from '../base/histogram.js'
 
-/** The bounds that Go's library for gRPC metrics has, in seconds. */
+/** Latency buckets in seconds, matching Go's gRPC metrics library. */
 const callSeconds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-/** What a host counts of the calls of one method. These are plain numbers, because every call pays for them. */
+/** Per-method counters. They are plain numbers because they are updated on every call. */
 export class CallCounts {
   started = 0
   receivedMessages = 0
   receivedBytes = 0
   sentMessages = 0
   sentBytes = 0
-  /** Ended calls by their status code. */
+  /** Completed calls by status code. */
   readonly ended: number[] = new Array(17).fill(0)
-  /** How long calls took; undefined: nobody wants to know. */
+  /** Call latency, if timing is enabled. */
   readonly seconds: Histogram | undefined
 
   constructor(isTimed: boolean) {

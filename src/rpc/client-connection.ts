@@ -20,39 +20,47 @@ import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './http2-call.js'
 
 export interface ClientConnectionOptions extends Address {
-  /** Certificates and the like, for a server that speaks TLS; undefined: it speaks plain text. */
+  /** TLS options, or undefined for plaintext. */
   readonly tls?: ConnectionOptions | undefined
   readonly clock: Clock
   /**
-   * How often a ping is sent. A server that has answered none for two to three intervals counts as gone. Pings are
-   * sent only while a call is open, because servers close connections that ping without one.
+   * Ping interval. The server is considered dead after two to three intervals without a reply.
+   * Pings are sent only while a call is open, because servers close idle connections that ping.
    */
   readonly pingIntervalMs: number
-  /** Called with the time that the server took to answer a ping. */
+  /** Called with the round-trip time of each ping. */
   readonly onPong?: (durationMs: number) => void
-  /** A longer message ends its call. */
+  /** A larger message fails its call. */
   readonly maxReceiveBytes: number
-  /** The server's HTTP/2 settings have come in. */
+  /** Called when the server's HTTP/2 settings arrive. */
   readonly onConnected?: () => void
-  /** The server takes no further calls, and finishes those that are open. Default: the connection counts as lost. */
+  /**
+   * Called when the server starts a graceful shutdown. If unset, the connection is treated as lost.
+   */
   readonly onClosing?: () => void
-  /** The connection is lost or could not be made. Called once, and not after {@link ClientConnection.destroy}. */
+  /**
+   * Called once if the connection fails or is lost, but never after
+   * {@link ClientConnection.destroy}.
+   */
   readonly onLost: (reason: string) => void
-  /** Receives what a callback or a call's listener throws; the connection is then lost. Default: it is not caught. */
+  /**
+   * Receives exceptions from callbacks and call listeners, after which the connection is lost. If
+   * unset, they are not caught.
+   */
   readonly onInternalError?: (error: unknown) => void
 }
 
 const wasClosed = 'the connection was closed'
-/** A server that refuses the certificate of its client closes the connection without a word. */
+/** A server that rejects the client certificate closes the connection without an error. */
 const wasClosedAfterHandshake =
   'the remote side closed the connection; if it rejected the local certificate, see its log for the reason'
 
-/** How many pings may be missed. One may be late because this process was busy. */
+/** Allows for one late reply caused by this process being busy. */
 const maxMissedPings = 2
 
 /**
- * One connection to a gRPC server, with any number of calls. It uses node:http2, because grpc-js took four times the
- * processor time for the same messages, and keeps sockets open after a close.
+ * A multiplexed connection to a gRPC server. It uses node:http2 directly, because grpc-js needed
+ * four times the CPU time for the same messages and keeps sockets open after closing.
  */
 export class ClientConnection {
   readonly #options: ClientConnectionOptions
@@ -64,7 +72,7 @@ export class ClientConnection {
   #lastError: string
   #destroyed = false
 
-  /** Starts to connect. Calls can be made at once. */
+  /** Starts connecting. Calls can be made immediately. */
   constructor(options: ClientConnectionOptions) {
     const { host, port, tls } = options
     this.#options = options
@@ -93,7 +101,7 @@ export class ClientConnection {
     this.#pingTimer = this.#schedulePing()
   }
 
-  /** Starts a call; undefined: the connection is lost. */
+  /** Starts a call. Returns undefined if the connection is lost. */
   call(
     path: string,
     metadata: Readonly<Record<string, string>>,
@@ -108,17 +116,17 @@ export class ClientConnection {
     }
   }
 
-  /** From now on the connection does not keep the process alive, unless a call is open. */
+  /** Stops the connection from keeping the process alive while no call is open. */
   unref(): void {
     this.#socket.unref()
   }
 
-  /** Takes no further calls, and closes the connection after those that are open. Idempotent. */
+  /** Stops accepting calls and closes the connection once open calls finish. Idempotent. */
   close(): void {
     if (!this.#destroyed && !this.#session.closed) this.#session.close()
   }
 
-  /** Closes the connection in the next turn. Open calls end, and their listeners hear of it. Idempotent. */
+  /** Closes the connection in the next event loop turn, failing open calls. Idempotent. */
   destroy(): void {
     if (this.#destroyed) return
     this.#destroyed = true
@@ -156,7 +164,7 @@ export class ClientConnection {
     })
   }
 
-  /** Node has already closed the session: after its open calls for NO_ERROR, else at once. */
+  /** Node is already closing the session: gracefully for NO_ERROR, otherwise immediately. */
   #onGoAway(code: number): void {
     const { onClosing } = this.#options
     if (onClosing === undefined || code !== constants.NGHTTP2_NO_ERROR) {
@@ -183,7 +191,7 @@ export class ClientConnection {
     })
   }
 
-  /** While one ping is unanswered, no other is sent. */
+  /** At most one ping is outstanding. */
   #ping(): void {
     // A destroyed session throws on ping, and emits `close` only after its socket has closed.
     if (this.#missedPings++ > 0 || this.#session.destroyed) return
@@ -195,25 +203,25 @@ export class ClientConnection {
   }
 }
 
-/** How a call of this program ended. */
+/** The outcome of an outgoing call. */
 export interface CallEnd extends CallStatus {
-  /** The server has not processed the call at all (REFUSED_STREAM), so that it is safe to make it again. */
+  /** The server did not process the call (REFUSED_STREAM), so it is safe to retry. */
   readonly refused: boolean
 }
 
-/** Hears what happens to a call that this program makes. */
+/** Receives the events of an outgoing call. */
 export interface ClientCallListener {
   onMessage(bytes: Buffer): void
-  /** {@link ClientCall.send} has answered false, and may be used again. */
+  /** Sending can resume after {@link ClientCall.send} returned false. */
   onDrain(): void
-  /** The call has ended. Called once, last. */
+  /** Called once, as the final event. */
   onEnd(end: CallEnd): void
 }
 
-/** A shorter message is copied behind its prefix: one write of both costs less than two. */
+/** Smaller messages are copied next to their prefix, because one write is cheaper than two. */
 const maxCopiedBytes = 4096
 
-/** One call that this program makes. */
+/** An outgoing call. */
 export class ClientCall {
   readonly #stream: ClientHttp2Stream
   readonly #listener: ClientCallListener
@@ -240,8 +248,8 @@ export class ClientCall {
   }
 
   /**
-   * Sends one message. False: wait for {@link ClientCallListener.onDrain} before the next one. After the end of the
-   * call nothing is sent.
+   * Sends a message. If it returns false, wait for {@link ClientCallListener.onDrain} before
+   * sending more. Does nothing once the call has ended.
    */
   send(message: Buffer): boolean {
     if (this.#ended || !this.#stream.writable) return true
@@ -258,12 +266,12 @@ export class ClientCall {
     return canTakeMore
   }
 
-  /** Tells the server that no more messages are sent. It still answers. */
+  /** Signals the end of the requests. Responses can still arrive. */
   halfClose(): void {
     if (!this.#ended) this.#stream.end()
   }
 
-  /** Stops reading until {@link resume}. Messages that have come in already are still handed over. */
+  /** Stops reading until {@link resume}. Messages already received are still delivered. */
   pause(): void {
     this.#stream.pause()
   }
@@ -272,7 +280,7 @@ export class ClientCall {
     this.#stream.resume()
   }
 
-  /** Cancels the call. Its listener hears nothing more. Idempotent. */
+  /** Cancels the call. The listener receives no further events. Idempotent. */
   cancel(): void {
     if (this.#ended) return
     this.#ended = true
@@ -295,7 +303,7 @@ export class ClientCall {
     }
   }
 
-  /** The status stands in the trailers, or in the headers of a response without messages. */
+  /** The status is in the trailers, or in the headers of a trailers-only response. */
   #readStatus(headers: IncomingHttpHeaders): void {
     const text = headers['grpc-status']
     if (text === undefined) return
@@ -333,14 +341,15 @@ export class ClientCall {
 }
 
 /**
- * Closes a stream or a session when no event of it is being handled. Node emits events while it reads frames. A stream
- * that is closed then is freed, and Node goes on to use its memory: the process crashes, then or later.
+ * Defers closing a stream or session until its events have been handled. Node emits events while
+ * parsing frames, and closing a stream at that point causes a use-after-free that can crash the
+ * process.
  */
 function afterEvents(close: () => void): void {
   setImmediate(close)
 }
 
-/** The prefix of a message of `length` bytes, with room for `extraBytes` behind it. */
+/** Allocates the prefix for a message of `length` bytes, followed by `extraBytes` of space. */
 function bufferWithPrefix(length: number, extraBytes: number): Buffer {
   const buffer = Buffer.allocUnsafe(messagePrefixBytes + extraBytes)
   buffer[0] = 0
@@ -348,7 +357,7 @@ function bufferWithPrefix(length: number, extraBytes: number): Buffer {
   return buffer
 }
 
-/** A text that is not percent-encoded as it should be stays as it is. */
+/** Returns malformed input unchanged. */
 function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text)

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { endpointOf } from '../base/address.js'
 import type { Interceptor } from './interceptor.js'
 
-/** A number of connections that several limits share, such as those of all members in one process. */
+/** A connection budget shared by several limits, such as those of all members in one process. */
 export interface ConnectionPool {
   readonly max: number
   open: number
@@ -21,7 +21,7 @@ export interface ConnectionLimitOptions {
   readonly onRejected: (address: string) => void
 }
 
-/** Bounds the connections of a host. Each counts from accept to close, including its TLS handshake. */
+/** Limits a host's connections. Each counts from accept to close, including its TLS handshake. */
 export class ConnectionLimit {
   /** Connections closed because of the limit. */
   rejected = 0

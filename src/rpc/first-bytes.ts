@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net'
 
-/** How HTTP/2 begins. No method of HTTP/1.1 does. */
+/** The start of the HTTP/2 preface, which no HTTP/1.1 method shares. */
 const http2Start = Buffer.from('PRI')
 
-/** A client that has not sent so much by then is disconnected. */
+/** Clients that take longer to send their first bytes are disconnected. */
 const timeoutMs = 20_000
 
 /**
- * Tells by its first bytes whether a connection speaks HTTP/1.1, which begins with the name of a method. `onKnown` gets
- * the socket paused, and with these bytes put back.
+ * Detects HTTP/1.1 from the first bytes of a connection. When `onKnown` is called, the socket is
+ * paused and those bytes have been unshifted.
  */
 export function detectHttp1(socket: Socket, onKnown: (isHttp1: boolean) => void): void {
   let first: Buffer | undefined

@@ -18,12 +18,12 @@ import type { CallStatus, Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 
-/** What grpc-js is left with in place of each call: a call that never starts. */
+/** The placeholder returned to grpc-js for each call. It never starts. */
 const neverStarts: Responder = { start: ignore }
 
 /**
- * The host on grpc-js. It takes every call away from grpc-js with an interceptor, before grpc-js makes its own call
- * objects: these are event emitters and streams, which cost more than most handlers.
+ * A host built on grpc-js. An interceptor takes over each call before grpc-js creates its own call
+ * objects, which are event emitters and streams that cost more than most handlers.
  */
 export class GrpcJsHost extends BaseHost {
   readonly #server: Server
@@ -96,8 +96,8 @@ interface HandlerLookup {
 }
 
 /**
- * Makes the server call its interceptors for paths without a route too. grpc-js has no public way to do so. Without
- * this private method it answers such calls itself, in words that clients do not know from etcd.
+ * Makes the server run its interceptors for unknown paths too. grpc-js has no public API for this,
+ * and its own error message differs from the one that clients expect from etcd.
  */
 function interceptUnknownPaths(server: Server): void {
   const lookup = server as unknown as HandlerLookup
@@ -109,7 +109,7 @@ function interceptUnknownPaths(server: Server): void {
     }
 }
 
-/** Leaves messages as bytes in grpc-js, because calls encode and decode them. */
+/** Identity codec, because ServerCall encodes and decodes messages itself. */
 function sameBytes(bytes: Buffer): Buffer {
   return bytes
 }
@@ -118,7 +118,7 @@ function ignore(): void {}
 
 type GrpcJsListener = Parameters<ServerInterceptingCallInterface['start']>[0]
 
-/** Carries one call over grpc-js. */
+/** grpc-js transport for one call. */
 class GrpcJsCall implements CallTransport, GrpcJsListener {
   readonly #inner: ServerInterceptingCallInterface
   readonly #sendStatus: ServerInterceptingCallInterface['sendStatus']
@@ -129,7 +129,7 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   #deadlineMs = Number.POSITIVE_INFINITY
   #startedMs = 0
 
-  /** `createCall` runs when the metadata has come in. */
+  /** `createCall` runs when the metadata arrives. */
   constructor(
     inner: ServerInterceptingCallInterface,
     createCall: (transport: CallTransport) => ServerCall,
@@ -139,11 +139,11 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     this.#inner = inner
     this.#createCall = createCall
     this.#sendStatus = inner.sendStatus
-    // grpc-js calls its own `sendStatus` when it refuses a message, and when the deadline has passed.
+    // grpc-js calls `sendStatus` itself when it rejects a message or the deadline passes.
     inner.sendStatus = (sent) => this.#onTransportStatus(sent.code ?? status.UNKNOWN, sent.details)
   }
 
-  /** Listens from now on. Nothing happens if the client has gone already. */
+  /** Starts listening. Does nothing if the client has already disconnected. */
   start(): void {
     this.#inner.start(this)
   }
@@ -184,7 +184,8 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   }
 
   sendStatus({ code, message }: CallStatus): void {
-    // grpc-js percent-encodes the text, which fails on half a surrogate pair. The detour replaces it.
+    // grpc-js percent-encodes the message, which throws on lone surrogates. The UTF-8 round trip
+    // replaces them.
     const details = Buffer.from(message).toString()
     this.#sendStatus.call(this.#inner, { code, details, metadata: null })
   }
@@ -208,7 +209,10 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     }
   }
 
-  /** Waits a turn, because grpc-js reports a stream that breaks as half-closed first, and as cancelled after that. */
+  /**
+   * Deferred, because grpc-js reports a broken stream as half-closed before reporting it as
+   * cancelled.
+   */
   onReceiveHalfClose(): void {
     setImmediate(() => {
       try {
@@ -219,7 +223,7 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     })
   }
 
-  /** grpc-js calls this at the end of each call, also when all went well. */
+  /** grpc-js calls this at the end of every call, including successful ones. */
   onCancel(): void {
     this.#call?.onCancel()
   }
@@ -236,7 +240,7 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   }
 }
 
-/** Gives a message that is too large the text of Go's gRPC server, because clients compare it. */
+/** Rewrites the oversized-message error to match grpc-go, because clients compare the text. */
 function statusOfRefusal(code: number, details: string): CallStatus {
   const sizes = /^Received message larger than max \((\d+) vs\.? (\d+)\)$/.exec(details)
   if (sizes === null) return { code, message: abridge(details, maxQuotedBytes) }

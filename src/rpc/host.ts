@@ -31,39 +31,42 @@ export interface HostOptions {
   /** Run around every call, in this order. Default: none. */
   readonly interceptors?: readonly Interceptor[]
   readonly errorToStatus: ErrorToStatus
-  /** A longer message is refused as RESOURCE_EXHAUSTED before it is read. */
+  /** Larger messages are rejected with RESOURCE_EXHAUSTED before they are read. */
   readonly maxReceiveBytes: number
-  /** On one connection. */
+  /** Per connection. */
   readonly maxConcurrentStreams: number
-  /** After so long without a frame from a client, the host sends it a ping. Default: two hours. */
+  /** Idle time after which the host pings a client. Default: two hours. */
   readonly keepaliveIntervalMs?: number
-  /** A connection whose client does not answer the ping for so long is closed. Default: 20 s. */
+  /** Time to wait for a ping reply before closing the connection. Default: 20 s. */
   readonly keepaliveTimeoutMs?: number
-  /** Whether to count how long calls take. Default: false. */
+  /** Whether to record call latency. Default: false. */
   readonly timesCalls?: boolean
-  /** Makes what answers requests that are no gRPC calls. Default: they are refused, and HTTP/1.1 is not spoken. */
+  /**
+   * Creates the handler for non-gRPC requests. If unset, they are rejected and HTTP/1.1 is
+   * disabled.
+   */
   readonly web?: ((calls: CallStarter) => WebHandler) | undefined
-  /** Decides whether a connection to one of the host's listeners is served or closed. Default: all are served. */
+  /** Decides whether to serve or close a new connection. By default, all are served. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
   /** Receives unexpected errors that closed a connection. Must not throw. */
   readonly onInternalError?: (error: unknown) => void
 }
 
-/** Answers the requests on a host's connections that are no gRPC calls. */
+/** Handles a host's non-gRPC requests. */
 export interface WebHandler {
-  /** Takes over a connection that speaks HTTP/1.1. The socket is paused, and nothing of it was read yet. */
+  /** Takes over an HTTP/1.1 connection. The socket is paused, with no data consumed. */
   accept(socket: Socket): void
-  /** Answers a request of an HTTP/2 connection. Sets the stream's listener before it returns. */
+  /** Handles an HTTP/2 request. Must set the stream's listener before returning. */
   serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void
-  /** The host closes: connections are closed as soon as their requests are answered. */
+  /** Closes each connection once its requests have completed. */
   drain(): void
 }
 
-/** Runs the handlers of a host for calls that do not come over gRPC. */
+/** Runs a host's handlers for calls from other transports. */
 export interface CallStarter {
-  /** Adds a call, which its transport then starts. Undefined: there is no such method. */
+  /** Registers a call for its transport to start. Returns undefined for an unknown method. */
   add(path: string, transport: CallTransport): ServerCall | undefined
-  /** The methods of the host, with what it has counted of their calls. */
+  /** Returns the host's methods and their counters. */
   methods(): Iterable<CountedMethod>
 }
 
@@ -73,17 +76,20 @@ export interface CountedMethod {
 }
 
 export interface CloseOptions {
-  /** How long unary calls may go on. */
+  /** Grace period for unary calls. */
   readonly graceMs: number
 }
 
-/** A gRPC server: it carries the calls of clients to the handlers of its routes. Its sockets keep no process alive. */
+/**
+ * A gRPC server that dispatches calls to route handlers. Its sockets do not keep the process alive.
+ */
 export interface Host {
-  /** How many calls there are whose handlers run. */
+  /** Number of calls whose handlers are running. */
   readonly runningCalls: number
   /**
-   * Listens on one more address, and answers the port. `port` 0: any free one. With `tls`, clients must speak TLS there.
-   * @throws MetastoreError `address-unusable`, `server-stopped` after {@link close}
+   * Listens on an additional address and returns the port. Port 0 picks a free one. With `tls`,
+   * clients must use TLS.
+   * @throws MetastoreError `address-unusable`, or `server-stopped` after {@link close}
    */
   bind(host: string, port: number, tls?: TlsServerOptions): Promise<number>
   /**
@@ -92,27 +98,27 @@ export interface Host {
    */
   bindSocket(path: string): Promise<void>
   /**
-   * Serves a connection that the program has accepted itself, and read nothing from. A TLS connection must have
-   * negotiated `h2` in its handshake, or it is closed.
+   * Serves a connection that was accepted elsewhere and has not been read from. A TLS connection
+   * that did not negotiate `h2` is closed, unless the host has a web handler.
    */
   accept(socket: Socket): void
   /**
-   * Stops listening and aborts streaming calls, which would never end by themselves. Unary calls may go on for
-   * `graceMs`, and are aborted then. Connections that are still open after that are destroyed. Idempotent.
+   * Stops listening and aborts streaming calls, which would otherwise never finish. Unary calls are
+   * aborted after `graceMs`, and remaining connections are then destroyed. Idempotent.
    */
   close(options: CloseOptions): Promise<void>
-  /** Stops listening and destroys all connections, as the end of the process would. Idempotent. */
+  /** Stops listening and destroys all connections, as a process exit would. Idempotent. */
   destroy(): Promise<void>
 }
 
-/** How long aborted calls may take to send their status, before connections are destroyed. */
+/** Time for aborted calls to send their status before connections are destroyed. */
 const statusGraceMs = 100
 
-/** What all hosts have in common: listeners, routes, running calls, and the order in which they close. */
+/** Logic shared by all hosts: listeners, routes, running calls and the shutdown sequence. */
 export abstract class BaseHost implements Host {
   protected readonly routes: RouteTable
   protected readonly calls: RunningCalls
-  /** Answers what is no gRPC call; undefined: nobody does. */
+  /** Handles non-gRPC requests, if enabled. */
   protected readonly web: WebHandler | undefined
   protected readonly onInternalError: (error: unknown) => void
   readonly #listeners: Listeners
@@ -189,11 +195,11 @@ export abstract class BaseHost implements Host {
     return this.close({ graceMs: 0 })
   }
 
-  /** Speaks HTTP/2 with the client of a new connection, which may be paused. */
+  /** Serves HTTP/2 on a new connection, which may be paused. */
   protected abstract serve(socket: Socket): void
-  /** Refuses new calls, and closes each connection when its last call has ended. */
+  /** Rejects new calls and closes each connection after its last call. */
   protected abstract drain(): void
-  /** Frees what the host still holds. All connections are destroyed by now. */
+  /** Releases remaining resources. Called after all connections have been destroyed. */
   protected abstract release(): void
 
   async #close(graceMs: number): Promise<void> {
@@ -211,7 +217,7 @@ export abstract class BaseHost implements Host {
     await listenersClosed
   }
 
-  /** Whether, within the time, all calls end and all connections close. */
+  /** Resolves to whether all calls and connections finish within the timeout. */
   #becomesIdle(timeoutMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const timeout = setTimeout(() => resolve(false), timeoutMs)
@@ -228,12 +234,12 @@ export abstract class BaseHost implements Host {
   }
 }
 
-/** Over TLS, the handshake settles whether a connection speaks HTTP/2 (RFC 9113, section 3.2). */
+/** Over TLS, ALPN determines whether a connection uses HTTP/2 (RFC 9113, section 3.2). */
 function mayBeHttp2(socket: Socket): boolean {
   return !(socket instanceof TLSSocket) || socket.alpnProtocol === 'h2'
 }
 
-/** The routes of a host by their paths. */
+/** Looks up routes by path. */
 export class RouteTable {
   readonly #routes = new Map<string, InterceptedRoute>()
   readonly #services = new Set<string>()
@@ -263,7 +269,10 @@ export class RouteTable {
     return this.#routes.values()
   }
 
-  /** The status for a path without a route. The texts are those of Go's gRPC server, because clients compare them. */
+  /**
+   * Returns the status for an unknown path. The messages match grpc-go, because clients compare
+   * them.
+   */
   statusOfUnknown(path: string): CallStatus {
     const slash = path.lastIndexOf('/')
     if (slash < 1 || !path.startsWith('/')) {
@@ -281,7 +290,7 @@ function unimplemented(message: string): CallStatus {
   return { code: statusCodes.unimplemented, message }
 }
 
-/** The calls of a host whose handlers run. */
+/** Tracks the calls whose handlers are running. */
 export class RunningCalls implements CallRegistry {
   readonly errorToStatus: ErrorToStatus
   readonly #calls = new LinkedSet<ServerCall>()
@@ -296,7 +305,7 @@ export class RunningCalls implements CallRegistry {
     return this.#calls.size
   }
 
-  /** Adds a call for the handler of `route`. Its host then starts it. */
+  /** Registers a call for `route`. The caller must start it. */
   add(route: InterceptedRoute, transport: CallTransport): ServerCall {
     const call =
       'unary' in route

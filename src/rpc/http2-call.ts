@@ -18,31 +18,31 @@ import type { InterceptedRoute } from './interceptor.js'
 import { smallRequestBytes } from './request-limits.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 
-/** What the calls of a host share. */
+/** Settings shared by all calls of a host. */
 export interface Http2CallSettings {
   readonly maxReceiveBytes: number
   readonly clock: Clock
-  /** Where each call writes the prefix of a message, which the stream copies at once. */
+  /** Scratch space for message prefixes. It can be shared because streams copy it immediately. */
   readonly prefixBuffer: Buffer
 }
 
-/** Node's timers take no longer delay. A deadline beyond it, of 24 days, is left out. */
+/** Node's maximum timer delay, about 24 days. Longer deadlines are ignored. */
 const maxTimerMs = 0x7fff_ffff
 
-/** Carries one gRPC call on one HTTP/2 stream. */
+/** Transport for one gRPC call on an HTTP/2 stream. */
 export class Http2Call implements CallTransport, StreamListener {
   readonly peer: Peer
   readonly #stream: Http2Stream
   readonly #headers: CallHeaders
   readonly #settings: Http2CallSettings
-  /** Made when a message does not come as one DATA frame, or before the call asks for it. */
+  /** Created only if a message is not a single DATA frame or arrives before it is requested. */
   #reader: MessageReader | undefined
-  /** Made when the reader first keeps more than a small request. */
+  /** Created when the reader first buffers more than a small request. */
   #holder: BodyHolder | undefined
   #call: ServerCall | undefined
-  /** How many messages the call has asked for and not got. */
+  /** Messages requested by the call but not yet delivered. */
   #pendingReads = 0
-  /** Bytes that have come in and have not been reported to the stream as consumed. */
+  /** Received bytes not yet reported to the stream as consumed. */
   #unconsumedBytes = 0
   #halfClosed = false
   #ended = false
@@ -60,7 +60,7 @@ export class Http2Call implements CallTransport, StreamListener {
     return this.#headers.timeoutMs
   }
 
-  /** Starts `call`, which hears of all that comes in on the stream. */
+  /** Starts `call` and forwards stream events to it. */
   start(call: ServerCall): void {
     this.#call = call
     this.#stream.listener = this
@@ -94,7 +94,7 @@ export class Http2Call implements CallTransport, StreamListener {
     return messagePrefixBytes + length
   }
 
-  /** Also sends the headers of the response before its first message. */
+  /** Also sends the response headers before the first message. */
   #messagePrefix(length: number): Buffer {
     if (!this.#headersSent) {
       this.#headersSent = true
@@ -166,7 +166,7 @@ export class Http2Call implements CallTransport, StreamListener {
     return this.#reader
   }
 
-  /** Hands over the messages that the call has asked for, as far as they are here, and then the end. */
+  /** Delivers requested messages that are available, followed by the half-close. */
   #deliver(): void {
     const reader = this.#reader
     if (reader !== undefined) this.#deliverFrom(reader)
@@ -200,7 +200,7 @@ export class Http2Call implements CallTransport, StreamListener {
       this.#halfClosed = false
       this.#call?.onHalfClose()
     } else if (this.#pendingReads > 0) {
-      // The client has ended the stream in the middle of a message.
+      // The client ended the stream in the middle of a message.
       this.#refuse(new MessageError('internal', 'unexpected EOF'))
     }
   }
@@ -217,12 +217,12 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   #evict(): void {
-    // Bytes after the only request of a unary call: its write may be under way, and keeps its own status.
+    // These bytes follow a unary request whose write may be in progress, so leave its status alone.
     if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
     else this.#refuse({ status: evictedStatus })
   }
 
-  /** Charges the shared budget for the bytes that wait in the reader. */
+  /** Charges the reader's buffered bytes to the shared budget. */
   #chargeBudget(): void {
     const { limits } = this.#headers.route.method
     if (limits === undefined) return
@@ -236,8 +236,8 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   /**
-   * Lets the client send as many bytes as have been read as messages. Bytes that wait in the reader still count against
-   * the stream's window, which stops a client whose messages nobody reads.
+   * Returns delivered bytes to the flow-control window. Buffered bytes still count against it,
+   * which applies backpressure when messages are not being read.
    */
   #reportConsumed(): void {
     const consumedBytes = this.#unconsumedBytes - this.#bufferedBytes
@@ -246,25 +246,25 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 }
 
-/** What the headers of a request say of its call. */
+/** The parsed headers of a gRPC request. */
 export interface CallHeaders {
   readonly request: RequestHeaders
   readonly route: InterceptedRoute
-  /** undefined: the call has no deadline. */
+  /** Undefined if the call has no deadline. */
   readonly timeoutMs: number | undefined
-  /** How messages are compressed that are marked as compressed. */
+  /** The compression algorithm for messages that are flagged as compressed. */
   readonly encoding: string | undefined
 }
 
-/** A request that is refused because of its headers. */
+/** A request rejected because of its headers. */
 export interface RefusedRequest {
   readonly route: undefined
   readonly isGrpc: boolean
-  /** The header fields of the whole response. */
+  /** The headers-only response. */
   readonly response: readonly OutgoingField[]
 }
 
-/** Reads the headers of a request as the gRPC protocol defines them. */
+/** Parses request headers according to the gRPC protocol. */
 export function readCallHeaders(
   request: RequestHeaders,
   routes: RouteTable,
@@ -308,7 +308,7 @@ const timeoutUnitsMs: Readonly<Record<string, number>> = {
   n: 0.000_001,
 }
 
-/** The value of `grpc-timeout` in milliseconds; NaN: it is malformed. */
+/** Parses `grpc-timeout` into milliseconds. Returns NaN if it is malformed. */
 function parseTimeoutMs(text: string): number {
   const [, digits, unit] = /^(\d{1,8})([HMSmun])$/.exec(text) ?? []
   return digits === undefined || unit === undefined
@@ -319,13 +319,10 @@ function parseTimeoutMs(text: string): number {
 const httpOk: OutgoingField = { name: ':status', value: '200' }
 const contentType: OutgoingField = { name: 'content-type', value: 'application/grpc' }
 
-/** The headers before the first message of a response. */
 const responseHeaders = new PreparedHeaders([httpOk, contentType])
 
-/** The trailers of a call that has succeeded. */
 const successTrailers = new PreparedHeaders([{ name: 'grpc-status', value: '0' }])
 
-/** The trailers of a call that has failed. */
 function failureTrailers(status: CallStatus): OutgoingField[] {
   return [
     { name: 'grpc-status', value: String(status.code), indexing: 'none' },
@@ -333,7 +330,7 @@ function failureTrailers(status: CallStatus): OutgoingField[] {
   ]
 }
 
-/** The whole response of a call that ends before its first message: headers and trailers in one. */
+/** The response for a call that ends before its first message. */
 function trailersOnly(status: CallStatus): OutgoingField[] {
   return [httpOk, contentType, ...failureTrailers(status)]
 }
@@ -346,14 +343,14 @@ function unsupportedEncoding(encoding: string): OutgoingField[] {
   ]
 }
 
-/** The whole response to a request that is not a gRPC call. */
+/** The response to a non-gRPC request. */
 function httpStatusOnly(status: number): OutgoingField[] {
   return [{ name: ':status', value: String(status), indexing: 'none' }]
 }
 
 /**
- * The gRPC protocol wants percent signs and all bytes outside the printable ASCII encoded. Spaces at the ends are
- * encoded as well, because HTTP/2 forbids them there.
+ * gRPC requires encoding percent signs and all bytes outside printable ASCII. Leading and trailing
+ * spaces are also encoded, because HTTP/2 forbids them.
  */
 function percentEncode(text: string): string {
   if (/^(?! )[ -$&-~]*(?<! )$/.test(text)) return text
@@ -369,10 +366,10 @@ function percentEncode(text: string): string {
   return encoded
 }
 
-/** Before each message stand a byte that says whether it is compressed, and its length in four bytes. */
+/** Each message is prefixed with a one-byte compression flag and a four-byte length. */
 export const messagePrefixBytes = 5
 
-/** A message that is refused, with the status that its call ends with. */
+/** A rejected message and the resulting call status. */
 export class MessageError extends Error {
   override readonly name = 'MessageError'
   readonly status: CallStatus
@@ -383,19 +380,19 @@ export class MessageError extends Error {
   }
 }
 
-/** Limits the size of messages, compressed or not, by who sends them. */
+/** Limits message size, compressed or not, depending on the sender. */
 interface SenderGate {
   /** Anyone may send a message of this size. */
   readonly freeBytes: number
-  /** Why the sender may not exceed it; undefined if it may. */
+  /** Returns an error status if the sender is not allowed to exceed `freeBytes`. */
   rejection(): CallStatus | undefined
 }
 
 const minBufferBytes = 64
 
 /**
- * Splits the body of a call into messages. A message is read when somebody asks for it; until then it stays as the
- * bytes that came in, so that many small messages that nobody reads take no more memory than their bytes.
+ * Splits a call's body into messages on demand. Unread data stays in one buffer, so many small
+ * messages use no more memory than their bytes.
  */
 export class MessageReader {
   readonly #maxBytes: number
@@ -405,29 +402,29 @@ export class MessageReader {
   #buffer: Buffer = emptyBuffer
   #start = 0
   #end = 0
-  /** False: the buffer is the chunk that was pushed last, which may be a small part of much more memory. */
+  /** False if the buffer is the last pushed chunk, which may pin a much larger allocation. */
   #ownsBuffer = false
 
-  /** `maxBytes`: of one message. `encoding`: the call's `grpc-encoding`. */
+  /** `maxBytes` applies per message. `encoding` is the call's `grpc-encoding`. */
   constructor(maxBytes: number, encoding: string | undefined, gate?: SenderGate) {
     this.#gate = gate
     this.#maxBytes = maxBytes
     this.#encoding = encoding
   }
 
-  /** The bytes that were pushed and have not been read as messages. */
+  /** Bytes pushed but not yet read as messages. */
   get bufferedBytes(): number {
     return this.#end - this.#start
   }
 
-  /** Whether {@link next} would answer a message or throw. */
+  /** Whether {@link next} would return a message or throw. */
   get hasMessage(): boolean {
     if (this.bufferedBytes < messagePrefixBytes) return false
     const length = this.#messageLength()
     return length > this.#maxBytes || this.bufferedBytes >= messagePrefixBytes + length
   }
 
-  /** Adds a part of the body: `chunk` from `start` to `end`. To be followed by {@link releaseChunk}. */
+  /** Appends `chunk` from `start` to `end`. Call {@link releaseChunk} afterwards. */
   push(chunk: Buffer, start: number, end: number): void {
     if (this.bufferedBytes > 0) {
       this.#reserve(end - start)
@@ -441,14 +438,14 @@ export class MessageReader {
   }
 
   /**
-   * The next message, if all of it has come in. It may be a view of a pushed chunk.
-   * @throws MessageError when the message is too large, which its prefix tells, or cannot be decompressed
+   * Returns the next complete message, if any. It may be a view of a pushed chunk.
+   * @throws MessageError if the declared length is too large or decompression fails
    */
   next(): Buffer | undefined {
     if (this.bufferedBytes < messagePrefixBytes) return undefined
     const length = this.#messageLength()
     if (length > this.#maxBytes) {
-      // Worded as by Go's gRPC server, because clients compare the text.
+      // Matches grpc-go, because clients compare the text.
       const text = `grpc: received message larger than max (${length} vs. ${this.#maxBytes})`
       throw new MessageError('resourceExhausted', text)
     }
@@ -464,7 +461,7 @@ export class MessageReader {
     throw new MessageError('internal', `grpc: received unexpected payload format ${compressed}`)
   }
 
-  /** Copies what is left out of the chunk that was pushed last, whose memory can then be freed. */
+  /** Copies the unread bytes out of the last pushed chunk so that it can be freed. */
   releaseChunk(): void {
     if (this.bufferedBytes > 0) {
       if (!this.#ownsBuffer) this.#reserve(0)
@@ -503,10 +500,9 @@ export class MessageReader {
   }
 
   /**
-   * Makes sure that the buffer is our own and has room for `extraBytes`. It grows to twice what it holds, so that
-   * bytes that come one by one are not copied each time; for one large message to eight times as much, because memory
-   * that is not used yet costs little. A message's length does not make it grow further: a client could announce 4 GiB
-   * with five bytes.
+   * Ensures an owned buffer with space for `extraBytes`. It grows 2× to amortize copying, or 8× for
+   * a single large message, since untouched memory is cheap. It never grows straight to the
+   * declared length, because a client could declare 4 GiB with five bytes.
    */
   #reserve(extraBytes: number): void {
     if (this.#ownsBuffer && this.#end + extraBytes <= this.#buffer.length) return
@@ -526,14 +522,16 @@ export class MessageReader {
   }
 }
 
-/** Whether the bytes are exactly one uncompressed message within the limit, as with most calls. */
+/**
+ * Whether the bytes are exactly one uncompressed message within the limit, which is the common
+ * case.
+ */
 function isSingleMessage(bytes: Buffer, start: number, end: number, maxBytes: number): boolean {
   const length = end - start - messagePrefixBytes
   if (length < 0 || length > maxBytes || bytes[start] !== 0) return false
   return bytes.readUInt32BE(start + 1) === length
 }
 
-/** The values of `grpc-encoding` whose messages can be read. */
 const supportedEncodings: readonly string[] = ['identity', 'gzip', 'deflate']
 
 function decompress(message: Buffer, encoding: string | undefined, maxBytes: number): Buffer {

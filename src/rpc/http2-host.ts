@@ -25,24 +25,24 @@ import {
 
 export interface Http2HostOptions extends HostOptions {
   readonly clock: Clock
-  /** A client is disconnected, because it does not speak HTTP/2. */
+  /** Called when a client is disconnected for not using HTTP/2. */
   readonly onWrongProtocol?: ((client: string, reason: string) => void) | undefined
-  /** Hears of errors in this program that end a connection. */
+  /** Receives internal errors that close a connection. */
   readonly onInternalError: (error: unknown) => void
 }
 
-/** Of the header fields of one request. Go's gRPC server allows 16 MiB by default. */
+/** Maximum header size per request. grpc-go allows 16 MiB by default. */
 const maxHeaderListBytes = 64 * 1024
 
 const minWindowBytes = 64 * 1024
 
-/** The host on our own HTTP/2. */
+/** A host built on the built-in HTTP/2 server. */
 export class Http2Host extends BaseHost {
   readonly #options: Http2HostOptions
   readonly #connections = new Set<Http2Connection>()
   readonly #flushScheduler = new FlushScheduler()
   readonly #callSettings: Http2CallSettings
-  /** Connections count the time without a frame from their client in ticks of this length. */
+  /** The tick length in which connections measure idle time. */
   readonly #keepaliveTickMs: number
   readonly #keepaliveTicks: number
   #stopTicking: () => void
@@ -68,7 +68,7 @@ export class Http2Host extends BaseHost {
     const connection = new Http2Connection(socket, {
       settings: {
         maxConcurrentStreams,
-        // Room for two messages of the largest size: one is read while the next one comes in.
+        // Fits two maximum-size messages, so that one can arrive while the other is being read.
         initialWindowBytes: Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes)),
         maxHeaderListBytes,
       },
@@ -100,14 +100,14 @@ export class Http2Host extends BaseHost {
   }
 }
 
-/** What answers the requests of all connections. */
+/** Request handlers shared by all connections. */
 interface Answerers {
   readonly routes: RouteTable
   readonly calls: RunningCalls
   readonly web: WebHandler | undefined
 }
 
-/** Starts a call for each request of one connection. */
+/** Starts a call for each request on a connection. */
 class ConnectionCalls {
   readonly #peer: SocketPeer
   readonly #routes: RouteTable
@@ -115,8 +115,8 @@ class ConnectionCalls {
   readonly #web: WebHandler | undefined
   readonly #settings: Http2CallSettings
   /**
-   * What was read from the headers of the last request. Most clients repeat their calls, and the connection then hands
-   * out the same headers object, which need not be read again.
+   * Caches the last parsed headers. Most clients repeat the same call, in which case the connection
+   * supplies the same headers object.
    */
   #lastRequest: RequestHeaders | undefined
   #lastResult: CallHeaders | RefusedRequest | undefined

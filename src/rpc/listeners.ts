@@ -17,15 +17,15 @@ export function socketPathProblem(path: string, platform: NodeJS.Platform): stri
 }
 
 export interface ListenerOptions {
-  /** Takes each new connection. */
+  /** Receives each new connection. */
   readonly accept: (socket: Socket) => void
-  /** Is asked first. A connection for which it returns false is closed. */
+  /** Called before `accept`. If it returns false, the connection is closed. */
   readonly admit?: ((socket: Socket) => boolean) | undefined
-  /** A connection could not be accepted. The listener keeps running. */
+  /** Called when accepting a connection fails. The listener keeps running. */
   readonly onError: (error: unknown) => void
 }
 
-/** The addresses on which a host listens. */
+/** A host's listening sockets. */
 export class Listeners {
   readonly #options: ListenerOptions
   readonly #servers = new Set<Server>()
@@ -35,8 +35,8 @@ export class Listeners {
   }
 
   /**
-   * Answers the port, which the operating system chooses for `port` 0. `accept` takes the connections in place of the
-   * usual one.
+   * Returns the bound port, which the operating system chooses if `port` is 0. `accept` overrides
+   * the default connection handler.
    * @throws MetastoreError `address-unusable`
    */
   async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
@@ -50,8 +50,8 @@ export class Listeners {
   }
 
   /**
-   * Listens on a Unix socket. The process's umask says who may connect. {@link close} removes the socket's file, and a
-   * file that a killed process has left is replaced.
+   * Listens on a Unix socket, whose permissions follow the umask. Replaces a stale socket file left
+   * by a killed process. {@link close} removes the file.
    * @throws MetastoreError `address-unusable`
    */
   async listenOnSocket(path: string): Promise<void> {
@@ -106,7 +106,7 @@ export class Listeners {
   }
 }
 
-/** Whether the path is a socket's file on which nobody listens. */
+/** Whether the path is a socket file without a listener. */
 async function isAbandonedSocket(path: string): Promise<boolean> {
   const file = await lstat(path).catch(() => undefined)
   if (file?.isSocket() !== true) return false

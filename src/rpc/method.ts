@@ -2,41 +2,44 @@ import type { Codec } from '../base/bytes.js'
 import type { CallContext } from './call-context.js'
 import type { RequestLimits } from './request-limits.js'
 
-/** Which sides of a call send a stream of messages instead of one. */
+/** Which sides of a call stream their messages. */
 export type CallKind = 'unary' | 'server-stream' | 'client-stream' | 'bidi-stream'
 
 /** One method of a gRPC service. */
 export interface MethodDescriptor<Request, Response> {
-  /** Such as `/etcdserverpb.KV/Put`. */
+  /** For example, `/etcdserverpb.KV/Put`. */
   readonly path: string
   readonly kind: CallKind
   readonly request: Codec<Request>
   readonly response: Codec<Response>
-  /** Default: only the host's limit on the message size applies. */
+  /** If unset, only the host's message size limit applies. */
   readonly limits?: RequestLimits
 }
 
-/** Answers one request with one response. What it throws becomes the call's status. */
+/** Handles a unary call. A thrown error becomes the call's status. */
 export type UnaryHandler<Request, Response> = (
   request: Request,
   context: CallContext,
 ) => Promise<Response> | Response
 
-/** Takes the responses of a streaming handler. */
+/** Receives the responses of a streaming handler. */
 export interface ResponseSink<Response> {
   /**
-   * Sends one response after those before it. False: the client does not keep up, and the handler should wait until
-   * the listener of {@link onDrain} is called. After the end of the call nothing is sent.
+   * Sends a response, preserving order. Returns false if the client is falling behind, in which
+   * case the handler should wait for {@link onDrain}. Does nothing once the call has ended.
    */
   send(response: Response): boolean
-  /** `listener` is called each time {@link send} has answered false and may be used again. There is one listener. */
+  /**
+   * Sets the single listener that is called when sending can resume after {@link send} returned
+   * false.
+   */
   onDrain(listener: () => void): void
 }
 
 /**
- * Answers requests with any number of responses. The call ends when the promise settles. `requests` ends after the
- * client's last request, and throws the signal's reason when that aborts. The handler may loop over it once; a further
- * message is read from the client only when the handler asks for it.
+ * Handles a streaming call, which ends when the promise settles. `requests` can be iterated once
+ * and is read on demand. It ends after the client's last request, and throws the signal's reason on
+ * abort.
  */
 export type StreamHandler<Request, Response> = (
   requests: AsyncIterable<Request>,
@@ -54,10 +57,13 @@ export interface StreamRoute {
   readonly stream: StreamHandler<unknown, unknown>
 }
 
-/** A method and its handler, made with {@link unary} or {@link stream}, which check that the types agree. */
+/**
+ * A method and its handler. Create one with {@link unary} or {@link stream}, which check that the
+ * types match.
+ */
 export type Route = UnaryRoute | StreamRoute
 
-/** A route for a method of kind `unary`. */
+/** Creates a route for a unary method. */
 export function unary<Request, Response>(
   method: MethodDescriptor<Request, Response>,
   handler: UnaryHandler<Request, Response>,
@@ -65,7 +71,7 @@ export function unary<Request, Response>(
   return { method, unary: handler } as unknown as Route
 }
 
-/** A route for a method of any other kind. */
+/** Creates a route for a streaming method. */
 export function stream<Request, Response>(
   method: MethodDescriptor<Request, Response>,
   handler: StreamHandler<Request, Response>,

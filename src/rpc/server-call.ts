@@ -19,22 +19,27 @@ import type { Intercepted, MethodInterceptor } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
 import type { RequestLimits } from './request-limits.js'
 
-/** What a host does for one call: it reads and writes the call's messages. */
+/** Reads and writes the messages of one call. */
 export interface CallTransport {
   readonly timeoutMs: number | undefined
   readonly peer: Peer
   metadata(key: string): string | undefined
-  /** Asks for one message. The listener's `onMessage` or `onHalfClose` answers, now or later. */
+  /**
+   * Requests one message. The listener's `onMessage` or `onHalfClose` follows, possibly
+   * synchronously.
+   */
   startRead(): void
-  /** Answers how many bytes the listener's `onSent` will report for the message, now or later. */
+  /**
+   * Returns the number of bytes that `onSent` will report for the message, possibly synchronously.
+   */
   sendMessage(bytes: Buffer): number
-  /** The same for a message in parts, which saves copying a long one together. */
+  /** Like {@link sendMessage}, but avoids concatenating a large message. */
   sendMessageParts(parts: readonly Buffer[]): number
-  /** Ends the call. Called once, last. */
+  /** Ends the call. Called once, after all messages. */
   sendStatus(status: CallStatus): void
 }
 
-/** Hears from the host what happens to a call. */
+/** Receives a call's events from its transport. */
 export interface CallListener {
   onMessage(bytes: Buffer): void
   /** The client has sent its last message. */
@@ -42,13 +47,13 @@ export interface CallListener {
   onDeadline(): void
   /** The client has cancelled the call, or its connection is lost. */
   onCancel(): void
-  /** The host refuses a message, for example because it is too large. */
+  /** The transport rejected a message, for example because it is too large. */
   onRefused(status: CallStatus): void
-  /** So many bytes of messages have been written to the client's connection. */
+  /** Called when message bytes have been written to the connection. */
   onSent(bytes: number): void
 }
 
-/** The host's list of the calls whose handlers run. */
+/** The host's registry of running calls. */
 export interface CallRegistry {
   readonly errorToStatus: ErrorToStatus
   isRunning(call: ServerCall): boolean
@@ -57,8 +62,8 @@ export interface CallRegistry {
 }
 
 /**
- * One call of a client, in the form that all hosts share. The call is its own context, listener and signal, because each
- * further object would cost every call.
+ * An incoming call, independent of the host. It serves as its own context, listener and signal to
+ * avoid per-call allocations.
  */
 export abstract class ServerCall extends CancelSource implements CallContext, CallListener, Linked {
   linkedBefore: Linked | undefined = undefined
@@ -123,7 +128,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.abort(new MetastoreError('context-canceled'))
   }
 
-  /** No status is sent here: the handler hears of the deadline, and knows whether its write may still take place. */
+  /** Sends no status, because only the handler knows whether its write may still commit. */
   onDeadline(): void {
     this.abort(new MetastoreError('deadline-exceeded'))
   }
@@ -135,13 +140,15 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
 
   onSent(_bytes: number): void {}
 
-  /** Why this call's client may not send a large message; undefined if it may. */
+  /** Returns an error status if the client is not allowed to send a large message. */
   senderRejection(limits: RequestLimits): CallStatus | undefined {
     const error = limits.rejection(this)
     return error && this.registry.errorToStatus(error)
   }
 
-  /** Ends the call if its client may not send a message of this size. */
+  /**
+   * Fails the call and returns true if the client is not allowed to send a message of this size.
+   */
   protected rejectsSender(limits: RequestLimits | undefined, bytes: number): boolean {
     if (limits === undefined || bytes <= limits.anonymousBytes) return false
     const status = this.senderRejection(limits)
@@ -149,7 +156,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     return status !== undefined
   }
 
-  /** Begins to read requests and to run the handler. Called once, when the transport is ready. */
+  /** Starts reading requests and running the handler. Called once, when the transport is ready. */
   abstract start(): void
   abstract onMessage(bytes: Buffer): void
   abstract onHalfClose(): void
@@ -169,7 +176,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.counts.sent(bytes)
   }
 
-  /** Ends the call for its client, unless a status has been sent before. */
+  /** Sends the final status, unless one has already been sent. */
   protected sendStatus(status: CallStatus): void {
     if (this.#statusSent) return
     this.#statusSent = true
@@ -192,7 +199,6 @@ function exceedsLimit(thrown: unknown): boolean {
 
 const success: CallStatus = { code: statusCodes.ok, message: '' }
 
-/** A call of one request and one response. */
 export class UnaryCall extends ServerCall {
   readonly #route: UnaryRoute & Intercepted
   #handlerStarted = false
@@ -206,7 +212,7 @@ export class UnaryCall extends ServerCall {
     this.transport.startRead()
   }
 
-  /** Runs the handler at once, without waiting for the end of the requests: there is only one. */
+  /** Runs the handler immediately, without waiting for the half-close. */
   override onMessage(bytes: Buffer): void {
     if (this.#handlerStarted || this.statusSent) return
     this.received(bytes.length)
@@ -233,7 +239,7 @@ export class UnaryCall extends ServerCall {
     if (!this.#handlerStarted) this.#fail(reason)
   }
 
-  /** `waitedFor`: the index of the interceptor whose `onCall` has just resolved. */
+  /** `waitedFor` is the index of the interceptor whose `onCall` has just resolved. */
   #runHandler(request: unknown, waitedFor = -1): void {
     this.#handlerStarted = true
     try {
@@ -263,7 +269,7 @@ export class UnaryCall extends ServerCall {
     )
   }
 
-  /** Uses `then` because awaiting the promise would cost each call more. */
+  /** Uses `then`, which is cheaper than `await` on this hot path. */
   #respondLater(pending: Promise<unknown>): void {
     pending.then(
       (response) => {
@@ -305,12 +311,12 @@ export class UnaryCall extends ServerCall {
   }
 }
 
-/** With so many bytes of responses on their way to the client, `send` answers false. */
+/** `send` returns false once this many response bytes are unsent. */
 const highWaterMarkBytes = 128 * 1024
-/** When no more than these are left of them, the handler hears that it may go on. */
+/** The drain listener is called once unsent bytes fall to this level. */
 const lowWaterMarkBytes = highWaterMarkBytes / 2
 
-/** A call with a stream of messages in at least one direction. */
+/** A call that streams in at least one direction. */
 export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   readonly #route: StreamRoute & Intercepted
   readonly #requests: RequestStream<unknown>
@@ -361,7 +367,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
     if (this.statusSent || this.aborted) return true
     const bytes = this.#encode(response)
     if (bytes === undefined) return true
-    // In a statement of its own: `onSent` may run before this returns, and changes the sum.
+    // Keep this a separate statement: `onSent` may run synchronously and change `#unsentBytes`.
     const unsentBytes = this.transport.sendMessage(bytes)
     this.sent(unsentBytes)
     this.#unsentBytes += unsentBytes
@@ -404,8 +410,8 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   }
 
   /**
-   * An error of encoding ends this call and is not thrown to who sends, because one sender may serve many calls:
-   * a watch event goes to all its watchers.
+   * An encoding error fails this call instead of being thrown, because the sender may serve many
+   * calls, as with a watch event.
    */
   #encode(response: unknown): Buffer | undefined {
     try {
@@ -416,7 +422,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
     }
   }
 
-  /** Ends the call because of an error outside its handler, which is told to end as well. */
+  /** Fails the call after an error outside its handler, and aborts the handler. */
   #fail(thrown: unknown): void {
     this.sendStatus(this.registry.errorToStatus(thrown))
     this.abort(new MetastoreError('context-canceled', messageOf(thrown)))
@@ -431,8 +437,8 @@ interface PendingRead<T> {
 }
 
 /**
- * The requests of a streaming call as its handler reads them. A message is asked for only when the handler waits for
- * one: so a handler that reads nothing stops its client by flow control, and no requests pile up in memory.
+ * The requests of a streaming call. Messages are read only on demand, so flow control stops the
+ * client when the handler is not reading and requests cannot pile up in memory.
  */
 class RequestStream<T> implements AsyncIterable<T>, AsyncIterator<T, undefined> {
   readonly #startRead: () => void
@@ -440,7 +446,7 @@ class RequestStream<T> implements AsyncIterable<T>, AsyncIterator<T, undefined> 
   #state: 'open' | 'ended' | 'failed' = 'open'
   #failure: unknown
 
-  /** {@link push} or {@link end} answers each call of `startRead`. */
+  /** Each call of `startRead` must be followed by {@link push} or {@link end}. */
   constructor(startRead: () => void) {
     this.#startRead = startRead
   }
@@ -464,7 +470,7 @@ class RequestStream<T> implements AsyncIterable<T>, AsyncIterator<T, undefined> 
     return Promise.resolve(done)
   }
 
-  /** Does nothing after the end. */
+  /** Does nothing once the stream has ended. */
   push(message: T): void {
     this.#takePendingRead()?.resolve({ done: false, value: message })
   }
@@ -475,7 +481,7 @@ class RequestStream<T> implements AsyncIterable<T>, AsyncIterator<T, undefined> 
     this.#takePendingRead()?.resolve(done)
   }
 
-  /** Throws `reason` at the handler, now or when it reads next. */
+  /** Rejects the pending or next read with `reason`. */
   fail(reason: unknown): void {
     if (this.#state !== 'open') return
     this.#state = 'failed'
