@@ -2,15 +2,18 @@ import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { commonNameOf, serialNumberOf } from './certificate-fields.js'
 
-/** Which certificates are accepted among those that an authority has signed. */
+/** Additional restrictions on certificates signed by a trusted CA. */
 export interface CertificateCheck {
-  /** Of which its common name has to be one; undefined: any. */
+  /** If set, the common name must be one of these. */
   readonly allowedCommonNames?: readonly string[] | undefined
-  /** Host names or IP addresses, for one of which it has to be good; undefined: any. */
+  /** If set, the certificate must be valid for one of these host names or IP addresses. */
   readonly allowedHosts?: readonly string[] | undefined
 }
 
-/** Why the certificate is refused, as what follows its name in a sentence; undefined: it is not. */
+/**
+ * Returns why the certificate is rejected, as a phrase that follows "the certificate", or undefined
+ * if it is accepted.
+ */
 export function problemOf(
   certificate: X509Certificate,
   { allowedCommonNames, allowedHosts }: CertificateCheck,
@@ -29,7 +32,7 @@ export function problemOf(
   return undefined
 }
 
-/** Also when an authority between it and the root has been revoked. */
+/** Also true if an intermediate CA has been revoked. */
 function isRevoked(certificate: X509Certificate, serialNumbers: ReadonlySet<bigint>): boolean {
   if (serialNumbers.size === 0) return false
   for (let each: X509Certificate | undefined = certificate; each !== undefined; ) {

@@ -5,26 +5,26 @@ import { MetastoreError, messageOf } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
 import { subjectText } from './certificate-fields.js'
 
-/** A file, and the setting that names it, such as `--cert-file`. */
+/** A file and the setting that specifies it, such as `--cert-file`. */
 export interface CredentialFile {
   readonly setting: string
   readonly path: string
 }
 
 export interface CredentialFiles {
-  /** What this side shows of itself. With {@link key}, or neither. */
+  /** The local certificate. Must be set together with {@link key}. */
   readonly certificate?: CredentialFile | undefined
   readonly key?: CredentialFile | undefined
-  /** The authorities by which the other side's certificate may be signed. Default: those that Node knows. */
+  /** CAs trusted to sign the remote certificate. Defaults to Node's built-in CAs. */
   readonly authorities?: CredentialFile | undefined
-  /** Certificates that are refused although an authority has signed them (CRL, as PEM or DER). */
+  /** A certificate revocation list (CRL) in PEM or DER format. */
   readonly revocationList?: CredentialFile | undefined
 }
 
 export interface TlsProtocol {
   readonly minVersion: SecureVersion
   readonly maxVersion: SecureVersion
-  /** By OpenSSL's names. undefined: Node's choice. */
+  /** OpenSSL cipher names, or undefined for Node's defaults. */
   readonly ciphers: string | undefined
 }
 
@@ -34,18 +34,18 @@ export const defaultProtocol: TlsProtocol = {
   ciphers: undefined,
 }
 
-/** What the files hold. Another object after each change. */
+/** The contents of the files. Each reload creates a new object. */
 export interface LoadedCredentials {
-  /** For Node's TLS, on either side. */
+  /** Usable for both clients and servers. */
   readonly context: SecureContextOptions
   readonly revokedSerialNumbers: ReadonlySet<bigint>
-  /** When the own certificate ends, in milliseconds since 1970; undefined: there is none. */
+  /** Expiry of the local certificate as Unix time in milliseconds, if there is one. */
   readonly validUntilMs: number | undefined
 }
 
 type ReadRevocations = (file: Buffer) => ReadonlySet<bigint>
 
-/** Certificates and keys from files, which may be replaced while the program runs. */
+/** Certificates and keys loaded from files that can be replaced at run time. */
 export class Credentials {
   readonly #files: CredentialFiles
   readonly #protocol: TlsProtocol
@@ -68,7 +68,7 @@ export class Credentials {
     this.#loaded = this.#load()
   }
 
-  /** @throws MetastoreError `configuration-invalid`, which names the file that cannot be used */
+  /** @throws MetastoreError `configuration-invalid`, naming the unusable file */
   static async open(
     files: CredentialFiles,
     protocol: TlsProtocol,
@@ -78,8 +78,8 @@ export class Credentials {
   }
 
   /**
-   * What the files hold now: they are read again when one has changed. While they do not fit together, as between the
-   * replacement of a certificate and that of its key, the last ones that did stay in use.
+   * Returns the current credentials, reloading them if a file has changed. While the files are
+   * inconsistent, as in the middle of a rotation, the last valid set stays in use.
    */
   get current(): LoadedCredentials {
     const stamp = this.#stampOfFiles()
@@ -100,7 +100,7 @@ export class Credentials {
     const identity = certificate && key && this.#readIdentity(certificate, key)
     const context: SecureContextOptions = {
       ...this.#protocol,
-      // A resumed session would carry on what was verified when the certificate was not yet revoked.
+      // Disable session resumption, which would skip the revocation check.
       secureOptions: constants.SSL_OP_NO_TICKET,
       ...identity,
       ...(authorities && { ca: readAuthorities(authorities) }),
@@ -136,7 +136,7 @@ export class Credentials {
     return { cert, key: readFile(key) }
   }
 
-  /** Changes with each file that is written or replaced. */
+  /** Changes whenever a file is modified or replaced. */
   #stampOfFiles(): string {
     const { certificate, key, authorities, revocationList } = this.#files
     return [certificate, key, authorities, revocationList]
@@ -164,7 +164,7 @@ function requireUsable(context: SecureContextOptions, certificate: CredentialFil
   }
 }
 
-/** Few members have a revocation list, and the library that reads it takes its time to load. */
+/** Loaded lazily, because few members use a CRL and the parser is slow to load. */
 async function revocationReader({ revocationList }: CredentialFiles): Promise<ReadRevocations> {
   if (revocationList === undefined) return () => new Set()
   return (await import('./revocation-list.js')).readRevocationList

@@ -1,6 +1,6 @@
 import { isError } from '../base/realm.js'
 
-/** What is wrong with the other side's certificate, by Node's code. */
+/** Descriptions of remote certificate errors, by Node error code. */
 const certificateProblems: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
   CERT_NOT_YET_VALID: 'is not valid yet; check for clock skew',
@@ -18,7 +18,7 @@ export function certificateProblem(code: string): string {
   return certificateProblems[code] ?? `failed verification (${code})`
 }
 
-/** Why a handshake failed, by what OpenSSL's code begins with. */
+/** Descriptions of handshake failures, by OpenSSL error code pattern. */
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
   [
     /^ERR_SSL_(HTTP_REQUEST|WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS_PROXY_REQUEST)$/,
@@ -36,7 +36,7 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-/** A sentence for a person, about an error that a TLS connection failed with; undefined: it is of another kind. */
+/** Returns a readable description of a TLS error, or undefined for other errors. */
 export function describeTlsFailure(error: unknown): string | undefined {
   const code = isError(error) && 'code' in error ? String(error.code) : ''
   const problem = handshakeProblems.find(([pattern]) => pattern.test(code))?.[1]

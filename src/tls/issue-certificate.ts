@@ -40,20 +40,23 @@ export interface Identity {
 
 export interface CertificateOptions {
   readonly commonName: string
-  /** The IP addresses and host names for which it is good. */
+  /** The IP addresses and host names for which the certificate is valid. */
   readonly hosts: readonly string[]
   readonly notBefore: Date
   readonly notAfter: Date
-  /** Whether it may sign others. */
+  /** Whether this is a CA certificate. */
   readonly isAuthority?: boolean
-  /** Who signs it. Default: itself. */
+  /** If unset, the certificate is self-signed. */
   readonly issuer?: Identity
 }
 
 const commonNameId = '2.5.4.3'
 export const ecdsaWithSha256 = new AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' })
 
-/** Makes a key pair (ECDSA, P-256) and a certificate for it, which is good for servers and clients (RFC 5280). */
+/**
+ * Generates an ECDSA P-256 key pair and a certificate for server and client authentication (RFC
+ * 5280).
+ */
 export function issueCertificate(options: CertificateOptions): Identity {
   const { commonName, hosts, notBefore, notAfter, issuer } = options
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
@@ -89,12 +92,12 @@ export function issueCertificate(options: CertificateOptions): Identity {
   }
 }
 
-/** The name of the certificate's owner, as it stands in what the owner signs. */
+/** Returns the certificate's subject, for use as the issuer name of anything it signs. */
 export function subjectOf({ cert }: Identity): Name {
   return AsnConvert.parse(new X509Certificate(cert).raw, Certificate).tbsCertificate.subject
 }
 
-/** A signature (ECDSA with SHA-256) over the encoded `content`. */
+/** Signs the encoded `content` using ECDSA with SHA-256. */
 export function signatureOf(content: object, key: KeyObject): ArrayBuffer {
   const signature = sign('sha256', Buffer.from(AsnConvert.serialize(content)), key)
   return Uint8Array.from(signature).buffer
@@ -122,7 +125,7 @@ function extension(extnID: string, value: object): Extension {
   return new Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) })
 }
 
-/** Positive, because its first bit is 0, and never 0. */
+/** Always positive and nonzero. */
 function randomSerialNumber(): ArrayBuffer {
   const bytes = Uint8Array.from(randomBytes(16))
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40

@@ -6,14 +6,17 @@ import { issueCertificate } from './issue-certificate.js'
 
 export interface OwnCertificate {
   readonly certificatePath: string
-  /** Only its owner may read the file. */
+  /** The file is readable only by its owner. */
   readonly keyPath: string
   readonly commonName: string
   readonly hosts: readonly string[]
   readonly validityYears: number
 }
 
-/** Makes a certificate that is signed by itself, unless the files hold one that is still good for the hosts. */
+/**
+ * Generates a self-signed certificate, unless the files contain one that is still valid for the
+ * hosts.
+ */
 export async function provideOwnCertificate(wanted: OwnCertificate): Promise<void> {
   if (await isUsable(wanted)) return
   const { certificatePath, keyPath, commonName, hosts, validityYears } = wanted
@@ -41,7 +44,7 @@ async function isUsable(wanted: OwnCertificate): Promise<boolean> {
   }
 }
 
-/** The file gets its name when it is complete, and its mode before there is anything in it. */
+/** Writes the file atomically, setting its mode before any data is written. */
 async function writeAnew(path: string, text: string, mode: number): Promise<void> {
   const aside = `${path}.new`
   await platformFiles.remove(aside)

@@ -4,9 +4,9 @@ import { CertificateList } from '@peculiar/asn1-x509'
 const pemBlock = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g
 
 /**
- * The serial numbers of the certificates that a list revokes, or several lists in one PEM file. As in etcd, it counts
- * whoever has signed the list, and also when the list is out of date.
- * @throws when it is none
+ * Returns the serial numbers revoked by a CRL, or by several CRLs in one PEM file. As in etcd, the
+ * CRL's signature and expiry are not checked.
+ * @throws if the file is not a CRL
  */
 export function readRevocationList(file: Buffer): ReadonlySet<bigint> {
   const blocks = [...file.toString('latin1').matchAll(pemBlock)]
@@ -22,7 +22,8 @@ export function readRevocationList(file: Buffer): ReadonlySet<bigint> {
     if (nextUpdate === undefined) throw new Error('missing nextUpdate field')
     for (const { userCertificate } of revokedCertificates) {
       const unsigned = BigInt(`0x${Buffer.from(userCertificate).toString('hex')}`)
-      // DER integers are signed, but some tools omit the leading zero of a positive one. Revoke both readings.
+      // DER integers are signed, but some tools omit the leading zero of a positive one. Revoke
+      // both interpretations.
       serialNumbers.add(unsigned).add(BigInt.asIntN(8 * userCertificate.byteLength, unsigned))
     }
   }

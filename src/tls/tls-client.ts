@@ -7,12 +7,12 @@ import { messageOf } from '../base/errors.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
 import type { Credentials } from './credentials.js'
 
-/** Connects to a server that speaks HTTP/2 over TLS. Its certificate has to name the host. */
+/** Connects to an HTTP/2 server over TLS. Its certificate must be valid for the host. */
 export function connectTls({ host, port }: Address, options: ConnectionOptions): TLSSocket {
   const socket = connect({
     ...options,
     ...{ host, port, ALPNProtocols: ['h2'] },
-    // RFC 6066 has no names for IP addresses.
+    // SNI does not allow IP addresses (RFC 6066).
     ...(isIP(host) === 0 && { servername: host }),
   })
   // Node inspects the server's certificate in a listener, and throws on some malformed ones.
@@ -22,7 +22,7 @@ export function connectTls({ host, port }: Address, options: ConnectionOptions):
   return socket.setNoDelay(true)
 }
 
-/** How to connect with what the files of `credentials` hold now. */
+/** Returns connection options for the current credentials. */
 export function connectionOptions(
   credentials: Credentials,
   check: CertificateCheck,

@@ -10,31 +10,31 @@ import { certificateProblem, describeTlsFailure } from './failures.js'
 
 /** Which clients may connect. */
 export interface ClientCheck extends CertificateCheck {
-  /** Clients have to show a certificate that an authority of the credentials has signed. */
+  /** Whether clients must present a certificate signed by a trusted CA. */
   readonly isRequired: boolean
 }
 
 export interface TlsServerOptions {
   readonly credentials: Credentials
   readonly clients: ClientCheck
-  /** Hears of refused connections. */
+  /** Logs rejected connections. */
   readonly warnings: RateLimitedLogger
-  /** A client that has not finished its handshake by then is disconnected. Default: 10 s. */
+  /** Clients that take longer to complete the handshake are disconnected. Default: 10 s. */
   readonly handshakeTimeoutMs?: number
-  /** Whether connections may speak HTTP/1.1 too. Default: HTTP/2 alone. */
+  /** Whether to offer HTTP/1.1 in addition to HTTP/2. Default: false. */
   readonly alsoHttp1?: boolean
 }
 
-/** Does the server's side of TLS handshakes, for connections that somebody else accepts. */
+/** Performs server-side TLS handshakes on connections accepted elsewhere. */
 export class TlsServer {
   readonly #options: TlsServerOptions
   readonly #onSecure: (socket: TLSSocket) => void
   readonly #server: Server
-  /** Connections whose handshake goes on, by the client's address. */
+  /** Handshakes in progress, by client address. */
   readonly #pending = new Map<string, Socket>()
   #loaded: LoadedCredentials
 
-  /** `onSecure` takes each connection that was not refused, which has settled on its protocol. */
+  /** `onSecure` receives each accepted connection after protocol negotiation. */
   constructor(options: TlsServerOptions, onSecure: (socket: TLSSocket) => void) {
     const { credentials, clients, handshakeTimeoutMs = 10_000, alsoHttp1 = false } = options
     this.#options = options
@@ -45,7 +45,8 @@ export class TlsServer {
       ALPNProtocols: alsoHttp1 ? ['h2', 'http/1.1'] : ['h2'],
       handshakeTimeout: handshakeTimeoutMs,
       requestCert: clients.isRequired,
-      // Node would close the connection before anybody could say whose certificate it was.
+      // Verify manually, because Node would close the connection before the certificate could be
+      // logged.
       rejectUnauthorized: false,
     })
     this.#server.on('secureConnection', (socket) => {
@@ -58,14 +59,15 @@ export class TlsServer {
 
   accept(socket: Socket): void {
     const client = addressOf(socket)
-    // Two connections share a client address if they go to different local addresses, or were reset already.
+    // Two connections share a client address if they go to different local addresses or have
+    // already been reset.
     this.#pending.get(client)?.destroy()
     this.#pending.set(client, socket)
     socket.unref()
     socket.once('close', () => {
       if (this.#pending.get(client) !== socket) return
       this.#pending.delete(client)
-      // Who connects and sends nothing only looks whether somebody listens.
+      // A client that connects and sends nothing is just a TCP probe.
       if (socket.bytesRead === 0) return
       this.#warn(
         client,
@@ -80,7 +82,7 @@ export class TlsServer {
     this.#server.emit('connection', socket)
   }
 
-  /** Ends the handshakes that go on. Connections that have done theirs are not touched. */
+  /** Aborts handshakes in progress. Established connections are unaffected. */
   close(): void {
     const sockets = [...this.#pending.values()]
     this.#pending.clear()
@@ -120,12 +122,12 @@ export class TlsServer {
   #onHandshakeFailed(error: Error, socket: TLSSocket): void {
     const client = addressOf(socket)
     socket.destroy()
-    // A connection that broke has no address any more; its `close` tells of it.
+    // A broken connection has no address; its `close` handler logs the failure.
     if (!this.#pending.delete(client)) return
     this.#warn(client, describeTlsFailure(error) ?? `the handshake failed: ${messageOf(error)}`)
   }
 
-  /** Why the client is refused; undefined: it is not. */
+  /** Returns why the client is rejected, or undefined if it is accepted. */
   #problemOf(socket: TLSSocket): string | undefined {
     const { clients, alsoHttp1 } = this.#options
     if (socket.alpnProtocol !== 'h2' && !alsoHttp1) return 'the client does not offer HTTP/2 (ALPN)'
