@@ -1,9 +1,12 @@
 import { Reader } from './reader.js'
 
 export interface ReadBounds {
-  /** Nested messages, on all levels together. */
+  /** Maximum number of nested messages, across all levels. */
   readonly maxMessages: number
-  /** Bytes, string, enum and int32 values: the scalar types that requests have lists of. */
+  /**
+   * Maximum number of bytes, string, enum and int32 values, the scalar types that requests can
+   * repeat.
+   */
   readonly maxValues: number
   exceeded(): Error
 }

@@ -6,25 +6,25 @@ import { KeyValue } from './key-value.js'
 import { Reader } from './reader.js'
 import { messageWriter } from './writer.js'
 
-/** Longer parts are copied directly into the result, and not with a writer. */
+/** Larger parts are copied directly into the result, bypassing the writer. */
 const largeBytes = 8 * 1024
-/** A longer response is not copied at all. Its parts are sent one after the other. */
+/** Larger responses are sent in parts, without copying. */
 const mostJoinedBytes = 64 * 1024
 
-/** The largest size of the tag and length of a field, and of all fields of a response except its keys. */
+/** Upper bounds for a field's tag and length, and for all response fields other than `kvs`. */
 const mostFieldHeadBytes = 6
 const mostOtherBytes = 128
 
-/** Encoded keys and values, in order. They are decoded only when they are needed. */
+/** An ordered list of encoded key-values, decoded lazily. */
 export class EncodedKeyValues {
-  /** The encoded fields in order. Each buffer contains several. */
+  /** The encoded fields in order, several per buffer. */
   readonly fields: readonly Buffer[]
   readonly count: number
   /** The size of the encoded fields. */
   readonly sizeBytes: number
   private decoded: readonly KeyValue[] | undefined
 
-  /** `fields` must not change any more. `count`: the number of keys in them. */
+  /** `fields` must not be modified afterwards. `count` is the number of keys that they contain. */
   constructor(fields: readonly Buffer[], count: number) {
     this.fields = fields
     this.count = count
@@ -40,9 +40,7 @@ export class EncodedKeyValues {
     return new EncodedKeyValues(fields, count)
   }
 
-  /**
-   * The decoded keys and values. They are views of a copy, so that changes to them affect nobody else.
-   */
+  /** The decoded key-values. They are views of a private copy, so modifying them is safe. */
   get keyValues(): readonly KeyValue[] {
     this.decoded ??= decodeFields(Buffer.concat(this.fields))
     return this.decoded
@@ -90,7 +88,7 @@ export const EncodingRangeResponse: Codec<RangeResponse> = {
   decode: (bytes) => RangeResponse.decode(bytes),
 }
 
-/** The size of a long response is known beforehand, because its keys are already encoded. */
+/** The keys are already encoded, so the buffer can be sized up front. */
 function encodeWhole(response: RangeResponse): Buffer {
   let bytes = mostOtherBytes
   for (const { encoded } of response.kvs) bytes += encoded.length + mostFieldHeadBytes
@@ -131,11 +129,11 @@ function decodeFields(bytes: Buffer): KeyValue[] {
   return keyValues
 }
 
-/** The tag of the field `kvs` of a RangeResponse. */
+/** Tag of `RangeResponse.kvs`. */
 const fieldTag = 18
 /**
- * Writes the field `kvs` of a RangeResponse for each of several keys. The caller copies the KeyValues into it, whose
- * lengths are known.
+ * Writes the `RangeResponse.kvs` field headers for key-values of known lengths. The caller copies
+ * in the key-values.
  */
 export class KeyValueFieldWriter {
   readonly bytes: Buffer
@@ -153,7 +151,7 @@ export class KeyValueFieldWriter {
     this.bytes = Buffer.allocUnsafe(size)
   }
 
-  /** Begins the next field, and returns the index in {@link bytes} where its KeyValue belongs. */
+  /** Starts the next field and returns the offset in {@link bytes} for its KeyValue. */
   next(): number {
     const { bytes } = this
     const length = this.#lengths[this.#count++] as number

@@ -4,14 +4,14 @@ import { KeyValue } from './key-value.js'
 import { Reader } from './reader.js'
 import { eventWriter } from './writer.js'
 
-/** mvccpb.Event: one change of one key. It is encoded once for all watchers. */
+/** mvccpb.Event: a change to one key. It is encoded once for all watchers. */
 export class Event {
   /** A value of `EventType`. */
   readonly type: number
   private previous: KeyValue | undefined
   /** Reads the previous value. Called only when the value is needed, which is rare. */
   private find: (() => KeyValue | undefined) | undefined = undefined
-  /** For a deletion it is made only when it is needed, which is rare. */
+  /** Created lazily for a delete, because it is rarely needed. */
   private present: KeyValue | undefined
   private deleted: KeyValue | undefined = undefined
   private deletedAt = 0
@@ -25,7 +25,8 @@ export class Event {
   }
 
   /**
-   * The event of deleting the key of `deleted` at `revision`. `find` reads the previous value when it is needed.
+   * Creates a delete event for the key of `deleted` at `revision`. `find` reads the previous value
+   * on demand.
    */
   static deletion(deleted: KeyValue, revision: number, find?: () => KeyValue | undefined): Event {
     const event = new Event(EventType.DELETE, undefined)
@@ -35,7 +36,7 @@ export class Event {
     return event
   }
 
-  /** The event of putting `kv`. `find` reads the previous value when it is needed. */
+  /** Creates a put event. `find` reads the previous value on demand. */
   static putOver(kv: KeyValue, find: () => KeyValue | undefined): Event {
     const event = new Event(EventType.PUT, kv)
     event.find = find
@@ -70,7 +71,7 @@ export class Event {
     return new Event(type, kv, prevKv)
   }
 
-  /** After a deletion, it has only the key, and the revision of the deletion as mod revision. */
+  /** For a delete, contains only the key, with the delete's revision as the mod revision. */
   get kv(): KeyValue {
     this.present ??= KeyValue.of({
       key: this.deleted?.key ?? emptyBuffer,
@@ -83,7 +84,10 @@ export class Event {
     return this.present
   }
 
-  /** The previous value. Undefined if there was none, if the watcher does not want it, or if it is compacted. */
+  /**
+   * The previous value. Undefined if there was none, it was not requested, or it has been
+   * compacted.
+   */
   get prevKv(): KeyValue | undefined {
     if (this.find !== undefined) {
       this.previous = this.find()
@@ -93,8 +97,8 @@ export class Event {
   }
 
   /**
-   * An estimate of the bytes of keys and values. A previous value that is not read yet counts as much as the new
-   * one.
+   * Estimated size of the keys and values. An unread previous value is assumed to be as large as
+   * the new one.
    */
   get sizeBytes(): number {
     const { length } = this.kv.encoded
@@ -115,7 +119,7 @@ export class Event {
   }
 
   private encode(): Buffer {
-    // To be read before the writer begins, because that may use the same writer.
+    // Read these before `begin`, because the getters may use the same writer.
     const { kv, prevKv } = this
     const writer = eventWriter.begin()
     if (prevKv !== undefined) writer.bytes(26, prevKv.encoded)

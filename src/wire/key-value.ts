@@ -17,8 +17,9 @@ export interface KeyValueFields {
 }
 
 /**
- * mvccpb.KeyValue as a view of its canonical encoding, so that stored bytes are sent to clients as they are. The
- * fields are parsed when they are first used. A getter throws `malformed-message` if the bytes are damaged.
+ * mvccpb.KeyValue as a view of its canonical encoding, so that stored bytes can be sent to clients
+ * unchanged. Fields are parsed on first access. Getters throw `malformed-message` if the bytes are
+ * corrupt.
  */
 export class KeyValue {
   readonly encoded: Buffer
@@ -34,7 +35,7 @@ export class KeyValue {
     return new KeyValue(encode(fields))
   }
 
-  /** `bytes`: the `encoded` of another KeyValue. They are parsed only when a field is used. */
+  /** Wraps the `encoded` bytes of another KeyValue. They are parsed on first access. */
   static fromEncoded(bytes: Buffer): KeyValue {
     return new KeyValue(bytes)
   }
@@ -78,7 +79,7 @@ export class KeyValue {
     return this.layout.lease
   }
 
-  /** The key as a byte string. It is made once. */
+  /** The key as a byte string. Cached. */
   get byteKey(): ByteString {
     if (this.keyText === undefined) {
       const { keyStart, keyEnd } = this.layout
@@ -87,7 +88,7 @@ export class KeyValue {
     return this.keyText
   }
 
-  /** As `value.compare`, but without creating buffers, because sorting compares each value many times. */
+  /** Like `value.compare`, but allocation-free, because sorting compares each value many times. */
   compareValue(other: KeyValue): number {
     const { valueStart, valueEnd } = this.layout
     const { valueStart: otherStart, valueEnd: otherEnd } = other.layout
@@ -108,7 +109,7 @@ export class KeyValue {
 }
 
 function encode(fields: KeyValueFields): Buffer {
-  // Writers go from the end to the start.
+  // The writer works backwards.
   const writer = rowWriter.begin()
   if (fields.lease !== 0n) writer.id(48, fields.lease)
   if (fields.value.length > 0) writer.bytes(42, fields.value)
@@ -119,7 +120,7 @@ function encode(fields: KeyValueFields): Buffer {
   return writer.finish()
 }
 
-/** The numbers, and the positions of key and value in the encoding. */
+/** The numeric fields and the offsets of the key and value in the encoding. */
 interface Layout {
   readonly keyStart: number
   readonly keyEnd: number

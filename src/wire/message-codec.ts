@@ -2,12 +2,12 @@ import type { Codec } from '../base/bytes.js'
 import type { Reader } from './reader.js'
 import type { Writer } from './writer.js'
 
-/** A codec of one generated message, which can also stand inside another message. */
+/** The codec of a generated message, which can also be nested in another message. */
 export interface MessageCodec<T> extends Codec<T> {
-  /** A message with every field not named in `init` at its proto3 default. */
+  /** Creates a message, using proto3 defaults for fields missing from `init`. */
   create(init?: Partial<T>): T
   /** Reads up to the reader's current limit. */
   read(reader: Reader): T
-  /** Writes the fields, last one first, without tag and length. */
+  /** Writes the fields in reverse order, without the message's own tag and length. */
   write(message: T, writer: Writer): void
 }

@@ -1,6 +1,6 @@
 import type { MessageCodec } from './message-codec.js'
 
-/** The type of a field, for code that checks any message. */
+/** A field's type, for generic message validation. */
 export type Field = FieldValue & {
   readonly isList?: true
   /** A message has at most one of the fields with the same `oneof`. */
@@ -8,7 +8,7 @@ export type Field = FieldValue & {
 }
 
 export type FieldValue =
-  /** `signedId` and `unsignedId` are ids of 64 bits. */
+  /** `signedId` and `unsignedId` are 64-bit IDs. */
   | { readonly type: 'bytes' | 'string' | 'bool' | 'int64' | 'signedId' | 'unsignedId' }
   | { readonly type: 'enum'; readonly values: Readonly<Record<string, number>> }
   /** `of` is a function, because messages may contain each other. */

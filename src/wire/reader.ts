@@ -8,8 +8,8 @@ const replacementCharacter = '\ufffd'
 const halves = new DataView(new ArrayBuffer(8))
 
 /**
- * Reads protobuf values one after another from `bytes`. It never reads beyond the current limit, which is the end
- * of the current message. Every method throws `malformed-message` when a value is cut off or invalid.
+ * Reads protobuf values sequentially, never past the end of the current message. Every method
+ * throws `malformed-message` on a truncated or invalid value.
  */
 export class Reader {
   private readonly buffer: Buffer
@@ -35,7 +35,7 @@ export class Reader {
     return low >>> 0
   }
 
-  /** Begins a message inside the current one. Returns the value to pass to {@link leave}. */
+  /** Enters a nested message. Returns the value to pass to {@link leave}. */
   enter(): number {
     const end = this.length()
     if (++this.depth > maxDepth) throw malformed('messages nested too deeply')
@@ -50,8 +50,8 @@ export class Reader {
   }
 
   /**
-   * `earlier`: what the message has of a field that holds one message. A second one would have to be merged with it. No
-   * encoder writes that, so it is refused.
+   * Rejects a second occurrence of a singular message field, whose value so far is `earlier`.
+   * Protobuf would merge the two, but no encoder produces this.
    */
   once(earlier: unknown): void {
     if (earlier !== undefined) throw malformed('duplicate non-repeated message field')
@@ -71,7 +71,7 @@ export class Reader {
     return this.position
   }
 
-  /** Skips bytes. Returns where they begin. They end at {@link offset}. */
+  /** Skips a bytes value and returns its start. It ends at {@link offset}. */
   bytesStart(): number {
     const end = this.length()
     const start = this.position
@@ -79,7 +79,7 @@ export class Reader {
     return start
   }
 
-  /** Invalid UTF-8 is refused. If it was replaced, different names could become equal. */
+  /** Rejects invalid UTF-8, because replacement characters could make distinct names equal. */
   string(): string {
     const end = this.length()
     const start = this.position
@@ -96,18 +96,18 @@ export class Reader {
     return this.varint() !== 0 || this.high !== 0
   }
 
-  /** Also for enums. Only the lower 32 bits of a larger value are used. */
+  /** Also reads enums. Larger values are truncated to 32 bits. */
   int32(): number {
     return this.varint()
   }
 
-  /** Past 2^53 the nearest double. */
+  /** Values beyond 2^53 are rounded to the nearest double. */
   int64(): number {
     const low = this.varint()
     return (this.high | 0) * twoTo32 + (low >>> 0)
   }
 
-  /** Past 2^53 the nearest double. */
+  /** Values beyond 2^53 are rounded to the nearest double. */
   uint64(): number {
     const low = this.varint()
     return (this.high >>> 0) * twoTo32 + (low >>> 0)
@@ -168,7 +168,7 @@ export class Reader {
     this.position += size
   }
 
-  /** Reads a length, and returns the position at which that many bytes end. */
+  /** Reads a length prefix and returns the end offset of the value. */
   private length(): number {
     const size = this.varint() >>> 0
     if (this.high !== 0 || size > this.limit - this.position) throw malformed('truncated')
@@ -180,7 +180,7 @@ export class Reader {
     return this.buffer[this.position++] as number
   }
 
-  /** Returns the lower 32 bits, signed, and stores the others in `high`. */
+  /** Returns the low 32 bits, signed, and stores the high bits in `high`. */
   private varint(): number {
     this.high = 0
     const first = this.byte()

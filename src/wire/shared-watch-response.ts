@@ -4,7 +4,7 @@ import { ResponseHeader } from './generated/etcdserverpb-header.js'
 import { WatchResponse } from './generated/etcdserverpb-watch.js'
 import { messageWriter } from './writer.js'
 
-/** Longer parts are copied directly into the result, and not with a writer. */
+/** Larger parts are copied directly into the result, bypassing the writer. */
 const largeBytes = 8 * 1024
 
 /** The part of a response that is the same for all watches with the same events. */
@@ -14,14 +14,14 @@ export class SharedEvents {
   private lastWatchId: bigint | undefined
   private lastResponse: Buffer | undefined
 
-  /** `events` must not change any more. */
+  /** `events` must not be modified afterwards. */
   constructor(
     readonly header: ResponseHeader,
     readonly events: readonly Event[],
     readonly fragment: boolean,
   ) {}
 
-  /** Encodes the response of one watch. Only the id is written anew. */
+  /** Encodes the response for one watch. Only the ID is re-encoded. */
   encode(watchId: bigint): Buffer {
     // Most streams have one watch, which always has the same id.
     if (this.lastWatchId === watchId && this.lastResponse !== undefined) return this.lastResponse
@@ -31,7 +31,7 @@ export class SharedEvents {
     return response
   }
 
-  /** The first response may stay the only one, so it is not worth preparing parts for others. */
+  /** The first response may be the only one, so shared parts are not prepared yet. */
   private whole(watchId: bigint): Buffer {
     const { header, events, fragment } = this
     return WatchResponse.encode(
@@ -66,7 +66,7 @@ export class SharedWatchResponse implements WatchResponse {
     return this.shared.fragment
   }
 
-  /** The message type requires a mutable array, but nobody changes the events of a response. */
+  /** The message type requires a mutable array, but response events are never modified. */
   get events(): Event[] {
     return this.shared.events as Event[]
   }

@@ -2,7 +2,7 @@ import { emptyBuffer } from '../base/bytes.js'
 
 const messageChunkBytes = 32 * 1024
 const rowChunkBytes = 8 * 1024
-/** The scratch memory that a writer keeps between two large messages. */
+/** Maximum scratch memory retained between large messages. */
 const maxScratchBytes = 1024 * 1024
 /** The largest size of a tag (5 bytes) and a varint (10 bytes). */
 const maxFieldHeadBytes = 16
@@ -13,9 +13,9 @@ const twoTo63 = 0x8000_0000_0000_0000
 const twoTo64 = twoTo63 * 2
 
 /**
- * Writes protobuf from the last byte to the first. So the length of a message is known when it is written, and
- * need not be computed first. Finished messages are slices of a shared chunk, and the writer continues in front of
- * them. Large messages are copied out of scratch memory.
+ * Writes protobuf back to front, so that a nested message's length is known without a sizing pass.
+ * Finished messages are slices of a shared chunk, and the writer continues in front of them. Large
+ * messages are copied out of scratch memory.
  */
 export class Writer {
   private readonly chunkBytes: number
@@ -28,14 +28,17 @@ export class Writer {
   private sharedPosition = 0
   private scratch: Buffer = emptyBuffer
 
-  /** `chunkBytes`: the size of a shared chunk. A message of more than half of it gets its own memory. */
+  /**
+   * `chunkBytes` is the size of a shared chunk. Messages larger than half of it get their own
+   * allocation.
+   */
   constructor(chunkBytes: number) {
     this.chunkBytes = chunkBytes
   }
 
   /**
-   * Begins a message, and discards one that was not finished. `mostBytes`: the largest size it can have, if that
-   * is known. A large message is then written in its final place, and need not be copied.
+   * Starts a message, discarding any unfinished one. `mostBytes` is an optional upper bound on its
+   * size, which lets a large message be written in place without a copy.
    */
   begin(mostBytes = 0): this {
     if (mostBytes > this.chunkBytes >>> 1) {
@@ -65,7 +68,7 @@ export class Writer {
     return this.end - this.position
   }
 
-  /** Ends a message inside the current one, which began at `mark`. */
+  /** Finishes a nested message that started at `mark`. */
   message(tag: number, mark: number): void {
     const size = this.end - this.position - mark
     this.reserve(maxFieldHeadBytes)
@@ -120,7 +123,7 @@ export class Writer {
     this.small(tag)
   }
 
-  /** Also for enums. */
+  /** Also writes enums. */
   int32(tag: number, value: number): void {
     this.reserve(maxFieldHeadBytes)
     this.signed32(value | 0)
@@ -133,7 +136,7 @@ export class Writer {
     this.small(tag)
   }
 
-  /** What lies beyond 64 bits becomes the nearest end of the range. */
+  /** Values outside the 64-bit range are clamped. */
   int64(tag: number, value: number): void {
     this.reserve(maxFieldHeadBytes)
     const small = value | 0
@@ -142,7 +145,7 @@ export class Writer {
     this.small(tag)
   }
 
-  /** What lies beyond 64 bits becomes the nearest end of the range. */
+  /** Values outside the 64-bit range are clamped. */
   uint64(tag: number, value: number): void {
     this.reserve(maxFieldHeadBytes)
     const small = value | 0
@@ -159,7 +162,7 @@ export class Writer {
     this.small(tag)
   }
 
-  /** Writes all values in one field. */
+  /** Writes a packed repeated field. */
   packedInt32(tag: number, values: readonly number[]): void {
     const mark = this.mark()
     for (let index = values.length - 1; index >= 0; index--) {
@@ -174,7 +177,7 @@ export class Writer {
     this.small(tag)
   }
 
-  /** `value`: 0 to 2^31 - 1. */
+  /** `value` must be between 0 and 2^31 - 1. */
   private small(value: number): void {
     const chunk = this.chunk
     if (value < 0x80) {
@@ -245,7 +248,7 @@ export class Writer {
     this.end = next.length
   }
 
-  /** Copies the contents of the scratch memory into memory of exactly their size. */
+  /** Copies the message from scratch memory into an exactly sized buffer. */
   private copyOut(): Buffer {
     const bytes = Buffer.allocUnsafeSlow(this.end - this.position)
     this.chunk.copy(bytes, 0, this.position, this.end)
@@ -264,14 +267,17 @@ function varintBytes(low: number, high: number): number {
   return high < 0x100_0000 ? 8 : high < 0x8000_0000 ? 9 : 10
 }
 
-/** For messages, which live until they are sent. One writer is enough, because writing never waits. */
+/**
+ * For messages, which live until they are sent. One writer is enough because encoding is
+ * synchronous.
+ */
 export const messageWriter = new Writer(messageChunkBytes)
 
-/** For rows, which may live long. They have their own writer, so that they do not keep messages in memory. */
+/** For rows, which may be long-lived. A separate writer keeps them from pinning message memory. */
 export const rowWriter = new Writer(rowChunkBytes)
 
 /**
- * For events, which usually live for one turn of the event loop. They have their own writer, so that rows do not
- * keep them in memory, and because an event may be encoded in the middle of a message.
+ * For events, which usually live for one event loop turn. A separate writer keeps rows from pinning
+ * their memory, and lets an event be encoded in the middle of a message.
  */
 export const eventWriter = new Writer(rowChunkBytes)

@@ -3,7 +3,7 @@ import type { ByteString } from '../../base/bytes.js'
 import { firstIndex } from '../../base/collections.js'
 import type { KeyValue } from '../key-value.js'
 
-/** The tag of the field `kvs` of a RangeResponse. */
+/** Tag of `RangeResponse.kvs`. */
 const fieldTag = 18
 /** The size of one entry of the offset table. */
 const offsetBytes = 4
@@ -72,7 +72,7 @@ export class KeyValueBlock {
     return this.encoded.subarray(this.offsets[from], this.offsets[to])
   }
 
-  /** The index of the first key that is not below `key`. */
+  /** Returns the index of the first key greater than or equal to `key`. */
   indexOf(key: ByteString): number {
     return firstIndex(this.count, (at) => this.compare(at, key) >= 0)
   }
@@ -110,7 +110,7 @@ export class KeyValueBlock {
     return new KeyValueBlock(draft.bytes, draft.size)
   }
 
-  /** Negative: the key at `index` is below `key`. */
+  /** Returns a negative number if the key at `index` sorts before `key`. */
   private compare(index: number, key: ByteString): number {
     const { encoded } = this
     // Skip the tag and length of the field, and the tag of the key, which canonical encoding puts first.

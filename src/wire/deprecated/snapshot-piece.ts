@@ -2,7 +2,7 @@ import { PeerSnapshotPiece as Current } from '../generated/metastore-v1-peer.js'
 import type { MessageCodec } from '../message-codec.js'
 import type { PeerSnapshotHead } from './peer-messages.js'
 
-/** The generated message, with its first field under both of the names that it has had. */
+/** The generated message, with its first field available under both its old and new names. */
 export interface PeerSnapshotPiece extends Omit<Current, 'header'> {
   header?: Current['header']
   /** @deprecated Use `header`. */
