@@ -8,7 +8,7 @@ import { mutated, mutation } from '../support/mutations.js'
 import { bytes, putOp } from '../support/requests.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
-import { enableAuth } from '../support/users.js'
+import { turnOnAuth } from '../support/users.js'
 
 const checksumBytes = 32
 const pageBytes = 4096
@@ -100,7 +100,7 @@ async function database(): Promise<Buffer> {
   await store.txn({ success: [putOp('a', '1'), putOp('b', '2')] })
   await store.deleteRange({ key: bytes('k7') })
   await store.compact({ revision: 20 })
-  await enableAuth(store)
+  await turnOnAuth(store)
   const pieces: Buffer[] = []
   for await (const { blob } of store.snapshot()) pieces.push(blob)
   await store.close()

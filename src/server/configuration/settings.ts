@@ -40,8 +40,8 @@ const memberName = v.pipe(
 )
 
 /**
- * All settings by the names of their flags. The variable of `a-b` is `ETCD_A_B`. The key in a configuration file
- * is the name of the flag.
+ * All settings, by flag name. Flag `a-b` maps to the variable `ETCD_A_B` and the configuration file
+ * key `a-b`.
  */
 export const settings = {
   name: setting<string>({
