@@ -1,13 +1,13 @@
 import { invariant, MetastoreError } from '../base/errors.js'
-import type { LeaderState, Member } from './member.js'
 import { isVoter } from './quorum.js'
+import type { LeaderState, RaftState } from './raft-state.js'
 import { completeReads } from './read-index.js'
-import { advanceCommit, refusalOf } from './replication.js'
+import { advanceCommit, rejectionOf } from './replication.js'
 import type { ChangeResult, Configuration, Entry, MemberId } from './types.js'
 
 /**
- * `add-voter` also makes a voter of a learner, and `add-learner` a learner of a voter. Do not turn a voter into a learner
- * in a group of two voters: if the leader crashes right after that, the group may never have a leader again.
+ * `add-voter` also promotes a learner, and `add-learner` demotes a voter. Do not demote a voter in
+ * a two-voter group: if the leader crashes right afterwards, the group may never elect another.
  */
 export interface MemberChange {
   readonly kind: 'add-voter' | 'add-learner' | 'remove'
@@ -16,15 +16,15 @@ export interface MemberChange {
 
 /** The content of a `configuration` entry. */
 export interface ConfigurationChange {
-  /** A change without any of these ends joint consensus. */
+  /** An empty list leaves joint consensus. */
   readonly changes: readonly MemberChange[]
   /**
-   * `auto`: a single change takes effect at once, several go through joint consensus.
-   * `joint`: goes through joint consensus, and the leader ends it by itself.
-   * `explicit`: goes through joint consensus, which lasts until somebody proposes a change without `changes`.
+   * `auto`: a single change applies directly; several use joint consensus.
+   * `joint`: uses joint consensus, which the leader leaves automatically.
+   * `explicit`: uses joint consensus until an empty change is proposed.
    */
   readonly transition: 'auto' | 'joint' | 'explicit'
-  /** For the application: names, addresses. */
+  /** Application data, such as names and addresses. */
   readonly context: Uint8Array
 }
 
@@ -35,18 +35,17 @@ const leaveJointChange: ConfigurationChange = {
 }
 
 /**
- * Changes are made one at a time: only then does every quorum of the new configuration share a member with every
- * quorum of the old one (Raft thesis 4.1).
+ * Allows one change at a time, which guarantees that old and new quorums overlap (Raft thesis 4.1).
  */
 export function proposeChange(
-  member: Member,
+  member: RaftState,
   change: ConfigurationChange,
   attachment: unknown,
 ): ChangeResult {
   const data = encodeChange(change)
   const { leaderState, log, term } = member
-  const refusal = refusalOf(member, data.byteLength)
-  if (refusal !== undefined) return refusal
+  const rejection = rejectionOf(member, data.byteLength)
+  if (rejection !== undefined) return rejection
   invariant(leaderState !== undefined, 'only a leader accepts proposals')
   if (member.validateChanges) {
     if (leaderState.pendingChangeIndex > log.applied) return { outcome: 'change-pending' }
@@ -59,10 +58,10 @@ export function proposeChange(
 }
 
 /**
- * A change that the configuration does not allow has no effect, on any member. Nor has one that came before the
- * present configuration, which a snapshot may have brought.
+ * An invalid change is a no-op on every member. So is a change older than the current
+ * configuration, which may have come from a snapshot.
  */
-export function applyChange(member: Member, entry: Entry): Configuration {
+export function applyChange(member: RaftState, entry: Entry): Configuration {
   invariant(entry.kind === 'configuration', 'only a configuration entry changes the configuration')
   invariant(entry.index <= member.log.commit, 'only a committed change is applied')
   if (entry.index <= member.configurationIndex) return member.configuration
@@ -75,14 +74,17 @@ export function applyChange(member: Member, entry: Entry): Configuration {
   if (leaderState.transfer !== undefined && !isVoter(after, leaderState.transfer.to)) {
     leaderState.transfer = undefined
   }
-  // A smaller quorum may have reached more.
+  // A smaller quorum may allow pending commits and reads to complete.
   advanceCommit(member, leaderState)
   completeReads(member, leaderState)
   return after
 }
 
-/** Proposes the end of joint consensus when its beginning is applied and the change did not ask for `explicit`. */
-export function leaveJoint(member: Member, leaderState: LeaderState): void {
+/**
+ * Proposes leaving joint consensus once the joint configuration is applied, unless the transition
+ * is `explicit`.
+ */
+export function leaveJoint(member: RaftState, leaderState: LeaderState): void {
   const { configuration, log, term } = member
   if (!configuration.autoLeave || !isJoint(configuration)) return
   if (leaderState.pendingChangeIndex > log.applied) return
@@ -92,17 +94,17 @@ export function leaveJoint(member: Member, leaderState: LeaderState): void {
 }
 
 /**
- * The commit of a change is urgent news: once the leader has applied the removal of a member, it sends that member
- * nothing any more.
+ * Marks the commit as urgent, because the leader stops sending to a member once its removal is
+ * applied.
  */
-function changeAppended(member: Member, leaderState: LeaderState, index: number): void {
+function changeAppended(member: RaftState, leaderState: LeaderState, index: number): void {
   leaderState.pendingChangeIndex = index
   leaderState.commitUpdates.markUrgent(index, index)
   leaderState.ownRemovalIndex = findOwnRemoval(member)
 }
 
-/** The index of an unapplied change after which this member is no voter; 0: its log has none. */
-export function findOwnRemoval(member: Member): number {
+/** Returns the index of an unapplied change that removes this member from the voters, or 0. */
+export function findOwnRemoval(member: RaftState): number {
   const { id, log, configuration, configurationIndex } = member
   const first = Math.max(log.applied, configurationIndex) + 1
   let after = configuration
@@ -114,7 +116,10 @@ export function findOwnRemoval(member: Member): number {
   return 0
 }
 
-/** The configuration after a change (Raft thesis 4.1 and 4.3); undefined when `before` does not allow the change. */
+/**
+ * Returns the configuration after a change (Raft thesis 4.1 and 4.3), or undefined if the change is
+ * invalid.
+ */
 export function changed(
   before: Configuration,
   { changes, transition }: ConfigurationChange,
@@ -141,7 +146,7 @@ function leftJoint({ voters, learners, learnersNext }: Configuration): Configura
   }
 }
 
-/** A configuration in the making. */
+/** A configuration under construction. */
 class Draft {
   readonly voters: Set<MemberId>
   readonly #outgoing: readonly MemberId[]
@@ -182,8 +187,8 @@ const headerBytes = 5
 const memberChangeBytes = 9
 
 /**
- * The format in the log: a byte for the transition, four for the number of changes, then a byte and an id for each
- * change, then the context.
+ * Log format: transition (1 byte), change count (4), kind (1) and ID (8) per change, then the
+ * context.
  */
 export function encodeChange({ changes, transition, context }: ConfigurationChange): Uint8Array {
   const bytes = new Uint8Array(

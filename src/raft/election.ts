@@ -1,7 +1,7 @@
 import { emptyBuffer } from '../base/bytes.js'
 import { findOwnRemoval } from './configuration-change.js'
-import type { LeaderState, Member } from './member.js'
 import { countVotes, isVoter } from './quorum.js'
+import type { LeaderState, RaftState } from './raft-state.js'
 import { type MemberId, type Message, noMember, type TransferResult } from './types.js'
 
 type VoteRequest = Extract<Message, { type: 'vote-request' }>
@@ -9,31 +9,34 @@ type VoteResponse = Extract<Message, { type: 'vote-response' }>
 type PreVoteRequest = Extract<Message, { type: 'pre-vote-request' }>
 type PreVoteResponse = Extract<Message, { type: 'pre-vote-response' }>
 
-/** Begins an election. With `preVote` the member first asks whether it could win. */
-export function campaign(member: Member): void {
+/** Starts an election, preceded by a PreVote round if `preVote` is set. */
+export function campaign(member: RaftState): void {
   if (!mayCampaign(member)) return
   if (member.preVote) requestPreVotes(member)
   else requestVotes(member, false)
 }
 
 /** The leader has asked this member to take over. */
-export function campaignForTransfer(member: Member): void {
+export function campaignForTransfer(member: RaftState): void {
   if (mayCampaign(member)) requestVotes(member, true)
 }
 
 /**
- * Whether to ignore a vote request of a higher term because there is a leader. This member does not even take over
- * the term, for that would end the leader's. Should the sender really be in a later term, the leader learns it from the
- * answer to its next heartbeat.
+ * Whether to ignore a higher-term vote request because the leader is alive. The term is not adopted
+ * either, since that would depose the leader. If the sender really is in a later term, the leader
+ * finds out from its next heartbeat response.
  */
-export function ignoresVoteRequest(member: Member, message: Message): boolean {
+export function ignoresVoteRequest(member: RaftState, message: Message): boolean {
   if (!member.heardFromLeaderRecently) return false
   if (message.type === 'pre-vote-request') return true
   return message.type === 'vote-request' && member.checkQuorum && !message.transfer
 }
 
-/** A member votes once in a term, and only for a candidate whose log is up-to-date (Raft paper, figure 2). */
-export function handleVoteRequest(member: Member, message: VoteRequest): void {
+/**
+ * A member votes once per term, and only for a candidate whose log is up to date (Raft paper,
+ * figure 2).
+ */
+export function handleVoteRequest(member: RaftState, message: VoteRequest): void {
   const free = member.vote === noMember && member.leaderId === noMember
   const granted =
     (free || member.vote === message.from) &&
@@ -42,7 +45,7 @@ export function handleVoteRequest(member: Member, message: VoteRequest): void {
   sendVote(member, message.from, granted)
 }
 
-export function handleVoteResponse(member: Member, message: VoteResponse): void {
+export function handleVoteResponse(member: RaftState, message: VoteResponse): void {
   if (member.role !== 'candidate') return
   member.recordVote(message.from, !message.reject)
   const result = countVotes(member.configuration, member.votes)
@@ -50,8 +53,8 @@ export function handleVoteResponse(member: Member, message: VoteResponse): void 
   if (result === 'lost') member.becomeFollower(member.term, noMember)
 }
 
-/** The question is about the next term, in which this member has not voted yet. */
-export function handlePreVoteRequest(member: Member, message: PreVoteRequest): void {
+/** A pre-vote concerns the next term, in which this member has not voted yet. */
+export function handlePreVoteRequest(member: RaftState, message: PreVoteRequest): void {
   const granted =
     !member.heardFromLeaderRecently && member.log.isUpToDate(message.lastIndex, message.lastTerm)
   member.outbox.send({
@@ -63,18 +66,18 @@ export function handlePreVoteRequest(member: Member, message: PreVoteRequest): v
   })
 }
 
-export function handlePreVoteResponse(member: Member, message: PreVoteResponse): void {
+export function handlePreVoteResponse(member: RaftState, message: PreVoteResponse): void {
   if (member.role !== 'pre-candidate') return
   member.recordVote(message.from, !message.reject)
   countPreVotes(member)
 }
 
 /**
- * Transfers leadership (Raft thesis 3.10). The leader takes no more proposals, brings the other member's log up to
- * date and then tells it to campaign at once. A transfer to somebody else ends.
+ * Transfers leadership (Raft thesis 3.10). The leader stops accepting proposals, brings the
+ * transferee up to date, then sends it TimeoutNow. Aborts any transfer to another member.
  */
 export function transferLeadership(
-  member: Member,
+  member: RaftState,
   leaderState: LeaderState,
   to: MemberId,
 ): TransferResult {
@@ -88,8 +91,8 @@ export function transferLeadership(
   return 'started'
 }
 
-/** Tells the member to campaign once it has the whole log, because then it can win. */
-export function continueTransfer(member: Member, { tracker, transfer }: LeaderState): void {
+/** Sends TimeoutNow once the transferee has caught up and can win the election. */
+export function continueTransfer(member: RaftState, { tracker, transfer }: LeaderState): void {
   if (transfer === undefined) return
   if (tracker.get(transfer.to)?.match !== member.log.lastIndex) return
   const { id: from, term } = member
@@ -97,10 +100,11 @@ export function continueTransfer(member: Member, { tracker, transfer }: LeaderSt
 }
 
 /**
- * A leader whose own removal is in its log hands over to `to`, if that is a voter with the whole log. If the leader
- * committed the removal itself, the others might never hear of that commit, and wait for its vote.
+ * If the leader's own removal is in its log, transfers leadership to `to`, provided it is a
+ * caught-up voter. If the leader committed the removal itself, the others might never learn of the
+ * commit and would wait for its vote.
  */
-export function handOverIfRemoved(member: Member, leaderState: LeaderState, to: MemberId): void {
+export function handOverIfRemoved(member: RaftState, leaderState: LeaderState, to: MemberId): void {
   if (leaderState.ownRemovalIndex === 0 || leaderState.transfer !== undefined) return
   const hasWholeLog = leaderState.tracker.get(to)?.match === member.log.lastIndex
   if (hasWholeLog && member.configuration.voters.includes(to)) {
@@ -108,8 +112,8 @@ export function handOverIfRemoved(member: Member, leaderState: LeaderState, to: 
   }
 }
 
-/** Gives up a leadership transfer that has not ended within an election timeout. */
-export function tickTransfer(member: Member, leaderState: LeaderState): void {
+/** Aborts a leadership transfer that has not completed within an election timeout. */
+export function tickTransfer(member: RaftState, leaderState: LeaderState): void {
   const { transfer } = leaderState
   if (transfer === undefined) return
   transfer.ticks += 1
@@ -117,16 +121,16 @@ export function tickTransfer(member: Member, leaderState: LeaderState): void {
 }
 
 /**
- * A member with a configuration change to apply does not campaign: it would count the votes by the old configuration,
- * in which a quorum may not be one any more.
+ * A member with an unapplied configuration change does not campaign, because it would count votes
+ * against a stale configuration.
  */
-function mayCampaign(member: Member): boolean {
+function mayCampaign(member: RaftState): boolean {
   if (member.role === 'leader' || !isVoter(member.configuration, member.id)) return false
   return !member.log.hasUnappliedChange
 }
 
-/** The member also sends itself its vote, so that this counts only when it is durable. */
-function requestVotes(member: Member, transfer: boolean): void {
+/** The candidate sends its own vote as a message, so that it is counted only once durable. */
+function requestVotes(member: RaftState, transfer: boolean): void {
   member.becomeCandidate()
   for (const voter of votersOf(member)) {
     if (voter === member.id) sendVote(member, voter, true)
@@ -134,7 +138,7 @@ function requestVotes(member: Member, transfer: boolean): void {
   }
 }
 
-function requestPreVotes(member: Member): void {
+function requestPreVotes(member: RaftState): void {
   member.becomePreCandidate()
   member.recordVote(member.id, true)
   for (const voter of votersOf(member)) {
@@ -144,7 +148,7 @@ function requestPreVotes(member: Member): void {
   countPreVotes(member)
 }
 
-function countPreVotes(member: Member): void {
+function countPreVotes(member: RaftState): void {
   const result = countVotes(member.configuration, member.votes)
   if (result === 'won') requestVotes(member, false)
   if (result === 'lost') member.becomeFollower(member.term, noMember)
@@ -154,7 +158,7 @@ function countPreVotes(member: Member): void {
  * A new leader appends an empty entry. Entries of earlier terms are committed only together with one of its own term
  * (Raft paper, 5.4.2), so without it they might wait for the next proposal.
  */
-function becomeLeader(member: Member): void {
+function becomeLeader(member: RaftState): void {
   const leaderState = member.becomeLeader()
   leaderState.ownRemovalIndex = findOwnRemoval(member)
   leaderState.tracker.ownLogStable(member.log.stable)
@@ -166,16 +170,16 @@ function becomeLeader(member: Member): void {
   })
 }
 
-function votersOf(member: Member): Set<MemberId> {
+function votersOf(member: RaftState): Set<MemberId> {
   const { voters, votersOutgoing } = member.configuration
   return new Set([...voters, ...votersOutgoing])
 }
 
-function requestTo(to: MemberId, { id: from, term, log }: Member) {
+function requestTo(to: MemberId, { id: from, term, log }: RaftState) {
   return { from, to, term, lastIndex: log.lastIndex, lastTerm: log.lastTerm }
 }
 
-function sendVote(member: Member, to: MemberId, granted: boolean): void {
+function sendVote(member: RaftState, to: MemberId, granted: boolean): void {
   const { id: from, term } = member
   member.outbox.send({ type: 'vote-response', from, to, term, reject: !granted })
 }

@@ -2,10 +2,10 @@ import { invariant, MetastoreError } from '../base/errors.js'
 import type { LogPosition, StoredLog } from './options.js'
 import type { Entry, SnapshotMetadata } from './types.js'
 
-/** Roughly the memory that an entry takes besides its data. */
+/** Approximate memory overhead per entry. */
 const entryOverheadBytes = 128
 
-/** Slots of an empty {@link EntryRing}. The number of slots is always a power of two. */
+/** Initial capacity of an {@link EntryRing}. Capacity is always a power of two. */
 const smallestCapacity = 64
 
 /**
@@ -73,17 +73,17 @@ export class RaftLog {
     return this.#applied
   }
 
-  /** The last entry that is durable on this member. */
+  /** The last index that is durable on this member. */
   get stable(): number {
     return this.#stable
   }
 
-  /** Bytes of data in the uncommitted entries. */
+  /** Total data size of the uncommitted entries. */
   get uncommittedBytes(): number {
     return this.#uncommittedBytes
   }
 
-  /** The memory taken by entries that are committed and not applied. */
+  /** Memory used by committed but unapplied entries. */
   get unappliedBytes(): number {
     return this.#unappliedBytes
   }
@@ -105,9 +105,9 @@ export class RaftLog {
   }
 
   /**
-   * The other log has `term` at `index`, and this one does not. Returns the last entry of this log that may match the
-   * other one: no later entry can, because terms never decrease along a log. Its term is 0 when it is compacted and
-   * the term is not known any more.
+   * Given that the other log has `term` at `index` and this one does not, returns the last local
+   * entry that may match. Later entries cannot, because terms never decrease. The returned term is
+   * 0 if the entry is compacted.
    */
   findConflictByTerm(index: number, term: number): LogPosition {
     let low = this.#previous.index
@@ -121,15 +121,15 @@ export class RaftLog {
     return { index: low, term: this.termAt(low) ?? 0 }
   }
 
-  /** Adds an entry of this member's own, as the leader. */
+  /** Appends an entry as the leader. */
   append(entry: Entry): void {
     invariant(entry.term >= this.lastTerm, 'terms never decrease along the log')
     this.#push(entry)
   }
 
   /**
-   * Adds entries from the leader; the entry before them matches already. Entries that are here stay, because an old
-   * message must not shorten the log. From the first one that differs, the log is replaced.
+   * Merges entries from the leader; the preceding entry must match. The log is truncated only at
+   * the first conflict, so a stale message cannot shorten it.
    */
   merge(entries: readonly Entry[]): void {
     for (const entry of entries) {
@@ -141,7 +141,7 @@ export class RaftLog {
     }
   }
 
-  /** The entries from `first` to `last`, up to `maxBytes` of data. The first one may be larger. */
+  /** Returns entries `first` to `last`, up to `maxBytes` of data but at least one entry. */
   slice(first: number, last: number, maxBytes: number): Entry[] {
     const found: Entry[] = []
     let bytes = 0
@@ -166,7 +166,7 @@ export class RaftLog {
     invariant(this.#uncommittedBytes >= 0, 'the uncommitted byte count is not negative')
   }
 
-  /** Whether there are entries or a snapshot that the driver has not been given to store yet. */
+  /** Whether any entries or a snapshot have yet to be passed to the driver for storage. */
   get hasUnstable(): boolean {
     return this.#writing < this.lastIndex || this.#snapshot !== undefined
   }
@@ -178,7 +178,7 @@ export class RaftLog {
     return snapshot
   }
 
-  /** The entries that the driver has not been given to store yet. */
+  /** Returns the entries not yet passed to the driver for storage. */
   takeUnstable(): Entry[] {
     if (this.#writing === this.lastIndex) return []
     const entries = this.slice(this.#writing + 1, this.lastIndex, Number.POSITIVE_INFINITY)
@@ -187,7 +187,9 @@ export class RaftLog {
     return entries
   }
 
-  /** The write that ends with this entry or snapshot is durable. Entries that were replaced since then do not count. */
+  /**
+   * Marks the write ending at this entry or snapshot as durable, excluding entries replaced since.
+   */
   stableTo(index: number, term: number): void {
     this.#stable = Math.max(this.#stable, this.#writes.complete(index, term))
     invariant(this.#stable <= this.#writing, 'only entries passed to the driver become stable')
@@ -197,7 +199,7 @@ export class RaftLog {
     return this.#applying < Math.min(this.#commit, this.#stable)
   }
 
-  /** The committed entries that the driver has not been given to apply yet. */
+  /** Returns the committed entries not yet passed to the driver to apply. */
   takeEntriesToApply(maxBytes: number): Entry[] {
     if (!this.hasEntriesToApply) return []
     const last = Math.min(this.#commit, this.#stable)
@@ -267,8 +269,8 @@ export class RaftLog {
 }
 
 /**
- * Entries with consecutive indexes in a ring buffer, which grows and shrinks as needed. To add an entry, or to drop
- * one at either end, takes the same time however long the log is.
+ * A resizable ring buffer of consecutive entries. Appending, and dropping at either end, take
+ * amortized constant time.
  */
 export class EntryRing {
   #slots: (Entry | undefined)[] = emptySlots(smallestCapacity)
@@ -277,7 +279,6 @@ export class EntryRing {
   #length = 0
   #firstIndex: number
 
-  /** `firstIndex`: the index of the first entry to come. */
   constructor(firstIndex: number) {
     this.#firstIndex = firstIndex
   }
@@ -286,7 +287,7 @@ export class EntryRing {
     return this.#length
   }
 
-  /** The index before the next entry to come, also when there are no entries. */
+  /** One less than the next index, even if the ring is empty. */
   get lastIndex(): number {
     return this.#firstIndex + this.#length - 1
   }
@@ -334,7 +335,7 @@ export class EntryRing {
     this.#firstIndex = firstIndex
   }
 
-  /** Waits until only an eighth is used, so that the array does not have to grow again soon after. */
+  /** Shrinks only at one-eighth occupancy, to avoid growing again soon after. */
   #shrink(): void {
     const capacity = this.#slots.length
     if (capacity > smallestCapacity && this.#length * 8 <= capacity) this.#resize(capacity / 2)
@@ -358,18 +359,21 @@ function emptySlots(capacity: number): (Entry | undefined)[] {
 interface Write {
   readonly index: number
   readonly term: number
-  /** The entries up to here are stable when this write is durable; less than `index` when the log was replaced since. */
+  /**
+   * The stable index once this write is durable. Less than `index` if the log has been truncated
+   * since.
+   */
   stable: number
 }
 
 /**
- * The writes that the driver was given and has not reported as durable, oldest first. Each is known by the index and
- * term of its last entry.
+ * Writes not yet reported durable, oldest first, identified by the index and term of their last
+ * entry.
  *
- * Two writes can end with the same entry: a leader's entry is written, another leader's entry replaces it, and then
- * the first one comes back. The report of the first write must not count for the third, because the second one has yet
- * to reach the disk. So a report counts for the oldest write that it fits, and a write whose end was replaced makes
- * only the entries before that end stable.
+ * Two writes can end with the same entry (the ABA problem): an entry is written, replaced by
+ * another leader, then restored. Completing the first write must not complete the third, because
+ * the second has yet to reach the disk. A report therefore matches the oldest write, and a
+ * truncated write stabilizes only the entries before the truncation.
  */
 class WritesInFlight {
   #writes: Write[] = []
@@ -383,7 +387,10 @@ class WritesInFlight {
     for (const write of this.#writes) write.stable = Math.min(write.stable, index - 1)
   }
 
-  /** Returns the last index that this write and those before it made stable; 0 when there is no such write. */
+  /**
+   * Returns the last index made stable by this write and earlier ones, or 0 if the write is
+   * unknown.
+   */
   complete(index: number, term: number): number {
     const at = this.#writes.findIndex((write) => write.index === index && write.term === term)
     const completed = this.#writes.splice(0, at + 1)

@@ -2,7 +2,7 @@ import type { Random } from '../base/random.js'
 import type { Configuration, Entry, HardState, MemberId } from './types.js'
 import { noMember } from './types.js'
 
-/** The index and term of an entry. Both are 0 for the place before the first entry. */
+/** The index and term of an entry. Both are 0 before the first entry. */
 export interface LogPosition {
   readonly index: number
   readonly term: number
@@ -10,18 +10,21 @@ export interface LogPosition {
 
 /** The log that a member has stored. */
 export interface StoredLog {
-  /** The position before the first of `entries`: all up to there is compacted, or the log is whole and this is 0, 0. */
+  /**
+   * The position preceding `entries`: the last compacted entry, or index 0 and term 0 if none is
+   * compacted.
+   */
   readonly previous: LogPosition
   readonly entries: readonly Entry[]
 }
 
 /** Each limit is at least 1. */
 export interface RaftLimits {
-  /** Bytes of uncommitted data from which on proposals are refused. A single proposal may be larger. */
+  /** Proposals are rejected beyond this many uncommitted bytes. A single proposal may be larger. */
   readonly maxUncommittedBytes: number
   /** Bytes of data in one append request. A single entry may be larger. */
   readonly maxAppendBytes: number
-  /** Append requests that one member has not answered yet. */
+  /** Unacknowledged append requests per member. */
   readonly maxAppendsInFlight: number
   /** Bytes of data in those requests. The request that reaches the limit is still sent. */
   readonly maxBytesInFlight: number
@@ -43,23 +46,23 @@ export const defaultRaftLimits: RaftLimits = {
 export interface RaftOptions {
   readonly id: MemberId
   /**
-   * How many ticks a follower waits for its leader before it campaigns. The real number is random, from
-   * `electionTicks` to less than twice as many, so that members seldom campaign at the same time.
+   * Ticks a follower waits for its leader before campaigning. The actual timeout is randomized in
+   * [electionTicks, 2 * electionTicks) to make split votes unlikely.
    */
   readonly electionTicks: number
   /** Ticks between a leader's heartbeats; less than `electionTicks`. */
   readonly heartbeatTicks: number
   readonly random: Random
-  /** A member first asks the others whether they would vote for it, and only then begins a new term. Default false. */
+  /** Run a PreVote round before starting a new term. Defaults to false. */
   readonly preVote?: boolean
   /**
-   * A leader steps down when a quorum has not answered it for `electionTicks`, and members that have heard from
-   * their leader within that time do not vote. All members of a group need the same value. Default false.
+   * A leader steps down if no quorum responds for `electionTicks`, and members that have heard from
+   * the leader within that time do not vote. Must be the same on all members. Defaults to false.
    */
   readonly checkQuorum?: boolean
   /**
-   * Refuse a configuration change while another one is not applied yet, and one that the present configuration does
-   * not allow. Default true.
+   * Reject a configuration change that is invalid, or proposed while another is unapplied. Defaults
+   * to true.
    */
   readonly validateChanges?: boolean
   /**
@@ -68,11 +71,13 @@ export interface RaftOptions {
    */
   readonly deferCommitUpdates?: boolean
   /**
-   * The configuration at `applied`, or a later one. For a new member with an empty log: the one that the log of the
-   * group began with.
+   * The configuration at `applied` or later. A new member with an empty log uses the group's
+   * initial configuration.
    */
   readonly configuration: Configuration
-  /** The index of the entry that made `configuration`, when that is after `applied`. Default: `applied`. */
+  /**
+   * Index of the entry that established `configuration`, if after `applied`. Defaults to `applied`.
+   */
   readonly configurationIndex?: number
   /** As last stored; {@link initialHardState} for a new member. */
   readonly hardState: HardState

@@ -3,11 +3,12 @@ import { membersOf, reachedByQuorum } from './quorum.js'
 import type { Configuration, MemberId } from './types.js'
 
 /**
- * What a leader knows of one member's log, and what it may send next.
+ * The leader's view of one member's replication progress.
  *
- * `probe`: the leader looks for the last entry that both logs share. It sends one append and waits for the answer.
- * `replicate`: the logs match before `next`. The leader sends entries without waiting for answers, up to a limit.
- * `snapshot`: the next entry is compacted, so the member needs a snapshot. Until that has ended, no appends are sent.
+ * `probe`: finding the last matching entry, one append at a time.
+ * `replicate`: the logs match before `next`, and appends are pipelined up to a limit.
+ * `snapshot`: the next entry is compacted. No appends are sent until the snapshot transfer
+ * finishes.
  */
 export class Progress {
   /** The last index known to be durable on the member and to match the leader's log. */
@@ -15,7 +16,7 @@ export class Progress {
   /** The index of the next entry to send. */
   next: number
   state: 'probe' | 'replicate' | 'snapshot' = 'probe'
-  /** In `probe`: an append was sent and is not answered. */
+  /** In `probe`, whether an append is awaiting a response. */
   probeSent = false
   /** Send an append even if there is nothing new in it, because an earlier one may be lost. */
   mustSendAppend = false
@@ -23,13 +24,13 @@ export class Progress {
   sentCommit = 0
   /** The latest ReadIndex round that the member has confirmed. */
   confirmedReadRound = 0
-  /** The member has answered since the leader last checked its quorum. */
+  /** Whether the member has responded since the last quorum check. */
   recentActive = false
-  /** The same for the time between the two checks before. */
+  /** Whether the member responded during the previous quorum check interval. */
   wasActive = false
-  /** The next Ready has to name the member in `snapshotTargets`. */
+  /** Whether the next Ready must list the member in `snapshotTargets`. */
   needsSnapshot = false
-  /** The index of the snapshot that is being sent; 0: none. */
+  /** Index of the snapshot in flight, or 0. */
   snapshotIndex = 0
   readonly inflights: Inflights
 
@@ -46,12 +47,12 @@ export class Progress {
     return this.next <= lastIndex || this.sentCommit < commit || this.mustSendAppend
   }
 
-  /** When too much is in flight, an append goes without entries. */
+  /** When the in-flight limit is reached, appends are sent empty. */
   get maySendEntries(): boolean {
     return this.state === 'probe' || !this.inflights.isFull
   }
 
-  /** An append was sent: with `bytes` of entries up to `nextIndex` - 1, and with this commit index. */
+  /** Records an append with `bytes` of entries up to `nextIndex` - 1. */
   sent(nextIndex: number, bytes: number, commit: number): void {
     if (this.state === 'probe') {
       this.probeSent = true
@@ -93,8 +94,8 @@ export class Progress {
   }
 
   /**
-   * The leader has compacted the entries before `firstIndex`. The member may have received them all the same, so a
-   * probe asks for its last entry before it is sent a snapshot.
+   * Handles compaction of the entries before `firstIndex`. The member may already have them, so the
+   * leader probes before sending a snapshot.
    */
   compacted(firstIndex: number): void {
     if (this.next >= firstIndex || this.state === 'snapshot') return
@@ -109,8 +110,8 @@ export class Progress {
   }
 
   /**
-   * The snapshot has arrived or failed. Either report may be wrong, so the next append waits for an answer to a
-   * heartbeat and then probes.
+   * Records a snapshot's success or failure. Either report may be wrong, so the leader waits for a
+   * heartbeat response and then probes.
    */
   snapshotReported(arrived: boolean): void {
     if (this.state !== 'snapshot') return
@@ -120,7 +121,7 @@ export class Progress {
     this.probeSent = true
   }
 
-  /** The member is alive, so appends that it has not answered may be lost. */
+  /** The member is alive, so its unacknowledged appends may have been lost. */
   heartbeatAnswered(lastIndex: number): void {
     this.probeSent = false
     if (this.match < lastIndex) this.mustSendAppend = true
@@ -140,7 +141,7 @@ export interface InflightLimits {
   readonly maxBytesInFlight: number
 }
 
-/** The appends with entries that one member has not answered yet, oldest first. */
+/** A member's unacknowledged non-empty appends, oldest first. */
 class Inflights {
   readonly #limits: InflightLimits
   #appends: { readonly lastIndex: number; readonly bytes: number }[] = []
@@ -180,7 +181,9 @@ class Inflights {
   }
 }
 
-/** A leader's {@link Progress} of every member, itself included, and what a quorum of them has reached. */
+/**
+ * Tracks the {@link Progress} of every member, including the leader, and computes quorum values.
+ */
 export class ProgressTracker {
   readonly #own: Progress
   readonly #ownId: MemberId
@@ -203,7 +206,10 @@ export class ProgressTracker {
     for (const progress of this.#progress.values()) progress.recentActive = false
   }
 
-  /** A new member counts as active until the next check of the quorum: it has had no time to answer. */
+  /**
+   * A new member is considered active until the next quorum check, since it has had no time to
+   * respond.
+   */
   setConfiguration(configuration: Configuration, lastIndex: number): void {
     const before = this.#progress
     this.#configuration = configuration
@@ -239,7 +245,7 @@ export class ProgressTracker {
     return reachedByQuorum(this.#configuration, (id) => this.#progress.get(id)?.match ?? 0)
   }
 
-  /** Whether a quorum has answered since the last call. */
+  /** Whether a quorum has responded since the last call. */
   takeQuorumActive(): boolean {
     const active = (id: MemberId) => (this.#progress.get(id)?.recentActive === true ? 1 : 0)
     this.#own.recentActive = true

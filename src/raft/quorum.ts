@@ -4,8 +4,8 @@ import type { Configuration, MemberId } from './types.js'
 export type VoteResult = 'won' | 'lost' | 'pending'
 
 /**
- * The largest number that a quorum has reached; `reached` says how far one voter is. A quorum is a majority of the
- * voters. During joint consensus it is a majority of the outgoing voters as well.
+ * Returns the largest value that a quorum has reached, given each voter's value. Joint consensus
+ * requires a majority of both the incoming and the outgoing voters.
  */
 export function reachedByQuorum(
   configuration: Configuration,
@@ -16,7 +16,7 @@ export function reachedByQuorum(
   return Math.min(incoming, reachedByMajority(configuration.votersOutgoing, reached))
 }
 
-/** `votes`: who has answered, and whether with yes. Only the answers of voters count. */
+/** `votes` maps each responder to whether it granted its vote. Non-voters are ignored. */
 export function countVotes(
   configuration: Configuration,
   votes: ReadonlyMap<MemberId, boolean>,

@@ -6,8 +6,8 @@ import {
   proposeChange,
 } from './configuration-change.js'
 import { campaign, tickTransfer, transferLeadership } from './election.js'
-import { type LeaderState, Member } from './member.js'
 import type { RaftOptions } from './options.js'
+import { type LeaderState, RaftState } from './raft-state.js'
 import { addRead, beginReadRound, mayBeginReadRound } from './read-index.js'
 import {
   advanceCommit,
@@ -41,22 +41,22 @@ import {
 } from './types.js'
 
 /**
- * One member of a Raft group. It does no I/O and has no clock: the driver calls it with ticks, messages and proposals.
- * After each call the driver asks {@link hasReady}, takes the work from {@link ready} and does it, as {@link Ready}
- * says.
+ * One member of a Raft group, with no I/O or clock. The driver feeds it ticks, messages and
+ * proposals. After each call, it checks {@link hasReady} and processes the result of {@link ready}
+ * as described in {@link Ready}.
  *
- * The driver may take the next Ready while it still works on earlier ones. A message that this member sends to itself
- * goes into {@link step} like any other: its own vote, which counts only once it is durable.
+ * The driver may take the next Ready before finishing earlier ones. Self-addressed messages (the
+ * member's own vote, counted only once durable) go through {@link step} like any other.
  */
 export class Raft {
-  readonly #member: Member
-  /** As in the last Ready that had one. */
+  readonly #member: RaftState
+  /** The last hard state returned in a Ready. */
   #lastHardState: HardState
   #lastSoftState: SoftState = { role: 'follower', leaderId: noMember }
 
   /** @throws MetastoreError `log-corrupt` when hard state, log and applied index contradict each other */
   constructor(options: RaftOptions) {
-    this.#member = new Member(options)
+    this.#member = new RaftState(options)
     this.#lastHardState = options.hardState
   }
 
@@ -75,22 +75,25 @@ export class Raft {
     if (member.checkQuorum) checkQuorum(member, leaderState)
   }
 
-  /** Starts an election, unless this member leads, has no vote, or has a configuration change to apply first. */
+  /**
+   * Starts an election, unless this member is the leader, is not a voter, or has an unapplied
+   * configuration change.
+   */
   campaign(): void {
     campaign(this.#member)
   }
 
   /**
-   * Appends all proposals to the leader's log, or none. The n-th gets the index `firstIndex` + n. It is lost when
-   * `committedEntries` has an entry of another term at that index. `forwarded`: the proposals come from another member,
-   * which is told at once when they are committed, in spite of `deferCommitUpdates`.
+   * Appends all proposals to the leader's log, or none. Proposal n gets index `firstIndex` + n, and
+   * is lost if an entry of another term is committed there. `forwarded` marks proposals from
+   * another member, whose commit is propagated immediately despite `deferCommitUpdates`.
    */
   propose(proposals: readonly Proposal[], forwarded = false): ProposeResult {
     return propose(this.#member, proposals, forwarded)
   }
 
   /**
-   * Appends a change of the members to the leader's log. Each member changes its configuration when the driver there
+   * Appends a membership change to the leader's log. It takes effect on each member when its driver
    * calls {@link applyConfigurationChange}.
    */
   proposeConfigurationChange(change: ConfigurationChange, attachment?: unknown): ChangeResult {
@@ -98,18 +101,18 @@ export class Raft {
   }
 
   /**
-   * Called for a committed `configuration` entry, before {@link applied}. An application can refuse the change by not
-   * calling this, on any member. Returns the configuration that is now in force.
-   * @throws MetastoreError `log-corrupt` when the entry cannot be read
+   * Call for a committed `configuration` entry, before {@link applied}. To reject the change, skip
+   * this call on every member. Returns the resulting configuration.
+   * @throws MetastoreError `log-corrupt` if the entry is malformed
    */
   applyConfigurationChange(entry: Entry): Configuration {
     return applyChange(this.#member, entry)
   }
 
   /**
-   * Asks for the index that this member must have applied before it may answer a linearizable read. True: a
-   * {@link ReadState} with `requestId` follows in a Ready, but never if this member stops leading before that. False:
-   * this member does not lead, or too many reads wait.
+   * Requests the index that must be applied before serving a linearizable read. If this returns
+   * true, a later Ready contains a {@link ReadState} with `requestId`, unless leadership is lost
+   * first. Returns false if this member is not the leader or too many reads are pending.
    */
   readIndex(requestId: number): boolean {
     const { leaderState } = this.#member
@@ -117,9 +120,9 @@ export class Raft {
   }
 
   /**
-   * Begins to hand leadership over to another voter. This member refuses proposals during the transfer, and gives
-   * the transfer up after one election timeout. {@link status} shows who leads then. A leader that is being removed goes
-   * on refusing proposals, even after a failed transfer.
+   * Starts transferring leadership to another voter. Proposals are rejected during the transfer,
+   * which is aborted after one election timeout; {@link status} shows the outcome. A leader that is
+   * being removed keeps rejecting proposals after a failed transfer.
    */
   transferLeadership(to: MemberId): TransferResult {
     const { leaderState } = this.#member
@@ -127,13 +130,13 @@ export class Raft {
     return transferLeadership(this.#member, leaderState, to)
   }
 
-  /** With `deferCommitUpdates`: whether some member does not know the commit index of this leader yet. */
+  /** Whether `deferCommitUpdates` is withholding the commit index from any member. */
   get commitUpdateDeferred(): boolean {
     const { leaderState } = this.#member
     return leaderState !== undefined && isCommitUpdateDeferred(this.#member, leaderState)
   }
 
-  /** Lets the next Ready tell all members the commit index, in spite of `deferCommitUpdates`. */
+  /** Makes the next Ready send the commit index to all members, despite `deferCommitUpdates`. */
   sendCommitUpdate(): void {
     const { leaderState, log } = this.#member
     leaderState?.commitUpdates.markUrgent(log.commit, log.commit)
@@ -145,14 +148,16 @@ export class Raft {
   }
 
   /**
-   * Checks a message from outside. Returns what is wrong with it when no working member could have sent it: then it
-   * must not go into {@link step}.
+   * Returns why an incoming message is invalid, or undefined. Invalid messages must not be passed
+   * to {@link step}.
    */
   validate(message: Message): string | undefined {
     return validate(this.#member, message)
   }
 
-  /** Takes in a message for this member. Messages may be lost, delayed, reordered or repeated. */
+  /**
+   * Processes a message for this member. Messages may be lost, delayed, reordered or duplicated.
+   */
   step(message: Message): void {
     invariant(message.to === this.#member.id, 'the message is addressed to this member')
     step(this.#member, message)
@@ -170,7 +175,7 @@ export class Raft {
     )
   }
 
-  /** Returns all the work there is for the driver now. */
+  /** Returns all pending work for the driver. */
   ready(): Ready {
     const { log, outbox, leaderState, limits } = this.#member
     if (leaderState !== undefined) this.#doLeaderWork(leaderState)
@@ -204,7 +209,10 @@ export class Raft {
     advanceCommit(this.#member, leaderState)
   }
 
-  /** The state machine has applied all committed entries up to `index`, or taken in the snapshot at `index`. */
+  /**
+   * Reports that the state machine has applied all entries up to `index`, or installed the snapshot
+   * at `index`.
+   */
   applied(index: number): void {
     const { log, leaderState } = this.#member
     log.appliedTo(index)
@@ -212,15 +220,17 @@ export class Raft {
   }
 
   /**
-   * Called for each of `snapshotTargets`, with a snapshot that the state machine can provide. Its metadata leaves as a
-   * `snapshot-request`; the driver sends the data with it.
+   * Call for each of `snapshotTargets`. Emits a `snapshot-request` with the metadata; the driver
+   * attaches the data.
    */
   sendSnapshot(to: MemberId, snapshot: SnapshotMetadata): void {
     const { leaderState } = this.#member
     if (leaderState !== undefined) sendSnapshot(this.#member, leaderState, to, snapshot)
   }
 
-  /** The snapshot for `to` has arrived or has failed. The member is sent another one if it still needs it. */
+  /**
+   * Reports whether the snapshot for `to` arrived. Another is sent if the member still needs one.
+   */
   reportSnapshot(to: MemberId, arrived: boolean): void {
     this.#member.leaderState?.tracker.get(to)?.snapshotReported(arrived)
   }
@@ -230,7 +240,7 @@ export class Raft {
     this.#member.log.compact(index)
   }
 
-  /** What the leader knows of the other members; empty when this member does not lead. */
+  /** The progress of the other members. Empty unless this member is the leader. */
   progress(): MemberProgress[] {
     const { leaderState } = this.#member
     const others = leaderState === undefined ? [] : [...leaderState.tracker.others()]
@@ -240,7 +250,9 @@ export class Raft {
     })
   }
 
-  /** All entries after `index`, which is not compacted, also those that are not committed. */
+  /**
+   * Returns all entries after `index`, including uncommitted ones. `index` must not be compacted.
+   */
   entriesAfter(index: number): Entry[] {
     const { log } = this.#member
     return log.slice(index + 1, log.lastIndex, Number.POSITIVE_INFINITY)
@@ -250,7 +262,10 @@ export class Raft {
     return this.#member.configuration
   }
 
-  /** The index of the entry or snapshot that made {@link configuration}; at least what was applied at the start. */
+  /**
+   * Index of the entry or snapshot that established {@link configuration}; at least the applied
+   * index at startup.
+   */
   get configurationIndex(): number {
     return this.#member.configurationIndex
   }
@@ -259,7 +274,7 @@ export class Raft {
     return this.#member.term
   }
 
-  /** The log's part of {@link status}. It shows the present values whenever it is read, and costs nothing to get. */
+  /** A live, allocation-free view of the log fields of {@link status}. */
   get logStatus(): LogStatus {
     return this.#member.log
   }
@@ -327,7 +342,7 @@ export class Raft {
 }
 
 /** The leader steps down when it has not heard from a quorum for an election timeout: another may lead by now. */
-function checkQuorum(member: Member, leaderState: LeaderState): void {
+function checkQuorum(member: RaftState, leaderState: LeaderState): void {
   leaderState.ticksSinceQuorumCheck += 1
   if (leaderState.ticksSinceQuorumCheck < member.electionTicks) return
   leaderState.ticksSinceQuorumCheck = 0

@@ -1,15 +1,15 @@
-import type { LeaderState, Member } from './member.js'
+import type { LeaderState, RaftState } from './raft-state.js'
 import { sendHeartbeats } from './replication.js'
 
 /**
- * ReadIndex (Raft thesis 6.4) makes reads linearizable without an entry in the log. The leader notes its commit index
- * and sends heartbeats. Once a quorum has answered, no other leader can have acknowledged a write before the read came
- * in, so a state machine that has applied this index has all that the read must see.
+ * ReadIndex (Raft thesis 6.4) makes reads linearizable without a log entry. The leader records its
+ * commit index and sends heartbeats. Once a quorum responds, no other leader can have acknowledged
+ * a write before the read arrived, so the read is safe once that index is applied.
  *
- * The reads that arrived since the last Ready share one round of heartbeats. Each round has a number of its own, so that
- * late answers to earlier heartbeats cannot confirm it.
+ * Reads since the last Ready share one heartbeat round. Rounds are numbered so that late responses
+ * cannot confirm a newer one.
  */
-export function addRead(member: Member, leaderState: LeaderState, requestId: number): boolean {
+export function addRead(member: RaftState, leaderState: LeaderState, requestId: number): boolean {
   if (leaderState.waitingReadCount >= member.limits.maxWaitingReads) return false
   leaderState.newReads.push(requestId)
   leaderState.waitingReadCount += 1
@@ -20,11 +20,11 @@ export function addRead(member: Member, leaderState: LeaderState, requestId: num
  * Reads wait until the leader has committed an entry of its own term. Before that, it may not know of entries that
  * earlier leaders have committed.
  */
-export function mayBeginReadRound(member: Member, leaderState: LeaderState): boolean {
+export function mayBeginReadRound(member: RaftState, leaderState: LeaderState): boolean {
   return leaderState.newReads.length > 0 && member.log.commit >= leaderState.termStartIndex
 }
 
-export function beginReadRound(member: Member, leaderState: LeaderState): void {
+export function beginReadRound(member: RaftState, leaderState: LeaderState): void {
   leaderState.lastReadRound += 1
   leaderState.readRounds.push({
     round: leaderState.lastReadRound,
@@ -37,8 +37,8 @@ export function beginReadRound(member: Member, leaderState: LeaderState): void {
   completeReads(member, leaderState)
 }
 
-/** Answers the reads of all rounds that a quorum has confirmed. */
-export function completeReads(member: Member, leaderState: LeaderState): void {
+/** Completes the reads of all rounds that a quorum has confirmed. */
+export function completeReads(member: RaftState, leaderState: LeaderState): void {
   const confirmed = leaderState.tracker.quorumReadRound()
   while (true) {
     const [oldest] = leaderState.readRounds

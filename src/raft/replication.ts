@@ -1,6 +1,6 @@
 import { invariant } from '../base/errors.js'
-import type { LeaderState, Member } from './member.js'
 import type { Progress } from './progress.js'
+import type { LeaderState, RaftState } from './raft-state.js'
 import type {
   Entry,
   MemberId,
@@ -17,16 +17,18 @@ type HeartbeatRequest = Extract<Message, { type: 'heartbeat-request' }>
 type HeartbeatResponse = Extract<Message, { type: 'heartbeat-response' }>
 type SnapshotRequest = Extract<Message, { type: 'snapshot-request' }>
 
-/** `forwarded`: the proposals come from another member, which has to learn at once when they are committed. */
+/**
+ * `forwarded` marks proposals from another member, which must learn of their commit immediately.
+ */
 export function propose(
-  member: Member,
+  member: RaftState,
   proposals: readonly Proposal[],
   forwarded: boolean,
 ): ProposeResult {
   let sizeBytes = 0
   for (const proposal of proposals) sizeBytes += proposal.data.byteLength
-  const refusal = refusalOf(member, sizeBytes)
-  if (refusal !== undefined) return refusal
+  const rejection = rejectionOf(member, sizeBytes)
+  if (rejection !== undefined) return rejection
   const { log, term, leaderState } = member
   const firstIndex = log.lastIndex + 1
   let index = firstIndex
@@ -38,8 +40,10 @@ export function propose(
   return { outcome: 'accepted', firstIndex, term }
 }
 
-/** Why this member takes no proposals of `sizeBytes` now; undefined: it does. */
-export function refusalOf(member: Member, sizeBytes: number): ProposalRefusal | undefined {
+/**
+ * Returns why proposals of `sizeBytes` would be rejected, or undefined if they would be accepted.
+ */
+export function rejectionOf(member: RaftState, sizeBytes: number): ProposalRefusal | undefined {
   const { log, limits, leaderState } = member
   if (leaderState === undefined) return { outcome: 'not-leader' }
   const isLeaving = leaderState.transfer !== undefined || leaderState.ownRemovalIndex > 0
@@ -50,19 +54,19 @@ export function refusalOf(member: Member, sizeBytes: number): ProposalRefusal | 
   return undefined
 }
 
-export function hasAppendsToSend(member: Member, leaderState: LeaderState): boolean {
+export function hasAppendsToSend(member: RaftState, leaderState: LeaderState): boolean {
   return lacksAppend(member, leaderState, leaderState.commitUpdates.indexToSend(member.log.commit))
 }
 
 /** Whether some member does not know the commit index yet, because updates are deferred. */
-export function isCommitUpdateDeferred(member: Member, leaderState: LeaderState): boolean {
+export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderState): boolean {
   const { commit } = member.log
   const sent = leaderState.commitUpdates.indexToSend(commit)
   return sent < commit && lacksAppend(member, leaderState, commit)
 }
 
-/** Whether an append has to go to some member, if all should know `commit`. */
-function lacksAppend(member: Member, leaderState: LeaderState, commit: number): boolean {
+/** Whether any member needs an append, given that all should learn of `commit`. */
+function lacksAppend(member: RaftState, leaderState: LeaderState, commit: number): boolean {
   const { lastIndex } = member.log
   for (const [, progress] of leaderState.tracker.others()) {
     if (progress.shouldSendAppend(lastIndex, commit)) return true
@@ -70,8 +74,8 @@ function lacksAppend(member: Member, leaderState: LeaderState, commit: number): 
   return false
 }
 
-/** Sends each member at most one append. What does not fit into it follows in a later Ready. */
-export function sendAppends(member: Member, leaderState: LeaderState): void {
+/** Sends each member at most one append. Remaining entries follow in a later Ready. */
+export function sendAppends(member: RaftState, leaderState: LeaderState): void {
   const { lastIndex } = member.log
   const commit = leaderState.commitUpdates.indexToSend(member.log.commit)
   leaderState.commitUpdates.sent(commit)
@@ -80,7 +84,7 @@ export function sendAppends(member: Member, leaderState: LeaderState): void {
   }
 }
 
-function sendAppend(member: Member, to: MemberId, progress: Progress): void {
+function sendAppend(member: RaftState, to: MemberId, progress: Progress): void {
   const { log } = member
   progress.compacted(log.firstIndex)
   const previousIndex = progress.next - 1
@@ -105,7 +109,7 @@ function sendAppend(member: Member, to: MemberId, progress: Progress): void {
   progress.sent(progress.next + entries.length, bytes, log.commit)
 }
 
-export function handleAppendRequest(member: Member, message: AppendRequest): void {
+export function handleAppendRequest(member: RaftState, message: AppendRequest): void {
   member.followLeader(message.from)
   const { log } = member
   const last = message.previousIndex + message.entries.length
@@ -125,8 +129,8 @@ export function handleAppendRequest(member: Member, message: AppendRequest): voi
 }
 
 /**
- * The entries that this member has not committed. It has the others already, and may have compacted them. Attachments
- * belong to the leader's process; a message has them only when it was not sent over a network.
+ * Returns the entries not yet committed here; the others are present or compacted. Strips
+ * attachments, which belong to the leader's process and only survive in-memory transports.
  */
 function uncommittedEntries(message: AppendRequest, commit: number): Entry[] {
   const uncommitted: Entry[] = []
@@ -139,7 +143,7 @@ function uncommittedEntries(message: AppendRequest, commit: number): Entry[] {
 }
 
 /** Tells the leader that this log matches its own up to `index`. */
-function acceptAppend(member: Member, to: MemberId, index: number): void {
+function acceptAppend(member: RaftState, to: MemberId, index: number): void {
   member.outbox.send({
     type: 'append-response',
     from: member.id,
@@ -152,7 +156,7 @@ function acceptAppend(member: Member, to: MemberId, index: number): void {
   })
 }
 
-function rejectAppend({ id, term, log, outbox }: Member, message: AppendRequest): void {
+function rejectAppend({ id, term, log, outbox }: RaftState, message: AppendRequest): void {
   const { from, previousIndex, previousTerm } = message
   const hint = log.findConflictByTerm(previousIndex, previousTerm)
   outbox.send({
@@ -168,7 +172,7 @@ function rejectAppend({ id, term, log, outbox }: Member, message: AppendRequest)
 }
 
 export function handleAppendResponse(
-  member: Member,
+  member: RaftState,
   leaderState: LeaderState,
   message: AppendResponse,
   progress: Progress,
@@ -187,10 +191,10 @@ export function handleAppendResponse(
 }
 
 /**
- * Commits what is durable on a quorum. The leader counts copies only of entries of its own term: an older entry may be
- * on a quorum and still be replaced, until an entry of this term is committed after it (Raft paper, figure 8).
+ * Commits entries that are durable on a quorum. Only current-term entries commit by counting
+ * replicas: an older entry on a quorum can still be replaced (Raft paper, figure 8).
  */
-export function advanceCommit(member: Member, leaderState: LeaderState): void {
+export function advanceCommit(member: RaftState, leaderState: LeaderState): void {
   const index = leaderState.tracker.quorumMatchIndex()
   invariant(index <= member.log.lastIndex, "the quorum match index is within the leader's log")
   // The next leader commits the removal of this one: see `handOverIfRemoved`.
@@ -198,7 +202,7 @@ export function advanceCommit(member: Member, leaderState: LeaderState): void {
   if (index > member.log.commit && index >= leaderState.termStartIndex) member.log.commitTo(index)
 }
 
-export function sendHeartbeats(member: Member, leaderState: LeaderState): void {
+export function sendHeartbeats(member: RaftState, leaderState: LeaderState): void {
   leaderState.ticksSinceHeartbeat = 0
   const readRound = leaderState.readRounds.length > 0 ? leaderState.lastReadRound : 0
   // Heartbeats must not wait for the disk, so they leave out a commit that has to be durable first.
@@ -215,7 +219,7 @@ export function sendHeartbeats(member: Member, leaderState: LeaderState): void {
   }
 }
 
-export function handleHeartbeatRequest(member: Member, message: HeartbeatRequest): void {
+export function handleHeartbeatRequest(member: RaftState, message: HeartbeatRequest): void {
   member.followLeader(message.from)
   member.log.commitTo(message.commit)
   member.outbox.send({
@@ -228,7 +232,7 @@ export function handleHeartbeatRequest(member: Member, message: HeartbeatRequest
 }
 
 export function handleHeartbeatResponse(
-  member: Member,
+  member: RaftState,
   leaderState: LeaderState,
   message: HeartbeatResponse,
   progress: Progress,
@@ -238,7 +242,7 @@ export function handleHeartbeatResponse(
     'a response matches a request that the leader sent',
   )
   progress.heartbeatAnswered(member.log.lastIndex)
-  // An answer confirms all rounds up to its own.
+  // A response confirms its own round and all earlier ones.
   progress.confirmedReadRound = Math.max(progress.confirmedReadRound, message.readRound)
 }
 
@@ -247,7 +251,7 @@ export function hasSnapshotTargets({ tracker }: LeaderState): boolean {
   return false
 }
 
-/** The members that need a snapshot, each once for every snapshot that it needs. */
+/** Returns the members that need a snapshot, reporting each need only once. */
 export function takeSnapshotTargets({ tracker }: LeaderState): MemberId[] {
   const targets: MemberId[] = []
   for (const [id, progress] of tracker.others()) {
@@ -260,7 +264,7 @@ export function takeSnapshotTargets({ tracker }: LeaderState): MemberId[] {
 
 /** Does nothing when the member does not need a snapshot any more. */
 export function sendSnapshot(
-  member: Member,
+  member: RaftState,
   { tracker }: LeaderState,
   to: MemberId,
   snapshot: SnapshotMetadata,
@@ -276,10 +280,10 @@ export function sendSnapshot(
 }
 
 /**
- * Replaces log and state with the leader's snapshot, unless this member has as much already. The driver carries the
- * data of the snapshot. The answer leaves when that is durable.
+ * Replaces the log and state with the leader's snapshot, unless this member already has its
+ * entries. The driver handles the data, and the response is sent once it is durable.
  */
-export function handleSnapshotRequest(member: Member, message: SnapshotRequest): void {
+export function handleSnapshotRequest(member: RaftState, message: SnapshotRequest): void {
   member.followLeader(message.from)
   const { log } = member
   const { index, term, configuration } = message.snapshot

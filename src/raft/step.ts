@@ -9,8 +9,8 @@ import {
   handOverIfRemoved,
   ignoresVoteRequest,
 } from './election.js'
-import type { LeaderState, Member } from './member.js'
 import { isMember } from './quorum.js'
+import type { LeaderState, RaftState } from './raft-state.js'
 import { completeReads } from './read-index.js'
 import {
   handleAppendRequest,
@@ -24,13 +24,12 @@ import { type Entry, type Message, noMember } from './types.js'
 type AppendRequest = Extract<Message, { type: 'append-request' }>
 type HeartbeatRequest = Extract<Message, { type: 'heartbeat-request' }>
 type SnapshotRequest = Extract<Message, { type: 'snapshot-request' }>
-/** The answers to what a leader sends. */
 type FollowerResponse = Extract<Message, { type: 'append-response' | 'heartbeat-response' }>
 
-/** Takes in a message: first compares the terms, as all members do (Raft paper, figure 2), then handles it. */
-export function step(member: Member, message: Message): void {
+/** Applies the term rules (Raft paper, figure 2), then dispatches the message. */
+export function step(member: RaftState, message: Message): void {
   if (message.term < member.term) {
-    answerOldTerm(member, message)
+    respondToStaleTerm(member, message)
     return
   }
   if (message.term > member.term) {
@@ -39,7 +38,7 @@ export function step(member: Member, message: Message): void {
   }
   if (message.type === 'append-response' || message.type === 'heartbeat-response') {
     const { leaderState } = member
-    // Without a leader state this member has stepped down, and needs the answer no more.
+    // A member that has stepped down ignores the response.
     if (leaderState !== undefined) handleFollowerResponse(member, leaderState, message)
   } else {
     handleOther(member, message)
@@ -47,7 +46,7 @@ export function step(member: Member, message: Message): void {
 }
 
 function handleFollowerResponse(
-  member: Member,
+  member: RaftState,
   leaderState: LeaderState,
   message: FollowerResponse,
 ): void {
@@ -64,7 +63,7 @@ function handleFollowerResponse(
   handOverIfRemoved(member, leaderState, message.from)
 }
 
-function handleOther(member: Member, message: Exclude<Message, FollowerResponse>): void {
+function handleOther(member: RaftState, message: Exclude<Message, FollowerResponse>): void {
   switch (message.type) {
     case 'vote-request':
       handleVoteRequest(member, message)
@@ -93,8 +92,11 @@ function handleOther(member: Member, message: Exclude<Message, FollowerResponse>
   }
 }
 
-/** Answers a request of an old term, so that its sender learns the present one. Old responses are ignored. */
-function answerOldTerm(member: Member, message: Message): void {
+/**
+ * Responds to a stale request so that its sender learns the current term. Stale responses are
+ * ignored.
+ */
+function respondToStaleTerm(member: RaftState, message: Message): void {
   const { id, term, outbox } = member
   const address = { from: id, to: message.from, term }
   if (message.type === 'vote-request') {
@@ -115,19 +117,19 @@ function isFromLeader(message: Message): boolean {
   )
 }
 
-/** The largest term or index that is accepted. It leaves room for all that can still come. */
+/** The largest accepted term or index, leaving headroom for further growth. */
 const maxNumber = 2 ** 52
 
-/** The largest step to a higher term that is accepted, so that one wrong number cannot use up all terms. */
+/** The largest accepted term increase, so that one bad message cannot exhaust the terms. */
 const maxTermStep = 2 ** 32
 
 const outOfRange = 'field out of range'
 
 /**
- * Checks a message from outside against the present state of `member`. Returns what is wrong with it when no working
- * member could have sent it; such a message would break the invariants of the core.
+ * Validates an incoming message against the current state. Returns the reason if no correct member
+ * could have sent it; such a message would violate the core's invariants.
  */
-export function validate(member: Member, message: Message): string | undefined {
+export function validate(member: RaftState, message: Message): string | undefined {
   if (message.to !== member.id) return 'addressed to another member'
   if (message.from === member.id) return 'sender and recipient are the same member'
   if (message.from === noMember) return 'missing sender'
@@ -161,14 +163,17 @@ export function validate(member: Member, message: Message): string | undefined {
 }
 
 /**
- * A response comes from somebody whom this member has asked, so from a member that it knows. A request may come from
- * one that was added by a change that this member has not applied yet.
+ * Responses must come from known members. Requests may come from a member whose addition is not yet
+ * applied here.
  */
-function validateResponder({ configuration }: Member, { from }: Message): string | undefined {
+function validateResponder({ configuration }: RaftState, { from }: Message): string | undefined {
   return isMember(configuration, from) ? undefined : 'sender is not a member'
 }
 
-function validateFollowerResponse(member: Member, message: FollowerResponse): string | undefined {
+function validateFollowerResponse(
+  member: RaftState,
+  message: FollowerResponse,
+): string | undefined {
   const { leaderState, log, term } = member
   if (leaderState === undefined || message.term !== term) return undefined
   const sent =
@@ -178,24 +183,27 @@ function validateFollowerResponse(member: Member, message: FollowerResponse): st
   return sent ? undefined : 'response to a request that was never sent'
 }
 
-function validateLeader(member: Member, { from, term }: Message): string | undefined {
+function validateLeader(member: RaftState, { from, term }: Message): string | undefined {
   const { leaderId } = member
   if (term !== member.term || leaderId === noMember || leaderId === from) return undefined
   return 'another member is the leader of this term'
 }
 
 /**
- * What is wrong with a heartbeat that commits more than this member has. A leader commits here only what this member has
- * acknowledged, so the member has lost a part of its log.
+ * Reported for a heartbeat that commits beyond the local log. The leader only sends a commit index
+ * that this member has acknowledged, so the member must have lost entries.
  */
 export const entriesLost = 'commit index is beyond the end of the local log'
 
-function validateHeartbeat(member: Member, { term, commit }: HeartbeatRequest): string | undefined {
+function validateHeartbeat(
+  member: RaftState,
+  { term, commit }: HeartbeatRequest,
+): string | undefined {
   const beyond = term >= member.term && commit > member.log.lastIndex
   return beyond ? entriesLost : undefined
 }
 
-function validateAppend(member: Member, message: AppendRequest): string | undefined {
+function validateAppend(member: RaftState, message: AppendRequest): string | undefined {
   const { previousIndex, previousTerm, entries, commit, term } = message
   if (!areInRange(previousIndex, previousTerm, commit)) return outOfRange
   if (previousTerm > term) return 'entry term exceeds the message term'
@@ -217,7 +225,7 @@ function validateAppend(member: Member, message: AppendRequest): string | undefi
  * The leader of the present term or a later one has all committed entries, so its next entry cannot have a lower term
  * than the last committed one.
  */
-function validateAgainstCommitted({ log }: Member, { previousIndex, entries }: AppendRequest) {
+function validateAgainstCommitted({ log }: RaftState, { previousIndex, entries }: AppendRequest) {
   const firstUncommitted = entries[log.commit - previousIndex]
   const committedTerm = log.termAt(log.commit) ?? 0
   const goesBack = firstUncommitted !== undefined && firstUncommitted.term < committedTerm

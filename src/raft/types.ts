@@ -1,7 +1,7 @@
-/** A member's id: 64 bits, never used again for another member. */
+/** A 64-bit member ID, never reused. */
 export type MemberId = bigint
 
-/** Stands for "no member", such as the leader when none is known. */
+/** Sentinel for "no member", for example when the leader is unknown. */
 export const noMember: MemberId = 0n
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'learner'
@@ -26,7 +26,7 @@ export interface Proposal {
   readonly attachment?: unknown
 }
 
-/** What a member must store besides its log, so that it keeps its promises after a crash (Raft paper, figure 2). */
+/** State that a member must persist in addition to its log (Raft paper, figure 2). */
 export interface HardState {
   readonly term: number
   readonly vote: MemberId
@@ -39,7 +39,7 @@ export interface SoftState {
   readonly leaderId: MemberId
 }
 
-/** The members of the group and what each of them is. */
+/** The members of the group, by role. */
 export interface Configuration {
   readonly voters: readonly MemberId[]
   /** The voters before the change; only during joint consensus (Raft thesis 4.3). */
@@ -47,7 +47,7 @@ export interface Configuration {
   readonly learners: readonly MemberId[]
   /** Members in `votersOutgoing` that become learners at the end of joint consensus. */
   readonly learnersNext: readonly MemberId[]
-  /** The leader ends joint consensus by itself. */
+  /** Whether the leader leaves joint consensus automatically. */
   readonly autoLeave: boolean
 }
 
@@ -58,7 +58,9 @@ export interface SnapshotMetadata {
   readonly configuration: Configuration
 }
 
-/** Answers `Raft.readIndex`: the read is linearizable once this member has applied `index`. */
+/**
+ * The result of `Raft.readIndex`: the read is linearizable once this member has applied `index`.
+ */
 export interface ReadState {
   readonly requestId: number
   readonly index: number
@@ -74,18 +76,18 @@ export interface ReadState {
  * 4. applies `committedEntries` in order and calls `Raft.applied`. They are durable on this member already.
  */
 export interface Ready {
-  /** Undefined: unchanged. */
+  /** Undefined if unchanged. */
   readonly softState: SoftState | undefined
-  /** Undefined: unchanged. */
+  /** Undefined if unchanged. */
   readonly hardState: HardState | undefined
-  /** False when there is only a new commit index to store, and it does no harm if a crash loses it. */
+  /** False if only the commit index changed and it can safely be lost in a crash. */
   readonly mustSync: boolean
   /**
    * A snapshot from the leader, which replaces the whole log and the state machine. Earlier `committedEntries` that are
    * not applied yet need not be applied any more.
    */
   readonly snapshot: SnapshotMetadata | undefined
-  /** Entries to append. When the stored log reaches as far as the first of them, they replace its end. */
+  /** Entries to append. They replace any stored entries from the first one's index onward. */
   readonly entries: readonly Entry[]
   readonly committedEntries: readonly Entry[]
   readonly messages: readonly Message[]
@@ -105,7 +107,6 @@ interface MessageBase {
   readonly term: number
 }
 
-/** What members send each other. */
 export type Message =
   | (MessageBase & {
       readonly type: 'vote-request'
@@ -142,7 +143,7 @@ export type Message =
   | (MessageBase & {
       readonly type: 'heartbeat-request'
       readonly commit: number
-      /** The latest ReadIndex round; an answer to this heartbeat confirms it. 0: no round is open. */
+      /** The latest ReadIndex round, which the response confirms. 0 if no round is open. */
       readonly readRound: number
     })
   | (MessageBase & { readonly type: 'heartbeat-response'; readonly readRound: number })
@@ -152,7 +153,7 @@ export type Message =
 
 export type ProposalRefusal =
   | { readonly outcome: 'not-leader' }
-  /** Leadership is being transferred, or the leader is being removed: propose again when that has ended. */
+  /** Leadership is being transferred, or the leader is being removed. Retry afterwards. */
   | { readonly outcome: 'transferring' }
   /** See `RaftLimits.maxUncommittedBytes`. */
   | { readonly outcome: 'too-much-uncommitted' }
@@ -166,10 +167,10 @@ export type ChangeResult =
   | ProposeResult
   /** An earlier change is not applied yet. */
   | { readonly outcome: 'change-pending' }
-  /** The present configuration does not allow this change. */
+  /** The change is invalid for the current configuration. */
   | { readonly outcome: 'change-invalid' }
 
-/** `done`: the member leads already. `not-voter`: it cannot lead. */
+/** `done`: the transferee is already the leader. `not-voter`: it is not eligible. */
 export type TransferResult = 'started' | 'done' | 'not-leader' | 'not-voter'
 
 export interface LogStatus {
@@ -179,7 +180,7 @@ export interface LogStatus {
   /** The last index that the driver has reported as applied. */
   readonly applied: number
   readonly lastIndex: number
-  /** The memory taken by entries that are committed and not applied. */
+  /** Memory used by committed but unapplied entries. */
   readonly unappliedBytes: number
 }
 
@@ -192,7 +193,7 @@ export interface BasicStatus extends Omit<LogStatus, 'stable'> {
   readonly leadTransferee: MemberId
 }
 
-/** What a leader knows of another member's log. */
+/** The leader's view of another member's log. */
 export interface MemberProgress {
   readonly id: MemberId
   /** See `Progress`. */
@@ -201,6 +202,6 @@ export interface MemberProgress {
   readonly match: number
   readonly next: number
   readonly appendsInFlight: number
-  /** Whether it has answered within the last two election timeouts, or was added in that time. */
+  /** Whether the member responded, or was added, within the last two election timeouts. */
   readonly active: boolean
 }

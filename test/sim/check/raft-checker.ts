@@ -1,6 +1,6 @@
 import type { PeerMessage } from '../../../src/node/index.js'
 import { type Entry, Raft, type Ready } from '../../../src/raft/index.js'
-import type { Member } from '../../../src/raft/member.js'
+import type { RaftState } from '../../../src/raft/raft-state.js'
 import { ConfigurationModel } from './configuration-model.js'
 import { coreOf } from './core-of.js'
 import { patch } from './patch.js'
@@ -9,7 +9,7 @@ import { assert } from './violation.js'
 /** The Raft state of one incarnation of a member. */
 interface Life {
   readonly raft: Raft
-  readonly core: Member
+  readonly core: RaftState
   term: number
   commit: number
   applied: number
@@ -143,7 +143,7 @@ export class RaftChecker {
     return life
   }
 
-  private checkRestart(id: bigint, { log, term }: Member): void {
+  private checkRestart(id: bigint, { log, term }: RaftState): void {
     const promised = this.promisedTerms.get(id) ?? 0
     assert(term >= promised, `${id} has spoken in term ${promised} and starts with ${term}`)
     const left = this.left.get(id)
@@ -167,7 +167,7 @@ export class RaftChecker {
     life.applied = log.applied
   }
 
-  private checkMatching({ id, log }: Member, entries: readonly Entry[]): void {
+  private checkMatching({ id, log }: RaftState, entries: readonly Entry[]): void {
     for (const entry of entries) {
       const place = `${entry.index} in term ${entry.term}`
       const before = log.termAt(entry.index - 1)
@@ -182,7 +182,7 @@ export class RaftChecker {
     }
   }
 
-  private checkLeader(id: bigint, core: Member): void {
+  private checkLeader(id: bigint, core: RaftState): void {
     const known = this.leaders.get(core.term)
     assert(known === undefined || known === id, `${id} and ${known} lead term ${core.term}`)
     if (known !== undefined) return
@@ -193,7 +193,7 @@ export class RaftChecker {
   /**
    * A leader may change the membership only after applying the previous change (Raft thesis, 4.1).
    */
-  private checkOneChange({ id, role, term, log }: Member, entries: readonly Entry[]): void {
+  private checkOneChange({ id, role, term, log }: RaftState, entries: readonly Entry[]): void {
     const own = entries.filter((entry) => entry.term === term && entry.kind === 'configuration')
     const pending = own.filter(({ index }) => index > log.applied)
     assert(
@@ -216,7 +216,7 @@ export class RaftChecker {
   }
 
   /** Leader Completeness: a leader has every entry committed in earlier terms. */
-  private checkHas({ id, term, log }: Member, index: number, committed: Committed): void {
+  private checkHas({ id, term, log }: RaftState, index: number, committed: Committed): void {
     if (committed.inTerm >= term || index < log.firstIndex) return
     const has = log.termAt(index) === committed.term
     assert(has, `${id} leads term ${term} without entry ${index}, which was committed before`)

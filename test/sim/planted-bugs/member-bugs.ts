@@ -8,13 +8,13 @@ import {
   type MemberProgress,
   Raft,
 } from '../../../src/raft/index.js'
-import { Member } from '../../../src/raft/member.js'
+import { RaftState } from '../../../src/raft/raft-state.js'
 import { coreOf } from '../check/core-of.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'
 
 type Propose = (this: Raft, change: ConfigurationChange, attachment?: unknown) => ChangeResult
-type SetConfiguration = (this: Member, configuration: Configuration, index: number) => void
+type SetConfiguration = (this: RaftState, configuration: Configuration, index: number) => void
 type Apply = (this: KeyValueState, ...entry: Parameters<KeyValueState['apply']>) => unknown
 
 const scenario = { changesMembers: true }
@@ -43,7 +43,7 @@ export const memberBugs: readonly PlantedBug[] = [
     members: 3,
     scenario,
     inject: () =>
-      patch<SetConfiguration>(Member.prototype, 'setConfiguration', (set) => {
+      patch<SetConfiguration>(RaftState.prototype, 'setConfiguration', (set) => {
         return function (configuration, index) {
           const { voters, learners } = configuration
           set.call(

@@ -2,8 +2,8 @@ import type { FileHandle } from '../../../src/base/file-system.js'
 import { DuplicateFilter } from '../../../src/node/forwarded-proposals.js'
 import { LinearizableReads } from '../../../src/node/read-index.js'
 import type { ReadState } from '../../../src/raft/index.js'
-import { Member } from '../../../src/raft/member.js'
 import { ProgressTracker } from '../../../src/raft/progress.js'
+import { RaftState } from '../../../src/raft/raft-state.js'
 import { patch } from '../check/patch.js'
 import { SimulatedDisk } from '../simulated-disk.js'
 import type { PlantedBug } from './planted-bug.js'
@@ -59,7 +59,7 @@ export const nodeBugs: readonly PlantedBug[] = [
     name: 'two votes in a term',
     effect: 'a member does not keep in mind whom it has voted for',
     members: 5,
-    inject: () => patch<() => void>(Member.prototype, 'voteFor', () => () => {}),
+    inject: () => patch<() => void>(RaftState.prototype, 'voteFor', () => () => {}),
   },
   {
     name: 'snapshots not synced',

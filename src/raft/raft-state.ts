@@ -13,10 +13,11 @@ import {
 } from './types.js'
 
 /**
- * The state of this member. `election.ts`, `replication.ts` and the other files of the core are functions that work
- * on it. Term, vote and role change only through the methods here, which check that Raft allows it.
+ * The Raft state of the local member, on which the functions in `election.ts`, `replication.ts` and
+ * the other core files operate. Term, vote and role change only through these methods, which
+ * enforce Raft's invariants.
  */
-export class Member {
+export class RaftState {
   readonly id: MemberId
   readonly limits: RaftLimits
   readonly heartbeatTicks: number
@@ -29,14 +30,14 @@ export class Member {
   readonly #random: Random
   readonly #deferCommitUpdates: boolean
   #configuration: Configuration
-  /** The index of the entry or snapshot that made the configuration. */
+  /** Index of the entry or snapshot that established the configuration. */
   #configurationIndex: number
   #term: number
   #vote: MemberId
   #role: Role = 'follower'
   #leaderId: MemberId = noMember
   #leaderState: LeaderState | undefined
-  /** The answers to this member's vote requests, or to its pre-vote requests. */
+  /** Responses to this member's vote or pre-vote requests. */
   readonly #votes = new Map<MemberId, boolean>()
   #ticksWithoutLeader = 0
   #electionTimeoutTicks = 0
@@ -78,7 +79,7 @@ export class Member {
     return this.#role
   }
 
-  /** The role for the driver: a learner is a follower in all that the core does. */
+  /** The role reported to the driver. Internally, a learner is a follower. */
   get reportedRole(): Role {
     const learns = this.#role === 'follower' && this.#configuration.learners.includes(this.id)
     return learns ? 'learner' : this.#role
@@ -96,7 +97,7 @@ export class Member {
     return this.#leaderId
   }
 
-  /** Defined exactly while this member leads. */
+  /** Defined only while this member is the leader. */
   get leaderState(): LeaderState | undefined {
     return this.#leaderState
   }
@@ -105,16 +106,18 @@ export class Member {
     return this.#votes
   }
 
-  /** There is a leader, this member or one that it has heard from within the shortest election timeout. */
+  /**
+   * Whether this member is the leader or has heard from one within the minimum election timeout.
+   */
   get heardFromLeaderRecently(): boolean {
     if (this.#role === 'leader') return true
     return this.#leaderId !== noMember && this.#ticksWithoutLeader < this.electionTicks
   }
 
   /**
-   * Whether this leader has committed a configuration change and not applied it yet. A removed member may learn of
-   * that commit only when it is durable here. It stops taking part then, and a leader that forgot the commit in a crash
-   * could need its vote.
+   * Whether this leader has committed a configuration change but not yet applied it. The commit
+   * must be durable here before a removed member learns of it: that member then stops, and a leader
+   * that lost the commit in a crash could still need its vote.
    */
   get isCommittingChange(): boolean {
     const pendingChangeIndex = this.#leaderState?.pendingChangeIndex ?? 0
@@ -127,19 +130,19 @@ export class Member {
     this.#changeRole('follower', leaderId)
   }
 
-  /** The leader becomes a follower within its own term. Nobody else can lead in that term. */
+  /** Becomes a follower without changing the term, which then has no leader. */
   stepDown(): void {
     invariant(this.#role === 'leader', 'only a leader steps down')
     this.#changeRole('follower', noMember)
   }
 
-  /** Keeps term and vote, so that an election that cannot be won disturbs nobody. */
+  /** Keeps the term and vote, so that an unwinnable election does not disrupt the group. */
   becomePreCandidate(): void {
     invariant(this.#role !== 'leader', 'a leader does not campaign')
     this.#changeRole('pre-candidate', noMember)
   }
 
-  /** A candidate that tries again does so in a new term. */
+  /** Each attempt starts a new term. */
   becomeCandidate(): void {
     invariant(this.#role !== 'leader', 'a leader does not campaign')
     this.#enterTerm(this.#term + 1)
@@ -183,12 +186,12 @@ export class Member {
     this.#ticksWithoutLeader = 0
   }
 
-  /** Only the first answer of each member counts. */
+  /** Records only the first response from each member. */
   recordVote(from: MemberId, granted: boolean): void {
     if (!this.#votes.has(from)) this.#votes.set(from, granted)
   }
 
-  /** True when the election timeout has passed. The member then has no leader any more. */
+  /** Returns true, and forgets the leader, when the election timeout has elapsed. */
   tickElectionTimer(): boolean {
     this.#ticksWithoutLeader += 1
     if (this.#ticksWithoutLeader < this.#electionTimeoutTicks) return false
@@ -225,7 +228,7 @@ interface ReadRound {
   readonly requestIds: readonly number[]
 }
 
-/** What a member knows only while it leads. It is dropped when the member steps down. */
+/** Leader-only state, discarded on stepping down. */
 export class LeaderState {
   readonly tracker: ProgressTracker
   readonly commitUpdates: CommitUpdates
@@ -236,7 +239,7 @@ export class LeaderState {
    * next change has to wait until it is applied.
    */
   pendingChangeIndex: number
-  /** The entry that takes this leader's vote away; 0: there is none. */
+  /** Index of the entry that removes this leader from the voters, or 0. */
   ownRemovalIndex = 0
   ticksSinceHeartbeat = 0
   ticksSinceQuorumCheck = 0
@@ -246,7 +249,7 @@ export class LeaderState {
   readRounds: ReadRound[] = []
   /** The number of the latest round. The first of a term is 1. */
   lastReadRound = 0
-  /** The reads in `newReads` and `readRounds`. */
+  /** Total number of reads in `newReads` and `readRounds`. */
   waitingReadCount = 0
   /** The leadership transfer in progress. */
   transfer: { readonly to: MemberId; ticks: number } | undefined
@@ -261,13 +264,14 @@ export class LeaderState {
 }
 
 /**
- * Decides when a leader sends appends without entries, only to tell the followers its commit index. With
- * `deferCommitUpdates` it does so only for urgent entries: those that somebody on another member may wait for.
+ * Decides when the leader sends empty appends just to propagate the commit index. With
+ * `deferCommitUpdates`, it does so only for urgent entries, which a request on another member may
+ * be waiting for.
  */
 class CommitUpdates {
   readonly #deferred: boolean
   #lastSent = 0
-  /** The range in which urgent entries may be. Infinity: there are none. */
+  /** Index range that may contain urgent entries. Infinity if there are none. */
   #firstUrgent = 0
   #lastUrgent: number
 
@@ -282,7 +286,7 @@ class CommitUpdates {
     this.#lastUrgent = Math.max(this.#lastUrgent, last)
   }
 
-  /** The commit index that followers have to know now, when the leader's is `commit`. */
+  /** Returns the commit index that followers need now, given the leader's `commit`. */
   indexToSend(commit: number): number {
     return !this.#deferred || this.#firstUrgent <= commit ? commit : this.#lastSent
   }
@@ -309,9 +313,10 @@ class Outbox {
   }
 
   /**
-   * A vote and an accepted append are promises, so they leave only when this member has stored them. A vote request
-   * waits too: a candidate that forgot its term in a crash could ask again in the same term with a shorter log, and
-   * the old votes would elect it. Appends and heartbeats of a leader promise nothing about its own disk.
+   * Votes and append responses are sent only once the state they promise is durable. So are vote
+   * requests: a candidate that lost its term in a crash could campaign in the same term with a
+   * shorter log and be elected by the old votes. A leader's appends and heartbeats promise nothing
+   * about its own disk.
    */
   send(message: Message): void {
     switch (message.type) {
