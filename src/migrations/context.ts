@@ -1,7 +1,7 @@
 import type { FileSystem } from '../base/file-system.js'
 import type { Logger } from '../base/logger.js'
 
-/** What each part of a migration works with. */
+/** State shared by all migration steps. */
 export interface MigrationContext {
   readonly fileSystem: FileSystem
   /** For converted files, on the same file system as the files that they replace. */

@@ -20,7 +20,7 @@ const recordHeaderBytes = 17
 /** Version, applied index, applied term, revision and compacted revision. Format 2 also has the sweep position. */
 const metaBytes = 1 + 4 * 8
 
-/** Whether the value of a meta row says format 2. A store that has applied nothing has no meta row. */
+/** Whether a meta row indicates format 2. A store that has applied nothing has no meta row. */
 export function isRowFormat2(meta: Buffer | undefined): meta is Buffer {
   return meta?.[0] === 2
 }

@@ -120,7 +120,10 @@ function payloadAt(file: Buffer, position: number, salt: number): Buffer | undef
   return file.subarray(start, start + length)
 }
 
-/** Gives the intact frame headers from `start` on format 2 checksums, in memory, so that `classifyDamage` finds them. */
+/**
+ * Rewrites intact frame headers after `start` in memory with format 2 checksums, so that
+ * `classifyDamage` finds them.
+ */
 function upgradeFrameHeaders(file: Buffer, start: number, salt: number): void {
   for (let at = file.indexOf(frameMark, start); at !== -1; at = file.indexOf(frameMark, at + 1)) {
     if (!hasFrameHeader(file, at, salt)) continue

@@ -15,7 +15,7 @@ import type { AppliedEntry, StateMachine } from './state-machine.js'
 /** Larger batches would delay heartbeats and other callers. */
 const maxBatchEntries = 1024
 
-/** A committed entry that no caller in this process waits for. */
+/** A committed entry with no waiter in this process. */
 class RemoteEntry implements AppliedEntry {
   readonly index: number
   readonly term: number
@@ -43,7 +43,7 @@ interface ApplierOptions {
    * state machine gets the entries.
    */
   readonly applyConfigurationChanges: (entries: readonly Entry[]) => Promise<void>
-  /** Called after each call of the state machine. */
+  /** Called after each batch is applied. */
   readonly onApplied: (applied: LogPosition) => void
   /** Called whenever all committed entries are applied. */
   readonly onIdle: () => void
@@ -71,12 +71,12 @@ export class Applier {
     return this.last
   }
 
-  /** Whether no entries are being applied or wait for it. */
+  /** Whether no entries are queued or being applied. */
   get isIdle(): boolean {
     return !this.busy && !this.stopped
   }
 
-  /** Continues after a snapshot that was installed. May only be called while idle. */
+  /** Resumes after a snapshot install. The applier must be idle. */
   reset(applied: LogPosition): void {
     invariant(this.isIdle, 'the applier is idle when the state is replaced')
     this.last = applied
@@ -90,7 +90,7 @@ export class Applier {
     if (!this.busy) this.run()
   }
 
-  /** Drops the entries that wait, and resolves when no call is pending. Idempotent. */
+  /** Drops queued entries and waits for the batch in progress. Idempotent. */
   stop(): Promise<void> {
     this.stopped = true
     this.queue.length = 0
@@ -214,9 +214,8 @@ export class Membership {
   }
 
   /**
-   * Applies the membership changes among these entries. It resolves when the new configuration is
-   * durable: after a crash, the state machine must not have entries after a change that the log has
-   * forgotten.
+   * Applies the membership changes among `entries` and resolves once the new configuration is
+   * durable. After a crash, the state machine must not be ahead of a change that the log has lost.
    */
   async applyChanges(entries: readonly Entry[]): Promise<void> {
     const { raft, log } = this.options
@@ -262,7 +261,7 @@ export class Membership {
   }
 }
 
-/** Whether there are no other members, who could need entries of the log. */
+/** Whether the group has no other members that could need log entries. */
 export function isSingleMember({ voters, votersOutgoing, learners }: Configuration): boolean {
   return voters.length + votersOutgoing.length + learners.length <= 1
 }

@@ -21,7 +21,7 @@ import {
 import type { StateMachine } from './state-machine.js'
 import { openWriteAheadLog } from './wal/wal.js'
 
-/** What a node needs to start, after everything stored was read. */
+/** A node's state after recovery from storage. */
 export interface BootstrappedNode {
   readonly raft: Raft
   readonly log: LogStorage
@@ -72,17 +72,17 @@ export async function bootstrap(
   }
 }
 
-/** The log entry that restored data stands for. The log of the new cluster begins behind it. */
+/** The log position of restored data. The new cluster's log starts after it. */
 export const restoredPosition: LogPosition = { index: 1, term: 1 }
 
 /**
- * Makes the log of a new member whose state machine was filled from a backup, up to {@link restoredPosition}. All
- * members of the cluster have to begin with the same data.
+ * Creates the log for a member restored from a backup, starting at {@link restoredPosition}. All
+ * members must be restored from the same data.
  */
 export async function createLogOfRestored(
   options: Pick<RaftNodeOptions, 'groupId' | 'memberId' | 'initialVoters' | 'random'> & {
     readonly storage: NodeStorage
-    /** Kept in memory, so that the log needs a snapshot of it. Undefined: the data is on the disk. */
+    /** The in-memory state machine to snapshot. Undefined if the data is on disk. */
     readonly inMemory: StateMachine | undefined
   },
 ): Promise<void> {

@@ -24,17 +24,14 @@ export async function makeDurableDirectory(
   }
 }
 
-/**
- * Thrown where a parent directory may not be opened. This process did not create it, so it need not
- * be synced.
- */
+/** An unreadable parent directory was not created by this process, so it need not be synced. */
 function isForbidden(error: unknown): boolean {
   return systemCodeOf(error) === 'EACCES'
 }
 
 const readAheadBytes = 1024 * 1024
 
-/** Reads a file from start to end in large pieces. Buffers that it returned stay valid. */
+/** Reads a file sequentially with read-ahead. Returned buffers stay valid. */
 export class BufferedFileReader {
   private buffer: Buffer = Buffer.alloc(0)
   private bufferStart = 0
@@ -57,8 +54,8 @@ export class BufferedFileReader {
 }
 
 /**
- * The error for a failed write, sync or rename: what is on the disk now is unknown. A MetastoreError, such as `no-space`,
- * stays what it is.
+ * Wraps a failed write, sync or rename, after which the on-disk state is unknown. A MetastoreError
+ * is returned unchanged.
  */
 export function asDiskError(what: string, cause: unknown): MetastoreError {
   if (cause instanceof MetastoreError) return cause

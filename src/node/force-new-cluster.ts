@@ -15,13 +15,14 @@ import { envelopeOf, ProposalEncoder } from './proposals.js'
 
 export interface ForceNewClusterOptions {
   readonly memberId: MemberId
-  /** What the state machine gets with the removal of a member. */
+  /** Returns the state machine payload for a member's removal. */
   readonly removalOf: (id: MemberId) => Uint8Array
 }
 
 /**
- * Makes a cluster of one out of the log of a member whose other members are lost. All that is in the log counts as
- * committed, because it may have been acknowledged. Answers the log as it is then, on the disk too.
+ * Rewrites the log as a single-member cluster after the other members are lost. Every entry is
+ * treated as committed, because it may have been acknowledged. Returns the updated log once it is
+ * durable.
  */
 export async function forceNewCluster(
   log: LogStorage,
@@ -58,12 +59,12 @@ export async function forceNewCluster(
 
 const noContext = Buffer.alloc(0)
 
-/** A change of one member takes effect at once, also for a member that reads the log later. */
+/** Single-member changes skip joint consensus, including on later replay. */
 function change(changes: readonly MemberChange[], context: Uint8Array): ConfigurationChange {
   return { changes, transition: 'auto', context }
 }
 
-/** With the changes that the log has and the state machine does not. */
+/** Includes changes that are logged but not yet applied. */
 function latestConfiguration({ configuration, entries }: RecoveredLog): Configuration {
   return entries
     .filter(({ kind, index }) => kind === 'configuration' && index > configuration.index)

@@ -22,10 +22,9 @@ interface ProposalIds {
 }
 
 /**
- * Proposals that other members forward to this one while it leads. Messages can arrive more than
- * once. Each is accepted at most once, and only in the term it was sent for. A refusal promises
- * that no copy of the message was or will be accepted. If this member cannot promise that, it does
- * not reply.
+ * Handles proposals forwarded to this leader. Messages may be duplicated; each is accepted at most
+ * once, and only in its own term. A rejection guarantees that no copy was or will be accepted.
+ * Without that guarantee, no reply is sent.
  */
 export class ForwardedProposals {
   private readonly duplicates = new DuplicateFilter()
@@ -94,7 +93,10 @@ export class ForwardedProposals {
   }
 }
 
-/** Run and counters of the proposals; undefined if they are not all of one run of the sender. */
+/**
+ * Returns the run and counters, or undefined unless all proposals come from a single run of the
+ * sender.
+ */
 function idsOf({ from, payloads }: ProposalsMessage): ProposalIds | undefined {
   const ids = payloads.map(proposalIdOf)
   const run = ids[0]?.run
@@ -107,7 +109,7 @@ function idsOf({ from, payloads }: ProposalsMessage): ProposalIds | undefined {
   return { run, counters }
 }
 
-/** How many messages of one sender are remembered; they may arrive in another order. */
+/** Messages remembered per sender, to tolerate reordering. */
 const maxRemembered = 1024
 /** A member that restarts counts as a new sender. */
 const maxSenders = 64
@@ -119,8 +121,8 @@ interface Sender {
 }
 
 /**
- * Recognizes repeated messages by their numbers, which grow per sender, in 32 bits that may wrap. A
- * message that is overtaken by very many others counts as repeated and is lost.
+ * Detects duplicates by per-sender, wrapping 32-bit sequence numbers. A message reordered beyond
+ * the window is dropped as a duplicate.
  */
 export class DuplicateFilter {
   private readonly senders = new Map<string, Sender>()

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { type MemberId, type Raft, reachedByQuorum } from '../raft/index.js'
 
-/** The most that an isolated stall counts for, unless two heartbeat intervals are longer. */
+/** Maximum time charged for an isolated stall, unless two heartbeat intervals are longer. */
 const stallChargeMs = 200
 /** The same for a stall that directly follows another, so that time passes under sustained overload. */
 const repeatedStallChargeMs = 500
@@ -19,7 +19,7 @@ export class ServingClock implements Clock {
   #stopsAtMs = 0
   #stoppedForMs = 0
 
-  /** `intervalMs`: the time between two calls of {@link served} when all is well. */
+  /** `intervalMs` is the normal time between calls to {@link served}. */
   constructor(clock: Clock, intervalMs: number) {
     this.#clock = clock
     this.#intervalMs = intervalMs
@@ -76,7 +76,7 @@ interface LeaderHealthOptions {
  * a running event loop, a heartbeat response from a quorum, and all committed entries applied.
  */
 export class LeaderHealth {
-  /** Always runs on members that do not lead, except while the process is paused. */
+  /** On non-leaders, this clock stops only while the process is paused. */
   readonly clock: ServingClock
   readonly #options: LeaderHealthOptions
   /** What a request would wait for if it had arrived when the leader was last seen to serve. */

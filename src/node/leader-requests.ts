@@ -12,7 +12,7 @@ import type { LeaderConditions } from './leadership.js'
 import type { WaitOptions } from './options.js'
 import type { Transport } from './transport.js'
 
-/** How many requests are handled at the same time. More are refused. */
+/** Maximum number of concurrent requests. Further ones are rejected. */
 const maxHandledRequests = 4096
 
 export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<Buffer>
@@ -24,19 +24,17 @@ interface LeaderRequestsOptions {
   readonly transport: Transport | undefined
   readonly conditions: LeaderConditions
   readonly timeoutMs: number
-  /**
-   * How long to wait before a member that refused a request because it does not lead gets it again.
-   */
+  /** Delay before retrying a member that responded with `not-leader`. */
   readonly retryMs: number
 }
 
-/** A request of this member that has no response yet. */
+/** An outstanding request from this member. */
 interface ForwardedRequest {
   readonly payload: Buffer
   /** Aborts when the caller cancels, at the deadline, and when the node stops. */
   readonly source: CancelSource
   readonly deadlineMs: number
-  /** The leader that has the request now; none while no leader is known. */
+  /** The current recipient, or `noMember` while no leader is known. */
   leaderId: MemberId
   /** Whether any leader may have received it. */
   wasSent: boolean
@@ -76,7 +74,7 @@ export class LeaderRequests {
     return withLinkedSource(signal, run, readCanceledError)
   }
 
-  /** Handles a request of another member, or of this one. */
+  /** Handles a local or forwarded request. */
   async handle(request: Buffer, signal: CancelSignal): Promise<Buffer> {
     const { handler } = this
     if (handler === undefined || this.closed || this.options.raft.status().role !== 'leader') {
@@ -91,7 +89,7 @@ export class LeaderRequests {
     }
   }
 
-  /** Ends all requests that were forwarded. Idempotent. */
+  /** Cancels all forwarded requests. Idempotent. */
   close(): void {
     this.closed = true
     for (const source of this.forwarded) source.abort(new MetastoreError('server-stopped'))
@@ -146,8 +144,8 @@ export class LeaderRequests {
   }
 
   /**
-   * Sends the request to the present leader. The attempt ends as soon as another leader is known:
-   * if the old one has crashed, it would never respond.
+   * Sends the request to the current leader. Aborts as soon as the leader changes, since a crashed
+   * leader would never respond.
    */
   private async sendOnce(
     { payload, leaderId, deadlineMs }: ForwardedRequest,

@@ -22,7 +22,7 @@ interface ElectionsOptions {
   readonly heartbeatTicks: number
   readonly initialElectionTickAdvance: boolean
   readonly timeoutMs: number
-  /** Called when Raft has something to do. */
+  /** Called when Raft has pending work. */
   readonly onWork: () => void
 }
 
@@ -41,7 +41,7 @@ export class Elections {
     this.mayAdvanceTicks = options.initialElectionTickAdvance
   }
 
-  /** A single voter campaigns at once. */
+  /** A single voter campaigns immediately. */
   start(): void {
     const { raft, memberId } = this.options
     const { voters, votersOutgoing } = raft.configuration
@@ -50,10 +50,10 @@ export class Elections {
   }
 
   /**
-   * Called when `peer` can be reached. A member that has just started waits for a leader. Once it
-   * reaches a majority it should hear of one within a heartbeat interval, so it need not wait for a
-   * whole election timeout. In a new group there is no leader yet, and the voter with the lowest id
-   * campaigns at once. The others wait for their random timeouts, in case it does not start.
+   * Called when `peer` becomes reachable. Once a newly started member reaches a majority, it should
+   * hear from any leader within a heartbeat interval, so it skips most of the election timeout. In
+   * a new group, the voter with the lowest ID campaigns immediately; the others keep their random
+   * timeouts as a fallback.
    */
   connected(peer: MemberId): void {
     if (!this.mayAdvanceTicks) return
@@ -73,8 +73,8 @@ export class Elections {
   }
 
   /**
-   * Called with every tick. In the first election, voters that have just started may have missed
-   * the request for their vote. It is sent again, which does not start a new term.
+   * Resends pre-vote requests on each tick of the first election, since voters that just started
+   * may have missed them. This does not start a new term.
    */
   tick(): void {
     if (!this.campaignsFirst) return
@@ -109,8 +109,8 @@ export class Elections {
 }
 
 /**
- * Chooses the follower that should lead next: the voter with the most entries. Voters that answer the
- * leader come first, because a voter that is down can have all entries too.
+ * Chooses the voter with the longest log as the next leader. Active voters take precedence, because
+ * a dead voter can also be fully caught up.
  */
 export function chooseSuccessor(
   followers: readonly MemberProgress[],
@@ -127,11 +127,11 @@ interface TransferOptions extends WaitOptions {
   readonly clock: Clock
   readonly conditions: LeaderConditions
   readonly timeoutMs: number
-  /** Called when Raft has something to do. */
+  /** Called when Raft has pending work. */
   readonly onWork: () => void
 }
 
-/** Resolves when `to` leads. Rejects as `RaftNode.transferLeadership` says. */
+/** Resolves when `to` is the leader. See `RaftNode.transferLeadership` for errors. */
 export async function transferLeadership(to: MemberId, options: TransferOptions): Promise<void> {
   const { raft, clock, conditions, onWork, signal, timeoutMs } = options
   const started = raft.transferLeadership(to)
@@ -225,7 +225,7 @@ export class LeaderConditions {
 
 export type RoleListener = (role: Role, term: number) => void
 
-/** Who is told when the role of this member changes. */
+/** Notifies listeners of role changes. */
 export class RoleListeners {
   private readonly listeners = new Set<RoleListener>()
   private role: Role = 'follower'

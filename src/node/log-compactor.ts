@@ -14,15 +14,13 @@ interface LogCompactorOptions {
   readonly snapshotThresholdBytes: number
   readonly lastSnapshotBytes: number
   readonly retention: LogRetention
-  /**
-   * The oldest index that a follower continues from after a snapshot; Infinity if there is none.
-   */
+  /** The oldest index from which a follower resumes after a snapshot, or Infinity. */
   readonly oldestNeededIndex: () => number
   readonly onFailure: (error: Error) => void
 }
 
 /**
- * Limits the size of the log, in memory and on the disk. Entries are removed when the state machine
+ * Limits the size of the log, in memory and on disk. Entries are removed when the state machine
  * has stored their effect and no follower is expected to need them. For a state machine in memory,
  * this writes the snapshots.
  */
@@ -42,7 +40,7 @@ export class LogCompactor {
     stateMachine.onDurable((index) => this.advanceDurable(index))
   }
 
-  /** Called after each call of the state machine. */
+  /** Called after each batch is applied. */
   afterApply(applied: LogPosition): void {
     const { raft, log, retention, oldestNeededIndex } = this.options
     const isSingle = isSingleMember(raft.configuration)
@@ -136,8 +134,8 @@ export class LogCompactor {
 /** Limits the retained entries by size too: 10,000 of the largest would be 15 GB. */
 export const maxRetainedBytes = 64 * 1024 * 1024
 /**
- * The limit while a follower receives a snapshot. If the entries after the snapshot were removed
- * meanwhile, the follower would need another one at once.
+ * The limit while a follower receives a snapshot. Removing the subsequent entries would immediately
+ * force another snapshot.
  */
 const maxBytesDuringSnapshot = 256 * 1024 * 1024
 /** Entries are removed in steps of this size, because removing them one by one would be slow. */
@@ -159,8 +157,8 @@ const emptyLog: StoredLog = { previous: { index: 0, term: 0 }, entries: [] }
  */
 export class LogRetention {
   /**
-   * Where the retained entries may begin, one mark per step, oldest first. They begin at the first
-   * one.
+   * Candidate start points for the retained entries, one per step, oldest first. The first is the
+   * current one.
    */
   readonly #marks: Mark[] = []
   /** Marks of entries that were in the log when it was opened, and are not applied yet. */

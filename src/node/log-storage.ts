@@ -16,14 +16,14 @@ export interface LoggedConfiguration extends Configuration {
   readonly index: number
 }
 
-/** What is written together, in this order: snapshot, entries, hard state, configuration. */
+/** A single write, stored in this order: snapshot, entries, hard state, configuration. */
 export interface LogWrite {
   /**
    * Replaces the whole log before it. The state machine must have stored its state up to this index
    * durably.
    */
   readonly snapshot: SnapshotMetadata | undefined
-  /** If the log already has the first index, this entry replaces that one and all after it. */
+  /** Replaces any existing entries from the first one's index onward. */
   readonly entries: readonly Entry[]
   readonly hardState: HardState | undefined
   /** Present when a membership change was applied. */
@@ -32,7 +32,7 @@ export interface LogWrite {
   readonly mustSync: boolean
 }
 
-/** Where a write that a crash interrupted was found. It has been removed. */
+/** Location of a torn write that was discarded during recovery. */
 export interface TornTail {
   readonly file: string
   readonly offset: number
@@ -65,21 +65,18 @@ export interface LogStorage {
    * `server-stopped` after close.
    */
   append(write: LogWrite): Promise<void>
-  /**
-   * Removes what is needed only to reach `index`. The state machine must have stored its state up
-   * to there durably.
-   */
+  /** Removes entries up to `index`. The state machine must be durable up to that index. */
   compact(index: number): Promise<void>
   /**
    * How much the log has grown: the bytes that were not applied at open, and all bytes written
    * since.
    */
   readonly appendedBytes: number
-  /** Finishes the writes under way and closes the files. Idempotent. */
+  /** Waits for pending writes and closes the files. Idempotent. */
   close(): Promise<void>
 }
 
-/** The log of a member without a data directory: it stores nothing, and appends resolve at once. */
+/** The log of a member without a data directory: it stores nothing, and appends resolve immediately. */
 export class MemoryLogStorage implements LogStorage {
   private appended = 0
   private closed = false

@@ -15,7 +15,7 @@ export interface NodeStorage {
   readonly directory: string
   /** The size of a log segment. Default 64 MiB. */
   readonly segmentBytes?: number
-  /** How much the log grows, at least, before the next snapshot is written. Default 64 MiB. */
+  /** Minimum log growth between snapshots. Default 64 MiB. */
   readonly snapshotThresholdBytes?: number
 }
 
@@ -35,19 +35,19 @@ export interface ProposalLimits {
 
 export interface RaftNodeOptions {
   readonly memberId: MemberId
-  /** The cluster, or group, that the log belongs to. The log of another one is refused. */
+  /** The cluster or group that owns the log. Another group's log is rejected. */
   readonly groupId: bigint
   /** The voters of a new group. An existing log has its own configuration. */
   readonly initialVoters: readonly MemberId[]
   readonly stateMachine: StateMachine
   /**
-   * Removes all other members at the start, because they are lost. Returns what the state machine gets with the removal
-   * of a member.
+   * If set, removes all other members at startup. Returns the state machine payload for each
+   * removal.
    */
   readonly forceNewCluster?: ((removed: MemberId) => Buffer) | undefined
-  /** Without it nothing survives a restart. */
+  /** If omitted, nothing survives a restart. */
   readonly storage?: NodeStorage
-  /** Without it there are no other members. */
+  /** Omit for a single-member group. */
   readonly transport?: Transport
   readonly clock: Clock
   readonly random: Random
@@ -58,16 +58,16 @@ export interface RaftNodeOptions {
   /**
    * Shortens the time until the first election after a start. When a member reaches a majority, it
    * waits only as long as a heartbeat takes, and not a whole election timeout. In a new group, the
-   * voter with the lowest id campaigns at once. Default true.
+   * voter with the lowest id campaigns immediately. Default true.
    */
   readonly initialElectionTickAdvance?: boolean
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number
-  /** The timeout of proposals and reads that set none. Default 7,000. */
+  /** Default timeout for proposals and reads. Default 7,000. */
   readonly requestTimeoutMs?: number
   readonly proposalLimits?: ProposalLimits
   /**
-   * How many applied entries are kept, in memory and on the disk, for followers that lag behind, up
+   * How many applied entries are kept, in memory and on disk, for followers that lag behind, up
    * to 64 MiB. A follower that lacks more gets a snapshot. A single member keeps none. Default
    * 10,000.
    */
@@ -78,29 +78,25 @@ export interface RaftNodeOptions {
   readonly onRemoved?: () => void
   /** Called when the leader has changed; with 0n when there is none. */
   readonly onLeaderChange?: (leaderId: MemberId, term: number) => void
-  /** Called with the time that each write to the log took to be on the disk. */
+  /** Called with the latency of each WAL write and fsync. */
   readonly onLogSynced?: (durationMs: number) => void
-  /**
-   * Called with an invalid message of another member, and what is wrong with it. It was ignored.
-   */
+  /** Called when an invalid peer message is dropped, with the reason. */
   readonly onDropped?: (message: PeerMessage, problem: string) => void
-  /** Called when something failed in the background. The node recovers by itself. */
+  /** Called on a background failure from which the node recovers automatically. */
   readonly onBackgroundError?: (what: string, error: unknown) => void
   /** Called when the last write before a crash was incomplete, and was removed from the log. */
   readonly onTornTail?: (tail: TornTail) => void
-  /**
-   * Runs a callback after all callbacks that the event loop has ready now. Default `setImmediate`.
-   */
+  /** Defers a callback until the end of the current event loop turn. Default `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
 
 export interface ProposeOptions {
   /**
-   * Aborting rejects at once: with `request-timed-out` if the reason is a deadline, or else with
+   * Aborting rejects immediately: with `request-timed-out` if the reason is a deadline, or else with
    * `request-canceled`. The proposal may still take effect.
    */
   readonly signal?: CancelSignal | undefined
-  /** Milliseconds until the proposal must be applied. Default, and at most, `requestTimeoutMs`. */
+  /** Time limit for applying the proposal. Defaults to, and is capped at, `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
   /**
    * Proposes only if this member leads in this term, and rejects with `not-leader` otherwise.
@@ -110,15 +106,15 @@ export interface ProposeOptions {
 }
 
 export interface ReadIndexOptions {
-  /** Aborting rejects at once, with the signal's reason or `context-canceled`. */
+  /** Aborting rejects immediately, with the signal's reason or `context-canceled`. */
   readonly signal?: CancelSignal | undefined
-  /** Default, and at most, `requestTimeoutMs`. */
+  /** Defaults to, and is capped at, `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
 }
 
 /** How long a caller waits for a leader. */
 export interface WaitOptions {
-  /** Aborting rejects at once, with the signal's reason or `context-canceled`. */
+  /** Aborting rejects immediately, with the signal's reason or `context-canceled`. */
   readonly signal?: CancelSignal | undefined
   /** Default `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined

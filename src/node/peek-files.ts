@@ -12,7 +12,7 @@ const snapshotMagic = 'MSTRSNP\n'
 const frameHeaderBytes = 8
 const headerReadBytes = 4096
 
-/** Undefined if the file is no segment. */
+/** Returns undefined if the file is not a WAL segment. */
 export async function peekSegmentFormat(file: FileHandle): Promise<number | undefined> {
   const header = await file.read(headerReadBytes, 0)
   if (header.length < 20 || header.toString('latin1', 0, 8) !== segmentMagic) return undefined
@@ -21,7 +21,7 @@ export async function peekSegmentFormat(file: FileHandle): Promise<number | unde
   })
 }
 
-/** Undefined if the file is no snapshot. */
+/** Returns undefined if the file is not a snapshot. */
 export async function peekSnapshotFormat(file: FileHandle): Promise<number | undefined> {
   const start = await file.read(headerReadBytes, 0)
   if (start.length < 20 || start.toString('latin1', 8, 16) !== snapshotMagic) return undefined

@@ -18,7 +18,7 @@ export class PendingRequest<T> implements Linked {
   constructor(
     private readonly owner: PendingRequestOwner,
     readonly sizeBytes: number,
-    /** By the node's clock. */
+    /** Measured on the node's clock. */
     public deadlineMs: number,
     private signal: CancelSignal | undefined,
     private readonly fulfill: (value: T) => void,
@@ -55,7 +55,7 @@ export class PendingRequest<T> implements Linked {
     this.settled = true
     this.owner.delete(this)
     this.signal?.removeEventListener('abort', this)
-    // The log keeps proposals for some time, and a signal leads to its call and connection.
+    // The log retains proposals, and the signal would keep the request and its connection alive.
     this.signal = undefined
     return true
   }
@@ -104,12 +104,12 @@ export class PendingRequests<P extends PendingRequest<never>> {
     for (const request of this.pending) if (request.deadlineMs <= nowMs) request.expire()
   }
 
-  /** From now on, new requests get this error. */
+  /** Rejects future requests with this error. */
   refuseFurther(error: MetastoreError): void {
     this.refusal ??= error
   }
 
-  /** Settles all pending requests, and all that still come, with this error. */
+  /** Rejects all pending and future requests with this error. */
   refuseAll(error: MetastoreError): void {
     this.refuseFurther(error)
     for (const request of this.pending) request.refuse(error)

@@ -47,10 +47,10 @@ export class Proposals {
   private readonly pending: PendingRequests<PendingProposal>
   private readonly inFlight = new InFlightProposals()
   private waiting: PendingProposal[] = []
-  /** The leader has just refused some proposals, so the next ones wait for the next tick. */
+  /** Set when the leader rejects proposals. Forwarding resumes on the next tick. */
   private paused = false
   private appliedTerm = 0
-  /** Proposals that were refused for want of a leader or of time. */
+  /** Number of proposals that failed for lack of a leader or timed out. */
   failedCount = 0
 
   constructor(private readonly options: ProposalsOptions) {
@@ -71,8 +71,8 @@ export class Proposals {
   }
 
   /**
-   * Proposes a change of the members, with a payload for the state machine. Only a leader can: it is neither forwarded
-   * nor kept for the next leader.
+   * Proposes a membership change with a state machine payload. Leader only: the change is neither
+   * forwarded nor held for the next leader.
    */
   addChange(
     raft: Raft,
@@ -132,8 +132,8 @@ export class Proposals {
   }
 
   /**
-   * Submits everything that waits to the leader. If this member leads, that is one append. Without
-   * a leader, proposals go on waiting.
+   * Submits all waiting proposals, as a single append if this member is the leader. Without a
+   * leader, they keep waiting.
    */
   submit(raft: Raft): void {
     const { role, term, leaderId, leadTransferee } = raft.status()
@@ -197,8 +197,7 @@ export class Proposals {
   }
 
   /**
-   * It is unknown whether the next leader has the proposals that the last one received. That shows
-   * when its entries are applied.
+   * Whether the new leader has the submitted proposals is unknown until its entries are applied.
    */
   leaderChanged(wasLeader: boolean): void {
     this.paused = false
@@ -212,16 +211,15 @@ export class Proposals {
     if (appended.length > 0) this.inFlight.addAppended(appended)
   }
 
-  /** Refuses what was not submitted yet. It will not take effect. */
+  /** Rejects unsubmitted proposals, which will never take effect. */
   refuseWaiting(error: MetastoreError): void {
     for (const proposal of this.waiting) proposal.refuse(error)
     this.waiting = []
   }
 
   /**
-   * The disk is full, so this member cannot store new entries. Committed ones are still applied.
-   * Others may have been sent to followers and take effect there. Only a single member can say for
-   * sure that they do not.
+   * Handles a full disk. Committed entries are still applied. Uncommitted ones may have reached
+   * followers, so only a single-member group can guarantee that they failed.
    */
   outOfSpace(error: MetastoreError, commit: number, isSingleMember: boolean): void {
     this.pending.refuseFurther(error)
@@ -301,7 +299,7 @@ export class Proposals {
   }
 }
 
-/** The error for each reason why Raft does not take a change of the members. */
+/** Maps Raft's reasons for rejecting a membership change to error codes. */
 export const changeRefusals: Readonly<
   Record<Exclude<ChangeResult['outcome'], 'accepted'>, ErrorCode>
 > = {
@@ -315,7 +313,7 @@ export const changeRefusals: Readonly<
 /** The estimated memory of a pending proposal, without its envelope. */
 const proposalOverheadBytes = 48
 const noEnvelope: Envelope = { bytes: emptyBuffer }
-/** The part of its timeout that a proposal may wait until it is submitted. */
+/** Fraction of the timeout that a proposal may spend waiting for submission. */
 const submitShare = 5 / 7
 
 /**
@@ -328,9 +326,12 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   /** The counter in the {@link ProposalId} that it was last submitted with. */
   counter = 0
   isSubmitted = false
-  /** The leader that it was forwarded to; none if it waits, or is in this member's own log. */
+  /** The leader it was forwarded to, or `noMember` if it is waiting or was appended locally. */
   forwardedTo: MemberId = noMember
-  /** The only term in which that leader accepts it. Undefined: it is not forwarded, or may be part of a snapshot. */
+  /**
+   * The only term in which that leader accepts it. Undefined if it was not forwarded or may be
+   * included in a snapshot.
+   */
   forwardedTerm: number | undefined = undefined
   /** The leader that it was submitted to has lost its leadership, so the proposal may be lost. */
   leaderFailed = false
@@ -378,7 +379,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     this.deadlineMs = this.submitDeadlineMs + this.timeoutMs * (1 - submitShare)
   }
 
-  /** Called when the leader has refused or lost it. It waits for a leader again. */
+  /** Requeues a proposal that the leader rejected or lost. */
   resetToWaiting(): void {
     // The next attempt gets a new id. A message that is not sent yet may hold the old envelope, which has to keep its id.
     this.envelope = envelopeOf(this.payload)
@@ -405,7 +406,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
  */
 class InFlightProposals {
   private readonly byCounter = new Map<number, PendingProposal>()
-  /** Those that this member appended to its own log while it led, in the order of the log. */
+  /** Proposals appended locally while this member was the leader, in log order. */
   private appended: PendingProposal[] = []
 
   get isEmpty(): boolean {
@@ -439,8 +440,8 @@ class InFlightProposals {
   }
 
   /**
-   * To be called when an entry of `term` is applied. No entry of an earlier term can follow it in the log, so what was
-   * forwarded then and has not come back is lost.
+   * Call when an entry of `term` is applied. No entry of an earlier term can follow, so outstanding
+   * proposals forwarded in earlier terms are lost.
    */
   takeForwardedBefore(term: number): PendingProposal[] {
     const lost = [...this.byCounter.values()].filter(
@@ -450,9 +451,7 @@ class InFlightProposals {
     return lost
   }
 
-  /**
-   * The snapshot does not tell which entries it contains, so these proposals may have taken effect.
-   */
+  /** These proposals may have taken effect, since a snapshot does not list its entries. */
   snapshotInstalled(index: number): void {
     this.refuseAppended(index, 'request-timed-out')
     for (const proposal of this.byCounter.values()) proposal.forwardedTerm = undefined
@@ -469,14 +468,16 @@ class InFlightProposals {
 }
 
 /**
- * The id of a proposal stands before its payload in the log. It tells a member which of its callers
- * waits for an entry: member id (8 bytes), run (4), counter (4).
+ * Size of the ID that precedes a payload in the log and matches the entry to its waiter: member ID
+ * (8 bytes), run (4), counter (4).
  */
 export const proposalIdBytes = 16
 
-/** A payload with room for the id of its proposal, so that it becomes an entry without being copied. */
+/**
+ * A payload with reserved space for its proposal ID, so that it becomes an entry without a copy.
+ */
 export interface Envelope {
-  /** {@link proposalIdBytes} that the node overwrites, then the payload. */
+  /** {@link proposalIdBytes} reserved bytes, followed by the payload. */
   readonly bytes: Buffer
 }
 
@@ -495,7 +496,7 @@ export interface ProposalId {
 
 /** Puts the id of each proposal before its payload. */
 export class ProposalEncoder {
-  /** The counter of the last proposal: 32 bits, then from 0 again. */
+  /** The last proposal's counter. Wraps at 32 bits. */
   counter = 0
   private readonly id = Buffer.alloc(proposalIdBytes)
 
@@ -516,7 +517,9 @@ export class ProposalEncoder {
     return bytes
   }
 
-  /** The counter of a proposal of this run of this member; undefined for all others. */
+  /**
+   * Returns the counter if the proposal belongs to this member's current run, otherwise undefined.
+   */
   ownCounter(data: Uint8Array): number | undefined {
     const buffer = asBuffer(data)
     if (buffer.length <= proposalIdBytes || buffer.readUInt32LE(8) !== this.run) return undefined
@@ -525,8 +528,8 @@ export class ProposalEncoder {
 }
 
 /**
- * What was proposed, with its id before it. A change of the members has it beside what Raft itself needs; it is empty
- * where the state machine has no part in the change.
+ * Returns an entry's proposal ID and payload. A membership change stores them in its context, which
+ * is empty if the state machine is not involved.
  */
 export function proposalDataOf({ kind, data }: Entry): Buffer {
   return asBuffer(kind === 'configuration' ? decodeChange(data).context : data)
@@ -550,12 +553,12 @@ export function payloadOf(data: Buffer): Buffer {
   throw new MetastoreError('log-corrupt', 'write-ahead log is damaged: an entry has no payload')
 }
 
-/** More committed entries than this may not wait to be applied. etcd has the same limit. */
+/** Maximum number of committed but unapplied entries, as in etcd. */
 const maxUnappliedEntries = 5_000
 
 /**
- * Whether too many entries wait to be committed or applied to accept new proposals. The log itself
- * is counted: it also has those whose callers do not wait any more.
+ * Whether the commit or apply backlog is too large to accept proposals. Measured on the log, which
+ * also holds abandoned proposals.
  */
 export function isOverloaded(status: LogStatus, limits: ProposalLimits): boolean {
   const { lastIndex, commit, applied } = status
@@ -564,8 +567,8 @@ export function isOverloaded(status: LogStatus, limits: ProposalLimits): boolean
 }
 
 /**
- * Whether so much waits to be applied that more entries would only fill the memory. A follower then
- * drops appends. The leader gets no response and sends them again with its heartbeats.
+ * Whether the apply backlog exceeds the memory limit. A follower then drops appends, and the leader
+ * resends them after a heartbeat.
  */
 export function isApplyingBehind(
   { unappliedBytes }: LogStatus,

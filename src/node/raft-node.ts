@@ -46,13 +46,13 @@ import { SnapshotSender } from './snapshots/snapshot-sender.js'
 import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
 
 /**
- * One member of a Raft group. It connects the Raft core with the log on the disk, the state machine
+ * One member of a Raft group. It connects the Raft core with the log on disk, the state machine
  * and the other members.
  */
 export class RaftNode {
   /**
    * Opens log and snapshots, restores the state machine from the newest snapshot, and starts. A
-   * single voter becomes leader at once.
+   * single voter becomes leader immediately.
    * @throws MetastoreError `log-corrupt`, `data-corrupt`, `data-directory-unusable`, `no-space`,
    *   `disk-failed`
    */
@@ -117,11 +117,11 @@ export class RaftNode {
   }
 
   /**
-   * Transfers leadership to another voter, and resolves when that one leads. Meanwhile proposals
-   * wait.
+   * Transfers leadership to another voter and resolves once it is the leader. Proposals wait during
+   * the transfer.
    *
-   * Rejects with `not-leader`, `bad-leader-transferee`, `leader-changed` if a third member leads
-   * now, `request-timed-out`, `server-stopped`, or the reason of the signal.
+   * Rejects with `not-leader`, `bad-leader-transferee`, `leader-changed` if a third member is
+   * elected, `request-timed-out`, `server-stopped`, or the signal's reason.
    */
   async transferLeadership(to: MemberId, options: WaitOptions = {}): Promise<void> {
     if (this.closing !== undefined) throw new MetastoreError('server-stopped')
@@ -142,14 +142,14 @@ export class RaftNode {
   }
 
   /**
-   * Sets the handler for the requests that are forwarded to this member while it leads. Without a
-   * handler it refuses them as if it did not lead.
+   * Sets the handler for requests forwarded to this leader. Without one, they are rejected with
+   * `not-leader`.
    */
   onForwardedRequest(handler: RequestHandler): void {
     this.components.leaderRequests.setHandler(handler)
   }
 
-  /** The present state of this node. It never guesses a term or a leader. */
+  /** The node's current state. The term and leader are never guessed. */
   status(): RaftStatus {
     const { memberId: nodeId } = this.options
     if (this.stopped) {
@@ -175,12 +175,12 @@ export class RaftNode {
   }
 
   /**
-   * Changes the members of the group, if this member leads. The state machine gets the payload with the same entry, so
-   * that what it knows of the members never disagrees with Raft. Several changes take effect together, by joint
-   * consensus.
+   * Changes the membership; leader only. The payload travels in the same entry, so the state
+   * machine's member list always agrees with Raft. Multiple changes take effect together through
+   * joint consensus.
    *
-   * Rejects as {@link propose}, and with `unhealthy-cluster` while an earlier change is not applied yet,
-   * `too-few-started-members` if no voter would be left.
+   * Rejects like {@link propose}, with `unhealthy-cluster` while an earlier change is unapplied,
+   * and with `too-few-started-members` if no voter would remain.
    */
   changeMembers(
     changes: readonly MemberChange[],
@@ -196,7 +196,7 @@ export class RaftNode {
     return result
   }
 
-  /** What this member knows of the others' logs while it leads; otherwise nothing. */
+  /** Replication progress of the other members. Empty unless this member is the leader. */
   get followers(): readonly MemberProgress[] {
     return this.stopped ? [] : this.raft.progress()
   }
@@ -219,7 +219,7 @@ export class RaftNode {
     })
   }
 
-  /** The proposals whose callers wait, and those that have failed for want of a leader or of time. */
+  /** Counts of pending proposals, and of those that failed for lack of a leader or timed out. */
   get proposalCounts(): { readonly pending: number; readonly failed: number } {
     const { count, failedCount } = this.components.proposals
     return { pending: count, failed: failedCount }
@@ -231,8 +231,7 @@ export class RaftNode {
   }
 
   /**
-   * Calls `listener` with the present role, and with every new one. Returns a function that removes
-   * the listener.
+   * Calls `listener` with the current role and on every change. Returns a function that removes it.
    */
   onRoleChange(listener: RoleListener): () => void {
     const end = this.components.roles.add(listener)
@@ -241,9 +240,8 @@ export class RaftNode {
   }
 
   /**
-   * Closes the node. It accepts no more requests, transfers its leadership, for an election timeout
-   * at most, refuses everything that is still pending with `server-stopped`, and closes the log.
-   * Idempotent.
+   * Stops accepting requests, transfers leadership (waiting at most one election timeout), rejects
+   * pending requests with `server-stopped`, and closes the log. Idempotent.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown()
@@ -316,7 +314,7 @@ export class RaftNode {
   }
 
   /**
-   * Stops at once, as a crash would. All pending requests are refused. Must be followed by
+   * Stops immediately, like a crash, and rejects all pending requests. Must be followed by
    * {@link close}.
    */
   halt(): void {
@@ -347,7 +345,7 @@ export interface RaftStatus {
 
 /**
  * Calls `onTick` at a regular interval. The next tick is scheduled only when the last one is due.
- * So a process that was suspended gets one late tick, and not many at once, which would look like a
+ * So a process that was suspended gets one late tick, and not many immediately, which would look like a
  * missing leader.
  */
 export class Ticker {
@@ -520,7 +518,7 @@ interface MessageDispatcherOptions {
   readonly onDropped: RaftNodeOptions['onDropped']
 }
 
-/** Checks the messages of other members, and gives each to the component that it is for. */
+/** Validates peer messages and dispatches them to the right component. */
 class MessageDispatcher {
   constructor(private readonly options: MessageDispatcherOptions) {}
 
@@ -533,8 +531,8 @@ class MessageDispatcher {
   }
 
   /**
-   * A member that was just removed may still answer, and one that was just added may ask a leader that does not know it
-   * yet. Neither counts. A vote or an entry may be asked of anybody.
+   * Responses and node messages from non-members are ignored; they may come from a member that was
+   * just removed or added. Raft requests are accepted from any sender.
    */
   private isOfNoMember(message: PeerMessage): boolean {
     const countsForMembers = isNodeMessage(message) || message.type.endsWith('-response')

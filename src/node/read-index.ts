@@ -26,12 +26,12 @@ interface LinearizableReadsOptions {
 }
 
 /**
- * The linearizable reads of this member's callers. All that wait share one ReadIndex round: the
- * leader confirms with a quorum that it still leads, and says its commit index. The reads resolve
- * when this member has applied that much. Reads that come during a round wait for the next one.
+ * Serves local linearizable reads. Waiting reads share one ReadIndex round, in which the leader
+ * confirms its leadership with a quorum and returns its commit index. They resolve once that index
+ * is applied here. Reads that arrive during a round wait for the next.
  *
- * A follower asks the leader to do the round. Each attempt has a new id, so that a late response to
- * an earlier one does not confirm newer reads.
+ * A follower asks the leader to run the round. Each attempt has a new ID, so a late response cannot
+ * confirm newer reads.
  */
 export class LinearizableReads {
   private readonly pending = new PendingRequests<PendingRead>({
@@ -70,7 +70,7 @@ export class LinearizableReads {
     })
   }
 
-  /** Starts a round for all that wait, unless there is one already or no leader is known. */
+  /** Starts a round for the waiting reads, unless one is in progress or no leader is known. */
   startRound(raft: Raft): void {
     if (this.waiting.length === 0 || this.round.length > 0) return
     const id = this.options.nextId()
@@ -108,7 +108,7 @@ export class LinearizableReads {
     }
   }
 
-  /** The round will not be confirmed any more. Its reads wait for the next leader. */
+  /** Abandons the round. Its reads wait for the next leader. */
   leaderChanged(): void {
     this.waiting = this.round.concat(this.waiting)
     this.endRound()
@@ -169,7 +169,7 @@ interface ForwardedReadsOptions {
   readonly nextId: () => number
 }
 
-/** The rounds that this leader does for other members. Raft limits how many can wait. */
+/** ReadIndex rounds run on behalf of other members. Raft limits their number. */
 export class ForwardedReads {
   private readonly rounds = new Map<number, ReadIndexRequest>()
 
@@ -182,7 +182,10 @@ export class ForwardedReads {
     if (raft.readIndex(id)) this.rounds.set(id, request)
   }
 
-  /** Responds to the follower that asked for this round. Returns false if it was no such round. */
+  /**
+   * Responds to the follower that requested this round. Returns false if the round is not a
+   * forwarded one.
+   */
   confirm({ requestId: id, index }: ReadState): boolean {
     const request = this.rounds.get(id)
     if (request === undefined) return false
@@ -193,7 +196,6 @@ export class ForwardedReads {
     return true
   }
 
-  /** The rounds will not be confirmed any more. */
   leadershipLost(): void {
     this.rounds.clear()
   }

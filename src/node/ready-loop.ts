@@ -74,8 +74,8 @@ export class ReadyLoop {
   }
 
   /**
-   * Runs the loop after all callbacks that the event loop has ready now. Their proposals go into
-   * one append and one write.
+   * Runs the loop at the end of the event loop turn, so that the turn's proposals share one append
+   * and one write.
    */
   schedule(): void {
     if (this.scheduled || this.stopped) return
@@ -143,7 +143,7 @@ export class ReadyLoop {
     this.commitUpdates.readyProcessed(ready.entries.length > 0)
   }
 
-  /** Appends to the log, and afterwards sends the messages that may not leave before. */
+  /** Appends to the log, then sends the messages that depend on the write. */
   private store({ snapshot, hardState, entries, messagesAfterPersist, mustSync }: Ready): void {
     const isEmpty = snapshot === undefined && hardState === undefined && entries.length === 0
     if (isEmpty && messagesAfterPersist.length === 0) return
@@ -172,8 +172,8 @@ export class ReadyLoop {
   }
 
   /**
-   * On a full disk the member cannot store entries until it is restarted. It goes on serving reads
-   * as long as it can.
+   * After a full disk, the member stores no entries until restarted, but keeps serving reads for as
+   * long as it can.
    */
   private readonly storeFailed = (error: unknown): void => {
     const { raft, proposals, onOutOfSpace, onFailure } = this.options
@@ -218,13 +218,13 @@ export class ReadyLoop {
   }
 }
 
-/** How soon after the last entries new ones must follow to carry the commit index. */
+/** Maximum time to wait for new entries to carry the commit index. */
 const maxDelayMs = 5
 
 /**
- * Followers hear of a new commit index with the next entries. If none follow soon, this timer makes
- * Raft send the index alone. Sending it alone every time cost a fifth of all processor time when a
- * single client wrote one value after another.
+ * Followers normally learn the commit index with the next entries. If none follow soon, this timer
+ * sends it separately. Always sending it separately cost 20% of CPU time with one sequential
+ * writer.
  */
 export class CommitUpdateTimer {
   readonly #raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>
@@ -246,7 +246,7 @@ export class CommitUpdateTimer {
     this.#onDue = onDue
   }
 
-  /** Called after every Ready. `hadEntries` tells whether it had new entries. */
+  /** Called after every Ready. */
   readyProcessed(hadEntries: boolean): void {
     if (this.#stopped) return
     if (hadEntries) {

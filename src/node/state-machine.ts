@@ -3,15 +3,15 @@ export interface AppliedEntry {
   readonly index: number
   readonly term: number
   /**
-   * What was proposed. Empty for the first entry of a leader, and for changes of the members that say nothing to the
-   * state machine.
+   * The proposed payload. Empty for a leader's first entry and for membership changes that do not
+   * involve the state machine.
    */
   readonly payload: Buffer
-  /** What the proposer attached, if it was this process; undefined otherwise. */
+  /** The proposer's attachment. Undefined unless proposed by this process. */
   readonly attachment: unknown
   /** Resolves the proposer's promise, if it waits in this process. */
   respond(result: unknown): void
-  /** Rejects the proposer's promise. The entry counts as applied all the same. */
+  /** Rejects the proposer's promise. The entry still counts as applied. */
   refuse(error: Error): void
 }
 
@@ -26,7 +26,7 @@ export interface StateMachine {
    * the node writes snapshots of the state, if it has a data directory.
    */
   readonly persistence: 'on-disk' | 'in-memory'
-  /** The index of the last applied entry; 0 if there is none. After a start: what was stored. */
+  /** The last applied index, or 0. At startup, the stored value. */
   readonly appliedIndex: number
   /** The last index whose effect is stored durably. The log is needed from there on. */
   readonly durableIndex: number
@@ -39,17 +39,14 @@ export interface StateMachine {
    */
   apply(entries: readonly AppliedEntry[]): void | Promise<void>
   /**
-   * Checks a payload that another member has forwarded, before it is proposed. Returns why no
-   * member could apply it, or undefined. In the log it would stop every member. Without this method
-   * all payloads are valid.
+   * Validates a forwarded payload before it is proposed, since an entry that cannot be applied
+   * would stop every member. Returns the problem, or undefined. If omitted, all payloads are valid.
    */
   validate?(payload: Buffer): string | undefined
-  /**
-   * Captures the present state, without waiting. Later calls of `apply` do not change the capture.
-   */
+  /** Captures the current state synchronously. Later calls to `apply` do not affect the capture. */
   capture(): SnapshotCapture
   /**
-   * Reads a state from a snapshot, without changing the present one. The bytes may come from
+   * Reads a state from a snapshot, without changing the current one. The bytes may come from
    * another member: if they are invalid, this rejects and leaves nothing behind.
    * @throws MetastoreError `data-corrupt`, `no-space`, `disk-failed`, and errors of `source`
    */
@@ -67,7 +64,7 @@ export interface StateMachine {
  */
 export interface RestoredState {
   /**
-   * Replaces the present state. A state machine on the disk does so durably: after a crash it has
+   * Replaces the current state. A state machine on disk does so durably: after a crash it has
    * either the old state or the new one. Afterwards `appliedIndex` is `source.index`.
    * @throws MetastoreError `disk-failed`: it is unknown which state is stored
    */

@@ -1,9 +1,7 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
 import type { MemberId, Message } from '../raft/index.js'
 
-/**
- * Raft's message about a snapshot (InstallSnapshot). The chunks of the snapshot are sent beside it.
- */
+/** Raft's InstallSnapshot message. The chunks are sent separately. */
 export type SnapshotRequest = Extract<Message, { type: 'snapshot-request' }>
 
 interface NodeMessageBase {
@@ -50,8 +48,8 @@ export type NodeMessage =
       readonly index: number
     })
   /**
-   * Says that the sender's process runs. It takes the place of heartbeats in groups that have nothing
-   * to do, so it belongs to no group.
+   * Signals that the sender's process is alive. Replaces heartbeats for idle groups and belongs to
+   * no group.
    */
   | (NodeMessageBase & {
       readonly type: 'process-heartbeat'
@@ -73,14 +71,11 @@ export function isNodeMessage(message: PeerMessage): message is NodeMessage {
   }
 }
 
-/** Receives what a transport brings for its member. */
+/** Handles a member's incoming traffic. */
 export interface PeerReceiver {
   /** Handles a message. Returns without waiting for anything. */
   receive(message: PeerMessage): void
-  /**
-   * Called when messages can probably reach `peer`. A member that has just started can elect sooner
-   * then.
-   */
+  /** Called when `peer` appears reachable, which lets a newly started member campaign sooner. */
   connected(peer: MemberId): void
   /**
    * Receives a snapshot. Resolves when it is installed durably, or no longer needed, and rejects if
@@ -100,7 +95,7 @@ export interface PeerReceiver {
 
 /** Sends messages between the members of a group. */
 export interface Transport {
-  /** From now on `receiver` gets what arrives for this member. Called once. */
+  /** Starts delivering incoming traffic to `receiver`. Called once. */
   start(receiver: PeerReceiver): void
   /**
    * Sends messages, and returns without waiting. The buffers are limited: what does not fit is
@@ -121,9 +116,9 @@ export interface Transport {
     onProgress?: () => void,
   ): Promise<void>
   /**
-   * Sends a request to another member, and resolves with the response. When it rejects, the request
-   * may have been handled all the same.
-   * @throws MetastoreError the error of that member; `no-leader` if it cannot be reached
+   * Sends a request to another member and resolves with the response. A failed request may still
+   * have been handled.
+   * @throws MetastoreError the remote error, or `no-leader` if the member is unreachable
    */
   sendRequest(to: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer>
   /** Stops receiving, and cancels all requests and snapshots. Idempotent. */

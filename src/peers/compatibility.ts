@@ -11,7 +11,7 @@ export const peerProtocolVersion = 1
 export const incompatiblePeer =
   'peer runs metastore 0.1.0 (cabc7d8), which cannot be mixed with this release; stop all members, upgrade them, then start them again'
 
-/** What such a peer is told. It logs the text as the reason why it cannot reach this member. */
+/** The error sent to such a peer, which logs it as the reason for the connection failure. */
 export const incompatibleCaller =
   'peer runs a later metastore release, which cannot be mixed with 0.1.0 (cabc7d8); stop all members, upgrade them, then start them again'
 
@@ -21,8 +21,9 @@ export function isFromFirstRelease({ code }: CallStatus): boolean {
 }
 
 /**
- * Tells cabc7d8 from da2ccf3 and 0.1.1, whose acknowledgements are identical, with an empty Describe request, which has no
- * side effects. `onResult` gets the reason why no messages may be sent to the peer, or undefined if they may.
+ * Distinguishes cabc7d8 from da2ccf3 and 0.1.1, whose acknowledgements are identical, with a
+ * side-effect-free Describe request. `onResult` receives the reason not to send to the peer, or
+ * undefined.
  */
 export function probeRelease(
   connection: ClientConnection,

@@ -9,19 +9,19 @@ import { incompatiblePeer, isFromFirstRelease } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { parsePeerUrl } from './peer-network.js'
 
-/** A member that replaces another one has to be added first. */
 const timeoutMs = 5000
 const maxReceiveBytes = 1024 * 1024
 
 export interface DescribeClusterOptions {
   readonly clock: Clock
-  /** How to connect to a member that speaks TLS. */
+  /** Returns the options for TLS connections. */
   readonly tls: () => ConnectionOptions
 }
 
 /**
- * Asks the member at `url` of which cluster it is, and who the other members are.
- * @throws MetastoreError `no-leader` when there is no answer; `configuration-invalid` when the URL is invalid
+ * Fetches the cluster ID and member list from the member at `url`.
+ * @throws MetastoreError `no-leader` if it does not respond; `configuration-invalid` if the URL is
+ * invalid
  */
 export function describeCluster(
   url: string,

@@ -26,7 +26,7 @@ import { readSnapshotData, readSnapshotHeader } from './snapshot-transfer.js'
 export interface PeerHandlersOptions {
   readonly settings: PeerSettings
   readonly callers: KnownCallers
-  /** The receiver for a group; undefined: the group is not on this member. */
+  /** Returns a group's receiver, or undefined if the group does not run here. */
   readonly receiverOf: (groupId: bigint) => PeerReceiver | undefined
   /** A peer has opened a stream of messages. */
   readonly onStreamOpened: (id: MemberId) => void
@@ -41,7 +41,7 @@ interface IncomingCall {
   readonly groupId: bigint | undefined
 }
 
-/** Handles the calls of peers to this member: streams of messages, requests and snapshots. */
+/** Handles incoming peer RPCs: message streams, requests and snapshots. */
 export class PeerHandlers {
   readonly #options: PeerHandlersOptions
   readonly #warnings: RateLimitedLogger
@@ -77,7 +77,7 @@ export class PeerHandlers {
     }
   }
 
-  /** Aborts all calls, and refuses new ones. */
+  /** Aborts all RPCs and rejects new ones. */
   close(): void {
     this.#closed = true
     this.abort(() => true)
@@ -126,7 +126,7 @@ export class PeerHandlers {
 
   #deliver({ groupId, messages }: PeerGroupMessages, from: MemberId): void {
     const receiver = this.#options.receiverOf(groupId)
-    // Groups begin and end on one member before the other.
+    // Members create and delete groups at different times.
     if (receiver === undefined) return
     for (const wire of messages) {
       if (wire.proposals !== undefined && this.#rejectsUntrusted(from)) continue
@@ -187,7 +187,7 @@ export class PeerHandlers {
     return true
   }
 
-  /** @throws MetastoreError when the caller is refused, which is logged */
+  /** @throws MetastoreError if the caller is rejected, after logging it */
   #identify(context: CallContext): MemberId {
     if (this.#closed) throw new MetastoreError('server-stopped')
     const { settings, callers } = this.#options

@@ -16,16 +16,16 @@ const keys = {
 interface Identity {
   readonly clusterId: bigint
   readonly memberId: MemberId
-  /** Where the member is reached. */
+  /** This member's peer URLs. */
   readonly ownUrls: () => readonly string[]
 }
 
-/** What this member knows of those that call it. */
+/** Admission checks for incoming peers. */
 export interface KnownCallers {
   readonly isRemoved: (id: MemberId) => boolean
   /**
-   * Whether the member may call. One that was added while this member was behind is not known yet, so it says where it
-   * is reached.
+   * Whether to admit the caller. A member added while this one lagged is still unknown, so it
+   * supplies its URLs.
    */
   readonly admits: (id: MemberId, urls: readonly string[]) => boolean
 }
@@ -59,7 +59,7 @@ export function identifyCaller(context: CallContext, own: Identity, known: Known
   return from
 }
 
-/** What the caller says of itself, for the log. It may be anything. */
+/** The caller's unverified identity, for logging. */
 export function claimsOf(context: CallContext): Readonly<Record<string, string | undefined>> {
   return {
     address: context.peer.address,

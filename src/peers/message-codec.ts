@@ -269,7 +269,7 @@ export function snapshotHeaderOf(request: SnapshotRequest, groupId: bigint): Pee
   })
 }
 
-/** The request that a header was made of; undefined when it is invalid. */
+/** Decodes a snapshot header. Returns undefined if it is invalid. */
 export function snapshotRequestOf(
   header: PeerSnapshotHeader,
   from: MemberId,

@@ -14,12 +14,12 @@ export interface MessageStreamOptions {
   /** Bytes that may be queued. Messages beyond that are dropped. */
   readonly maxQueuedBytes: number
   readonly maxBatchBytes: number
-  /** Bytes that the peer may not have acknowledged yet. The batch that reaches the limit is still sent. */
+  /** Maximum unacknowledged bytes. The batch that reaches the limit is still sent. */
   readonly windowBytes: number
   readonly defer: (callback: () => void) => void
   /** The peer accepts messages from this member. None is sent before {@link MessageStream.start}. */
   readonly onAccepted: (protocolVersion: number) => void
-  /** So many bytes are on their way. */
+  /** Called with the size of each batch sent. */
   readonly onSent: (bytes: number) => void
   readonly onEnd: (status: CallStatus) => void
 }
@@ -56,7 +56,7 @@ export class MessageStream implements ClientCallListener {
     return this.#accepted
   }
 
-  /** Queues a message of at most `bytes`. False: the queue is full, and the message is dropped. */
+  /** Queues a message of at most `bytes`. Drops it and returns false if the queue is full. */
   push(groupId: bigint, message: PeerMessage, bytes: number): boolean {
     if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > this.#options.maxQueuedBytes) {
       return false
@@ -168,7 +168,7 @@ export class MessageStream implements ClientCallListener {
   #dropQueuedBefore(head: number, bytes: number): void {
     this.#queuedBytes -= bytes
     this.#queueHead = head
-    // To copy the rest costs little when at least half of the queue has been sent.
+    // Compact only once half of the queue is sent, to amortize the copy.
     if (head * 2 < this.#queue.length) return
     this.#queue = this.#queue.slice(head)
     this.#queueHead = 0
@@ -184,12 +184,12 @@ function decodeAcknowledgement(bytes: Buffer): PeerAcknowledgement | undefined {
   }
 }
 
-/** The most that a message without entries or proposals needs, when it is alone in its batch. */
+/** Maximum encoded size of a batch holding one message without entries or proposals. */
 const messageBytes = 96
-/** The most that an entry or a proposal needs besides its data. */
+/** Maximum encoding overhead per entry or proposal. */
 const itemBytes = 24
 
-/** The most that the message needs in the protocol. */
+/** Returns an upper bound on the encoded size of a message. */
 export function maxEncodedBytes(message: PeerMessage): number {
   switch (message.type) {
     case 'append-request': {

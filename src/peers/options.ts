@@ -9,7 +9,7 @@ import type { PeerCluster, PeerClusterRequest } from '../wire/index.js'
 
 /** Where a peer listens. */
 export interface PeerAddress extends Address {
-  /** Whether it speaks TLS there: its URL begins with https://. */
+  /** Whether the URL scheme is https. */
   readonly isSecure: boolean
 }
 
@@ -24,30 +24,35 @@ export interface PeerNetworkOptions {
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
-  /** Answers how to connect to peers that speak TLS, for each connection anew. Default: as Node does by itself. */
+  /** Returns the TLS options for each new connection. Defaults to Node's defaults. */
   readonly tls?: (() => ConnectionOptions) | undefined
   readonly limits?: Partial<PeerLimits>
-  /** Where this member is reached. It says so to peers that may not know it yet. Default: it does not say. */
+  /** This member's peer URLs, advertised to peers that may not know it yet. Defaults to none. */
   readonly ownUrls?: () => readonly string[]
-  /** Whether there was such a member that was removed. It is refused. Default: there was none. */
+  /** Whether the member was removed, in which case it is rejected. Defaults to false. */
   readonly isRemoved?: (id: MemberId) => boolean
   /**
    * Whether the caller's requests and proposals are rejected. Its Raft messages still pass, because it may be a leader that
    * this member has not heard of yet. Default: all callers are trusted.
    */
   readonly isUntrusted?: (id: MemberId) => boolean
-  /** Called when a peer says that this member was removed. */
+  /** Called when a peer reports that this member was removed. */
   readonly onRemoved?: () => void
-  /** What a member that joins is told; undefined, the default: nothing is known yet. */
+  /**
+   * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
+   * yet known.
+   */
   readonly describeCluster?: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
-  /** Called with the time that a message to a peer and its answer take, now and then. */
+  /** Called periodically with the round-trip time to a peer. */
   readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
   /** Called when a message for a peer was dropped, or the connection to it failed. */
   readonly onSendFailed?: (peer: MemberId) => void
   /** Called with the size of each batch of messages that goes to a peer or has come from it. */
   readonly onSent?: (peer: MemberId, bytes: number) => void
   readonly onReceived?: (peer: MemberId, bytes: number) => void
-  /** Calls back when the code that runs now has sent all its messages. Default `queueMicrotask`. */
+  /**
+   * Defers flushing until the current code has queued all its messages. Default `queueMicrotask`.
+   */
   readonly defer?: (callback: () => void) => void
 }
 
@@ -61,11 +66,11 @@ export interface PeerLimits {
   /** Messages are sent together up to this size. A single one may be larger. Default 256 KiB. */
   readonly maxBatchBytes: number
   /**
-   * Bytes of appends and proposals that a peer may not have acknowledged yet. Heartbeats may have to wait behind these
-   * bytes in the sockets of both sides. At least 64 KiB, because peers acknowledge as much at a time. Default 1 MiB.
+   * Maximum unacknowledged bytes of appends and proposals, behind which heartbeats may queue in the
+   * sockets. Must be at least 64 KiB, the acknowledgement interval. Default 1 MiB.
    */
   readonly dataWindowBytes: number
-  /** Requests of one group to one peer that are not answered yet. Default 1,000. */
+  /** Maximum outstanding requests per group and peer. Default 1,000. */
   readonly maxPendingRequests: number
   /** How long a peer may take to accept a connection. Default 1,000. */
   readonly connectTimeoutMs: number
@@ -73,7 +78,7 @@ export interface PeerLimits {
   readonly minReconnectDelayMs: number
   /** Default 2,000. */
   readonly maxReconnectDelayMs: number
-  /** A peer that answers no ping for two to three intervals counts as gone. Default 2,000. */
+  /** A peer that misses pings for two to three intervals is disconnected. Default 2,000. */
   readonly pingIntervalMs: number
 }
 

@@ -16,7 +16,7 @@ import {
 import { OutgoingRequest, Peer } from './peer.js'
 import { OutgoingSnapshot } from './snapshot-transfer.js'
 
-/** More members than this do not join while another one is behind. */
+/** Maximum number of unknown members admitted while this member lags. */
 const maxIntroduced = 16
 
 /**
@@ -26,7 +26,7 @@ const maxIntroduced = 16
 export class PeerNetwork {
   readonly #settings: PeerSettings
   readonly #peers = new Map<MemberId, Peer>()
-  /** Peers that are not in the list, and have said themselves where they are. */
+  /** Unlisted peers that supplied their own URLs. */
   readonly #introduced = new Set<MemberId>()
   readonly #groups = new Map<bigint, GroupTransport>()
   readonly #handlers: PeerHandlers
@@ -50,7 +50,7 @@ export class PeerNetwork {
     this.setPeers(options.peers)
   }
 
-  /** The size of a message that the host has to accept. */
+  /** The largest message that the host must accept. */
   get maxReceiveBytes(): number {
     return this.#settings.maxMessageBytes
   }
@@ -59,7 +59,7 @@ export class PeerNetwork {
     return this.#handlers.routes()
   }
 
-  /** The transport of one group. To close it does not affect other groups. */
+  /** Creates the transport for one group. Closing it does not affect other groups. */
   transport(groupId: bigint): Transport {
     invariant(!this.#closed && !this.#groups.has(groupId), 'each group has one transport')
     const group = new GroupTransport({
@@ -76,9 +76,9 @@ export class PeerNetwork {
   }
 
   /**
-   * Replaces the list of peers. Members that are not in it any more are disconnected. They are refused when they call,
-   * unless they were never in the list, and may be new.
-   * @throws MetastoreError `configuration-invalid` when a URL is invalid; then nothing changes
+   * Replaces the peer list. Dropped members are disconnected; peers that were never listed are
+   * kept, since they may be new.
+   * @throws MetastoreError `configuration-invalid` if a URL is invalid, leaving the list unchanged
    */
   setPeers(peers: PeerUrls): void {
     const wanted = [...peers]
@@ -98,12 +98,12 @@ export class PeerNetwork {
     }
   }
 
-  /** Whether there is a connection to the member. That it is lost may not be known yet. */
+  /** Whether the member is connected. A lost connection may not have been detected yet. */
   isConnected(id: MemberId): boolean {
     return this.#peers.get(id)?.isConnected ?? false
   }
 
-  /** Whether the last attempt to connect to the member ended without any answer: it may be busy, or out of reach. */
+  /** Whether the last connection attempt timed out. The member may be busy or unreachable. */
   isLate(id: MemberId): boolean {
     return this.#peers.get(id)?.isLate ?? false
   }
@@ -126,8 +126,8 @@ export class PeerNetwork {
   }
 
   /**
-   * Takes in a member of the cluster that this one has not heard of. It may even lead, and so be the only one from which
-   * this member can hear of it. False: it says nothing useful, or there are too many of its kind.
+   * Admits an unknown cluster member, which may be the leader and thus the only source of its own
+   * addition. Returns false if its URLs are invalid or the limit is reached.
    */
   #introduce(id: MemberId, urls: readonly string[]): boolean {
     if (id === this.#settings.memberId || this.#introduced.size >= maxIntroduced) return false
@@ -157,7 +157,9 @@ class GroupTransport implements Transport {
   readonly #options: GroupTransportOptions
   /** Cancels the requests and snapshots that are being sent. */
   readonly #pending = new Set<CancelSource>()
-  /** By peer. Each group counts its own, so that a busy one leaves room for the others. */
+  /**
+   * Outstanding requests by peer, counted per group so that a busy group cannot starve the others.
+   */
   readonly #requestCounts = new Map<MemberId, number>()
   #receiver: PeerReceiver | undefined
   #closed = false

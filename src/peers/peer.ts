@@ -22,11 +22,11 @@ import type { PeerAddress, PeerSettings } from './options.js'
 const unreachable = 'cannot reach peer'
 
 /**
- * The connection to one peer, which is made again whenever it is lost. It has two streams of messages, so that heartbeats
- * and votes do not wait behind megabytes of entries.
+ * A self-reconnecting connection to one peer. It has two message streams, so that heartbeats and
+ * votes do not queue behind entries.
  */
 export class Peer {
-  /** Whether the last attempt to connect ended without any answer. */
+  /** Whether the last connection attempt timed out. */
   isLate = false
   /** Whether the last attempt to connect found a release that cannot be mixed with this one. */
   isIncompatible = false
@@ -43,7 +43,7 @@ export class Peer {
   #state: 'connecting' | 'connected' | 'waiting' | 'closed' = 'waiting'
   #connection: ClientConnection | undefined
   #address: PeerAddress | undefined
-  /** Ends an attempt to connect, or the wait for the next one. */
+  /** The connect timeout or the reconnect delay. */
   #timer: Timer | undefined
   #failedAttempts = 0
   #connectedAtMs = 0
@@ -72,7 +72,7 @@ export class Peer {
     return this.#state === 'connected'
   }
 
-  /** The address of the present connection; undefined: there is none. */
+  /** The current connection's address, or undefined if disconnected. */
   get address(): PeerAddress | undefined {
     return this.#state === 'connected' ? this.#address : undefined
   }
@@ -90,26 +90,26 @@ export class Peer {
     }
   }
 
-  /** Begins a call on the connection; undefined: there is none. */
+  /** Starts an RPC. Returns undefined if disconnected. */
   call(path: string, listener: ClientCallListener): ClientCall | undefined {
     if (this.#state !== 'connected') return undefined
     return this.#connection?.call(path, callMetadata(this.#settings, this.id), listener)
   }
 
-  /** Calls `listener` when the present attempt to connect has succeeded or failed, or at once when there is none. */
+  /** Calls `listener` when the current attempt to connect has succeeded or failed, or immediately when there is none. */
   afterConnecting(listener: () => void): void {
     if (this.#state === 'connecting') this.#attemptListeners.push(listener)
     else listener()
   }
 
-  /** Ends the wait before the next attempt to connect, because the peer is known to be there. */
+  /** Skips the reconnect delay, because the peer is known to be up. */
   reconnectNow(): void {
     if (this.#state !== 'waiting') return
     this.#timer?.cancel()
     this.#connect()
   }
 
-  /** Keeps the present connection only if its address is among the new ones. */
+  /** Keeps the current connection only if its address is among the new ones. */
   setAddresses(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses
     const isPresent = ({ host, port, isSecure }: PeerAddress): boolean =>
@@ -223,7 +223,7 @@ export class Peer {
   }
 
   #streamEnded({ message }: CallStatus): void {
-    // A peer with another identity stays that way until somebody changes its configuration.
+    // An identity mismatch persists until the peer is reconfigured.
     const mismatch = mismatches.get(message)
     this.#failed(mismatch ?? message, mismatch !== undefined)
     if (message === errorCatalogue['member-removed'].message) this.#settings.onRemoved()
@@ -253,10 +253,7 @@ export class Peer {
     this.#warnings.reset(unreachable)
   }
 
-  /**
-   * There is no delay until all addresses have been tried. Then it doubles each time. Half of it is random, so that
-   * members do not try at the same moment.
-   */
+  /** Tries all addresses without delay, then backs off exponentially with 50% jitter. */
   #reconnectDelayMs(longest: boolean): number {
     const { minReconnectDelayMs, maxReconnectDelayMs, random } = this.#settings
     const count = Math.max(this.#addresses.length, 1)
@@ -284,14 +281,14 @@ export class Peer {
   }
 }
 
-/** What the log says when a peer refuses this member, by the text of the peer's error. */
+/** Maps a peer's rejection message to the reason that is logged. */
 const mismatches: ReadonlyMap<string, string> = new Map([
   [errorCatalogue['cluster-mismatch'].message, 'cluster ID mismatch'],
   [errorCatalogue['member-mismatch'].message, 'member ID mismatch'],
   [errorCatalogue['member-removed'].message, 'this member was removed from the cluster'],
 ])
 
-/** One request to a peer, until it is answered or canceled. */
+/** An outstanding request to a peer. */
 export class OutgoingRequest implements ClientCallListener {
   /** @throws MetastoreError what the peer threw; `no-leader` when it cannot be reached */
   readonly response: Promise<Buffer>
@@ -301,7 +298,7 @@ export class OutgoingRequest implements ClientCallListener {
   #call: ClientCall | undefined
   #message: Buffer | undefined
 
-  /** Sends the request as soon as the peer is connected. `signal` cancels it here and there. */
+  /** Sends the request once the peer is connected. `signal` cancels it on both sides. */
   constructor(peer: Peer, groupId: bigint, payload: Buffer, signal: CancelSignal) {
     this.#peer = peer
     this.#signal = signal
@@ -316,7 +313,7 @@ export class OutgoingRequest implements ClientCallListener {
     peer.afterConnecting(() => this.#send(PeerRequest.encode({ groupId, payload })))
   }
 
-  /** The signal was aborted. */
+  /** Handles the signal's abort event. */
   handleEvent(): void {
     this.#fail(readCanceledError(this.#signal.reason))
   }
@@ -355,7 +352,7 @@ export class OutgoingRequest implements ClientCallListener {
     settle?.reject(reason)
   }
 
-  /** Returns what settles the response; undefined when that has happened. */
+  /** Returns the promise's resolvers, or undefined if it is already settled. */
   #finish() {
     const settle = this.#settle
     if (settle === undefined) return undefined
@@ -367,7 +364,7 @@ export class OutgoingRequest implements ClientCallListener {
 
 /** The error that another member threw. */
 export function errorOf({ code, text }: PeerError): MetastoreError {
-  // After an unexpected error, all that is certain is that there is no answer.
+  // After an unexpected error the outcome is unknown, as with a timeout.
   return Object.hasOwn(errorCatalogue, code)
     ? new MetastoreError(code as ErrorCode, text)
     : new MetastoreError('request-timed-out', text)

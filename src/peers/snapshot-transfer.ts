@@ -60,9 +60,9 @@ export class OutgoingSnapshot implements ClientCallListener {
   }
 
   /**
-   * Sends the pieces, no faster than the receiver takes them, and waits until it has installed the snapshot. Stops early
-   * when the receiver answers before the end, because it refuses the snapshot or does not need it.
-   * @throws MetastoreError what the receiver threw; `no-leader` when the connection failed
+   * Sends the pieces with backpressure and waits for the install. Stops early if the receiver
+   * rejects the snapshot or does not need it.
+   * @throws MetastoreError the receiver's error, or `no-leader` if the connection failed
    */
   async send(header: PeerSnapshotHeader, pieces: AsyncIterable<Buffer>): Promise<void> {
     try {
@@ -84,7 +84,7 @@ export class OutgoingSnapshot implements ClientCallListener {
     }
   }
 
-  /** The signal was aborted. */
+  /** Handles the signal's abort event. */
   handleEvent(): void {
     this.#fail(readCanceledError(this.#signal.reason))
   }
@@ -122,7 +122,7 @@ export class OutgoingSnapshot implements ClientCallListener {
     if (!this.#call.send(PeerSnapshotPiece.encode(piece))) await this.#nextEvent()
   }
 
-  /** Resolves when there is room to send more, or when the call has ended. */
+  /** Resolves when the stream drains or the RPC finishes. */
   #nextEvent(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve
@@ -162,8 +162,8 @@ export async function readSnapshotHeader(
 }
 
 /**
- * The data after the header. Whoever reads it to the end has all of it.
- * @throws MetastoreError `data-corrupt` when something is missing or was changed on the way
+ * Yields the data after the header. Normal completion guarantees that it is intact.
+ * @throws MetastoreError `data-corrupt` if data is missing or corrupt
  */
 export async function* readSnapshotData(
   pieces: AsyncIterator<PeerSnapshotPiece>,

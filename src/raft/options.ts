@@ -67,7 +67,7 @@ export interface RaftOptions {
   readonly validateChanges?: boolean
   /**
    * Followers learn a new commit index with the next entries or heartbeat, or when the driver calls
-   * `sendCommitUpdate`. By default they are sent an append for it at once.
+   * `sendCommitUpdate`. By default they are sent an append for it immediately.
    */
   readonly deferCommitUpdates?: boolean
   /**

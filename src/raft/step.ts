@@ -222,7 +222,7 @@ function validateAppend(member: RaftState, message: AppendRequest): string | und
 }
 
 /**
- * The leader of the present term or a later one has all committed entries, so its next entry cannot have a lower term
+ * The leader of the current term or a later one has all committed entries, so its next entry cannot have a lower term
  * than the last committed one.
  */
 function validateAgainstCommitted({ log }: RaftState, { previousIndex, entries }: AppendRequest) {

@@ -147,7 +147,7 @@ export type Message =
       readonly readRound: number
     })
   | (MessageBase & { readonly type: 'heartbeat-response'; readonly readRound: number })
-  /** The leader hands leadership over: the receiver campaigns at once. */
+  /** The leader hands leadership over: the receiver campaigns immediately. */
   | (MessageBase & { readonly type: 'timeout-now' })
   | (MessageBase & { readonly type: 'snapshot-request'; readonly snapshot: SnapshotMetadata })
 

@@ -35,14 +35,12 @@ interface Staged {
 }
 
 /**
- * Receives snapshots from the leader. A snapshot is first stored and checked beside the present
- * state (staged). When it is complete and durable, it is submitted to Raft. If Raft accepts it, it
- * replaces the state machine's state, and then the log.
+ * Receives snapshots from the leader. A snapshot is staged (stored and verified alongside the
+ * current state), then submitted to Raft. If accepted, it replaces the state and then the log.
  *
- * One snapshot is received at a time. An incomplete one is canceled when a new request comes,
- * because a leader sends again only after its last attempt has failed. A complete one is always
- * installed, however long that takes and whoever leads then. Otherwise a member that needs longer
- * than its leader waits would never catch up.
+ * One snapshot is received at a time. A new request cancels an incomplete one, because the leader
+ * only resends after a failure. A complete one is always installed, even across leader changes;
+ * otherwise a member slower than the leader's timeout would never catch up.
  */
 export class SnapshotReceiver {
   private current: IncomingSnapshot | undefined
@@ -144,7 +142,7 @@ export class SnapshotReceiver {
     await this.current?.ended
   }
 
-  /** Resolves when the current snapshot has ended and the new request can go on. */
+  /** Resolves when the current snapshot has finished and the new request can proceed. */
   private async waitForCurrent(
     current: IncomingSnapshot,
     request: SnapshotRequest,
@@ -166,16 +164,15 @@ export class SnapshotReceiver {
     const { commit } = this.options.raft.status()
     const installed = current.request.snapshot.index <= commit
     if (!installed || this.stopped || request.snapshot.index <= commit) return
-    // The leader finds out what is still missing. Most often its log has it.
+    // The leader then probes for the missing entries, which are usually still in its log.
     const message = 'snapshot rejected: another snapshot was just installed'
     throw new MetastoreError('leader-changed', message)
   }
 
   /**
-   * The request to submit to Raft; undefined while no leader is known. Raft ignores requests of
-   * earlier terms. But the snapshot is committed, so every later leader has its entries: the
-   * request is changed to one of the present leader. If this member leads itself, Raft ignores the
-   * snapshot.
+   * Returns the request to submit to Raft, or undefined while no leader is known. Raft ignores
+   * stale terms, but the snapshot is committed and valid under any later leader, so it is
+   * attributed to the current one. If this member is the leader, Raft ignores it.
    */
   private requestOf({ incoming: { request } }: Staged): SnapshotRequest | undefined {
     const { id, term, leaderId } = this.options.raft.status()
@@ -260,7 +257,7 @@ const maxStepMs = 600_000
 class IncomingSnapshot {
   /** Aborts when the snapshot is canceled. */
   readonly source = new CancelSource()
-  /** Whether all chunks have arrived. The sender is not needed any more then. */
+  /** Whether all chunks have arrived, after which the sender is no longer needed. */
   isComplete = false
   /** Whether it was submitted to Raft. It cannot be canceled then. */
   isSubmitted = false
@@ -269,7 +266,7 @@ class IncomingSnapshot {
   private progressAtMs: number | undefined
   private reportedAtMs: number
 
-  /** `onProgress` reports progress to the sender that waits for the end. */
+  /** `onProgress` reports progress to the waiting sender. */
   constructor(
     readonly request: SnapshotRequest,
     private readonly clock: Clock,
@@ -278,12 +275,10 @@ class IncomingSnapshot {
     this.reportedAtMs = clock.nowMs()
   }
 
-  /** Called when a step is finished. */
   noteProgress(): void {
     this.progressAtMs = this.clock.nowMs()
   }
 
-  /** Reports progress, if it is time for that. */
   tick(nowMs: number): void {
     const { progressAtMs } = this
     if (progressAtMs === undefined || nowMs - progressAtMs >= maxStepMs) return
@@ -293,7 +288,7 @@ class IncomingSnapshot {
   }
 
   /**
-   * The chunks from the sender. Ends at once when the snapshot is canceled, even while waiting for
+   * The chunks from the sender. Ends immediately when the snapshot is canceled, even while waiting for
    * a chunk.
    */
   async *received(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -11,10 +11,7 @@ import { encodeSnapshotStream } from './snapshot-store.js'
  * and network.
  */
 const maxTransfers = 2
-/**
- * How long to wait before a snapshot is sent again that a member refused, for example on a full
- * disk.
- */
+/** Delay before resending a rejected snapshot, for example after a full disk. */
 const retryDelayMs = 1_000
 /**
  * A transfer is canceled when the receiver has not read a chunk, or reported progress, for this
@@ -59,8 +56,8 @@ export class SnapshotSender {
   }
 
   /**
-   * The oldest index that a follower continues from after a snapshot that it is receiving or has
-   * just received; Infinity if there is none. The log must be kept from there on.
+   * The oldest index from which a follower resumes after its snapshot, or Infinity. The log must be
+   * retained from there.
    */
   get oldestNeededIndex(): number {
     let oldest = this.recovering.oldestNeededIndex
@@ -205,16 +202,15 @@ interface RecoveringFollower {
 }
 
 /**
- * Followers that have received a snapshot, and still need the entries that were written meanwhile.
- * Those may be more than the log usually retains. Without them, the follower would need the next
- * snapshot at once.
+ * Followers catching up on entries written during their snapshot transfer. These may exceed normal
+ * retention, and dropping them would force another snapshot.
  */
 class RecoveringFollowers {
   private readonly members = new Map<MemberId, RecoveringFollower>()
 
   constructor(private readonly raft: Raft) {}
 
-  /** The oldest index that one of them continues from; Infinity if there are none. */
+  /** The oldest index that any of these followers needs, or Infinity. */
   get oldestNeededIndex(): number {
     let oldest = Number.POSITIVE_INFINITY
     if (this.members.size === 0) return oldest

@@ -62,7 +62,7 @@ export class SnapshotStore {
 
   private constructor(private readonly options: SnapshotStoreOptions) {}
 
-  /** Also removes what a crash left incomplete. */
+  /** Also removes incomplete files left by a crash. */
   static async open(options: SnapshotStoreOptions): Promise<SnapshotStore> {
     const { fileSystem, directory } = options
     await makeDurableDirectory(fileSystem, directory)
@@ -135,9 +135,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Stores a snapshot of another member beside the others. One at a time.
-   * @throws MetastoreError `no-space`, `disk-failed`, and errors of `chunks`; nothing is left of it
-   *   then
+   * Stores a received snapshot in a temporary file. Only one may be staged at a time.
+   * @throws MetastoreError `no-space`, `disk-failed`, or an error from `chunks`; the file is then
+   * removed
    */
   async stage(metadata: SnapshotMetadata, chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
     const { fileSystem, directory, groupId, memberId } = this.options
@@ -158,7 +158,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Publishes one after the other, so that none removes a file that another has just created. */
+  /** Serialized, so that one publish cannot remove the file that another just created. */
   private publish(from: string, index: number, sizeBytes: number): Promise<void> {
     const { fileSystem, directory } = this.options
     const published = this.publishing.then(async () => {
@@ -338,10 +338,9 @@ function corruptSnapshot(path: string, offset: number, reason: string): Metastor
 }
 
 /**
- * A snapshot is a sequence of frames. Each has a header with length and checksum, and then its
- * bytes. In a file, the first frame is the {@link SnapshotHeader}. Then follow the chunks of the
- * state, and an end frame with length 0, which has the number and total size of the chunks. Each
- * checksum continues the one before, so that no frame can be lost or change its place.
+ * A snapshot is a sequence of frames, each with a length, a checksum and data. A file holds the
+ * {@link SnapshotHeader}, the state chunks, and a zero-length end frame with the chunk count and
+ * total size. Checksums are chained to detect lost or reordered frames.
  */
 const formatVersion = currentFormat('snapshot')
 const metadataVersion = currentFormat('snapshotMetadata')
@@ -369,10 +368,7 @@ function encodeSnapshotHeader(header: SnapshotHeader): Buffer {
   return writer.view()
 }
 
-/**
- * Encodes what the node must know of a snapshot that it installed. The state machine stores these
- * bytes.
- */
+/** Encodes the metadata of an installed snapshot, which the state machine stores. */
 export function encodeSnapshotMetadata(metadata: SnapshotMetadata): Buffer {
   const writer = new ByteWriter()
   writer.uint32(metadataVersion)
@@ -455,9 +451,8 @@ function frameHeader(bytes: Buffer, seed: number): { header: Buffer; checksum: n
 }
 
 /**
- * Encodes a snapshot for sending: chunks and end frame as in a file. The first checksum continues
- * that of the metadata. So the receiver notices when something is damaged or missing, or belongs to
- * another snapshot.
+ * Encodes a snapshot for transfer, framed as in a file. The checksum chain is seeded from the
+ * metadata, so the receiver detects corrupt, missing or foreign data.
  */
 export async function* encodeSnapshotStream(
   metadata: SnapshotMetadata,
@@ -469,9 +464,8 @@ export async function* encodeSnapshotStream(
 }
 
 /**
- * Decodes what {@link encodeSnapshotStream} returned. The connection may have cut the bytes into
- * other buffers.
- * @throws MetastoreError `data-corrupt` if anything is damaged or missing
+ * Decodes the output of {@link encodeSnapshotStream}, regardless of buffer boundaries.
+ * @throws MetastoreError `data-corrupt` if data is corrupt or missing
  */
 export async function* decodeSnapshotStream(
   metadata: SnapshotMetadata,

@@ -128,7 +128,7 @@ function takeIds(reader: ByteReader): bigint[] {
  * A frame is one write to a segment. Little-endian 32-bit fields: mark, position, synced, payload
  * length, payload checksum, header checksum. Then the payload, padding with zeros, and an end mark.
  *
- * `position` is the frame's own offset. Everything before `synced` was on the disk before this
+ * `position` is the frame's own offset. Everything before `synced` was on disk before this
  * frame was written. Both checksums start with the segment's salt, so that no value of a client can
  * look like a frame. The end mark is never zero: zeros in its place mean that the write was torn.
  */
@@ -138,7 +138,7 @@ const endMark = 0xe5d1_c0a7
 const endMarkBytes = 4
 const alignment = 8
 
-/** {@link frameMark} as bytes on the disk. */
+/** {@link frameMark} as bytes on disk. */
 const frameMarkBytes: Buffer = Buffer.from([0x4d, 0x53, 0x57, 0x4c])
 
 interface FrameHeader {
@@ -201,18 +201,17 @@ export function framePayload(frame: Buffer, header: FrameHeader, salt: number): 
 
 const sectorBytes = 512
 
-/** What is found where the next frame should be, if it is neither a valid frame nor all zeros. */
+/** Classifies data at a frame boundary that is neither a valid frame nor all zeros. */
 export type Damage =
   | { readonly kind: 'torn' }
   | { readonly kind: 'corrupt'; readonly reason: string }
 
 /**
- * Tells a torn write, which a crash interrupted, from corruption of data that was on the disk.
- * `rest` is the segment from `position`, where the next frame should be, to its end.
+ * Distinguishes a torn write from corruption of synced data. `rest` is the segment from `position`,
+ * the expected frame start, to its end.
  *
- * A segment is filled with zeros when it is created, and one frame is written at a time. So a torn
- * write has zeros where a sector or its end is missing, and no frame after it. Everything else is
- * corruption.
+ * Segments start zero-filled and frames are written one at a time, so a torn write has zeros in
+ * place of a sector or its end, and no later frame. Anything else is corruption.
  */
 export function classifyDamage(rest: Buffer, position: number, salt: number): Damage {
   const later = findLaterFrame(rest, position, salt)
@@ -242,8 +241,8 @@ function findLaterFrame(rest: Buffer, position: number, salt: number): number | 
 }
 
 /**
- * Whether the last of `bytes` was not written. The last byte of a whole frame is never zero. That
- * of a header can be, but then something follows it.
+ * Whether the last of `bytes` is unwritten. A complete frame never ends in zero; a header can, but
+ * is then followed by data.
  */
 function lacksEnd(rest: Buffer, bytes: number, isWhole: boolean): boolean {
   return rest[bytes - 1] === 0 && (isWhole || isZero(rest.subarray(bytes)))
@@ -272,7 +271,7 @@ export function isZero(bytes: Buffer): boolean {
 }
 
 const smallestCapacity = 64 * 1024
-/** A buffer that a large write made larger than this is not kept. */
+/** Buffers that grow beyond this size are released on reset. */
 const largestKept = 16 * 1024 * 1024
 
 /** Writes little-endian values into one buffer, which grows and is reused. */
@@ -287,7 +286,7 @@ export class ByteWriter {
     if (this.buffer.length > largestKept) this.replace(smallestCapacity)
   }
 
-  /** What was written, as a view that is valid until the next write or {@link reset}. */
+  /** Returns a view of the written bytes, valid until the next write or {@link reset}. */
   view(): Buffer {
     return this.buffer.subarray(0, this.length)
   }
@@ -334,7 +333,7 @@ export class ByteWriter {
     this.dataView.setUint32(position, value, true)
   }
 
-  /** Makes room for `count` bytes at once, so that many small writes grow the buffer only once. */
+  /** Reserves `count` bytes, so that many small writes grow the buffer only once. */
   reserve(count: number): void {
     const needed = this.length + count
     if (needed > this.buffer.length) this.replace(Math.max(needed, this.buffer.length * 2))
@@ -353,8 +352,8 @@ function viewOf(buffer: Buffer): DataView {
 }
 
 /**
- * Reads what {@link ByteWriter} wrote. Reading past the end throws `log-corrupt`. The caller, which
- * knows the file, adds where that is.
+ * Reads the output of {@link ByteWriter}. Reading past the end throws `log-corrupt`; the caller
+ * adds the location.
  */
 export class ByteReader {
   private at = 0

@@ -60,8 +60,8 @@ export async function listSegments(fileSystem: FileSystem, directory: string): P
 }
 
 /**
- * Reads all segments, oldest first, and changes nothing. Of the applied entries only as many as
- * `retain` says are kept in memory.
+ * Replays all segments, oldest first, without modifying them. `retain` limits the applied entries
+ * kept in memory.
  * @throws MetastoreError `log-corrupt` with file and offset
  */
 export async function replayLog(
@@ -81,7 +81,7 @@ export async function replayLog(
   return { replay, ...read }
 }
 
-/** Takes in the payload of a frame. Returns what is wrong with it, or throws `log-corrupt`. */
+/** Consumes a frame payload. Returns a description of any problem, or throws `log-corrupt`. */
 type PayloadReader = (payload: Buffer) => string | undefined
 
 /**
@@ -146,7 +146,7 @@ class SegmentReader {
     this.position = segment.headerBytes
   }
 
-  /** Reads a full segment. All its frames were on the disk before the next segment was created. */
+  /** Reads a full segment. All its frames were on disk before the next segment was created. */
   async readTo(end: number): Promise<void> {
     while (this.position < end && (await this.readFrame())) {}
     if (this.position === end) return
@@ -192,13 +192,13 @@ class SegmentReader {
   }
 }
 
-/** Adds file and offset to the error of a decoder, which does not know them. */
+/** Adds the file and offset to a decoder error. */
 function withLocation(error: unknown, path: string, offset: number, reason: string): unknown {
   const bare = hasCode(error, 'log-corrupt') && !error.message.includes(path)
   return bare ? corruptAt(path, offset, reason) : error
 }
 
-/** The state that the records read so far result in. */
+/** The log state accumulated during replay. */
 export class Replay implements RecordVisitor {
   /** The index of the last entry, or of the snapshot if none follows it. */
   lastIndex: number
@@ -296,7 +296,7 @@ export class Replay implements RecordVisitor {
 /** How many applied entries to keep: the last ones, as many as both limits allow. */
 export interface RetentionLimits {
   readonly entries: number
-  /** Of the entries' data. */
+  /** Total size of the entry data. */
   readonly bytes: number
 }
 

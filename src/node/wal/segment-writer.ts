@@ -24,25 +24,25 @@ export interface SegmentWriterOptions {
   readonly directory: string
   readonly random: Random
   readonly clock?: Clock | undefined
-  /** Called with the time that each write took to be on the disk, by `clock`. */
+  /** Called with the latency of each write and fsync, measured on `clock`. */
   readonly onSynced?: ((durationMs: number) => void) | undefined
   /** 8 KiB to 2 GiB. A larger segment is made for a write that would not fit. Default 64 MiB. */
   readonly segmentBytes?: number | undefined
   /**
-   * New segments are not filled with zeros ahead of time. Each write takes a little longer, but a log with much data would
-   * have to wait for the zeros. Default false.
+   * Skips zero-filling new segments. Writes are slightly slower, but a high-volume log never waits
+   * for preallocation. Default false.
    */
   readonly isSparse?: boolean | undefined
 }
 
-/** What a new segment says of the log before it. */
+/** The preceding log state, recorded in a new segment's header. */
 export type LogStart = Pick<SegmentHeader, 'previous' | 'hardState' | 'configuration'>
 
 /** Writes frames into segment files, each with a sync, and removes old segments. */
 export class SegmentWriter {
   /**
-   * No later frame says yet that the last one was synced, so damage to it could be taken for a torn
-   * write.
+   * Set until a later frame confirms that the last one was synced. Until then, corruption could be
+   * mistaken for a torn write.
    */
   lastWriteUnconfirmed = false
   private readonly allocator: SegmentAllocator
@@ -52,7 +52,7 @@ export class SegmentWriter {
     /** Full segments, oldest first. */
     private readonly sealed: Segment[],
     private current: OpenSegment,
-    /** Where the frames of the current segment end. All of them are on the disk. */
+    /** Where the frames of the current segment end. All of them are on disk. */
     private position: number,
   ) {
     this.allocator = newAllocator(options)
@@ -96,7 +96,7 @@ export class SegmentWriter {
     return this.current.header.sequence
   }
 
-  /** The oldest full segment; undefined: there is none. */
+  /** Sequence number of the oldest full segment, if any. */
   get oldestSealed(): number | undefined {
     return this.sealed[0]?.header.sequence
   }
@@ -130,8 +130,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Removes full segments, oldest first, as long as `isUnneeded` says so of the segment before
-   * `next`. One at a time, so that a crash in between leaves no gap.
+   * Removes full segments, oldest first, while `isUnneeded` returns true for the following
+   * segment's header. Removal is sequential so that a crash leaves no gap.
    */
   async removeOldest(isUnneeded: (next: SegmentHeader) => boolean): Promise<void> {
     const { fileSystem, directory } = this.options
@@ -148,7 +148,7 @@ export class SegmentWriter {
     }
   }
 
-  /** Call it after the last write. `writeLast` may still write something. */
+  /** Call after the last write. `writeLast` may write a final frame. */
   async close(writeLast: () => Promise<void>): Promise<void> {
     await this.allocator.close()
     try {
@@ -160,7 +160,9 @@ export class SegmentWriter {
     }
   }
 
-  /** Grows from a small first segment to the full size, so that nobody waits long for a new one. */
+  /**
+   * Segments grow gradually to the full size, so that early writes do not wait long for allocation.
+   */
   private get nextSegmentBytes(): number {
     const { segmentBytes = defaultSegmentBytes } = this.options
     return Math.min(segmentBytes, this.current.header.segmentBytes * 4)
@@ -198,7 +200,7 @@ function withRoom(header: SegmentHeader, neededBytes: number): SegmentHeader {
 /**
  * Opens the last segment to continue it. A torn write at its end is overwritten with zeros. The
  * last whole frame may be in the page cache only, if just the process crashed. So it is written
- * again and synced: after a failed sync, the system may believe that cached pages are on the disk.
+ * again and synced: after a failed sync, the system may believe that cached pages are on disk.
  */
 async function openForWriting(
   fileSystem: FileSystem,

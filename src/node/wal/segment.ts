@@ -48,7 +48,7 @@ const headerUnitBytes = 4096
  * removed.
  */
 export interface SegmentHeader {
-  /** A random start value for the checksums of frames, so that no value of a client can look like a frame. */
+  /** A random seed for frame checksums, so that client data cannot imitate a frame. */
   readonly salt: number
   readonly groupId: bigint
   readonly memberId: bigint
@@ -133,9 +133,9 @@ function storedSum(bytes: Buffer): number {
 
 const temporaryName = 'next.tmp'
 /**
- * How much is written at once when a file is filled with zeros. The page cache keeps a file in
- * units of the size in which it was first written, and handles a whole unit with every later write.
- * A synced write of 400 bytes took 38 us with units of 1 MiB and 33 us with these.
+ * Write size for zero-filling. The page cache keeps a file in units of the initial write size and
+ * processes a whole unit on each later write. A synced 400-byte write took 38 us with 1 MiB units
+ * and 33 us with this size.
  */
 const zeroingBytes = 64 * 1024
 /** How many zeros are written before each sync. */
@@ -147,9 +147,8 @@ interface ZeroedFile {
 }
 
 /**
- * Creates segments. A temporary file is filled with zeros, gets its header, is synced and renamed,
- * and then the directory is synced. The zeros can be written ahead of time, so that nobody has to
- * wait for them when a segment is full.
+ * Creates segments: zero-fills a temporary file, writes the header, syncs, renames, then syncs the
+ * directory. Zero-filling can run ahead of time so that rollover does not block writes.
  */
 export class SegmentAllocator {
   private preallocated: Promise<ZeroedFile> | undefined
@@ -246,7 +245,7 @@ export class SegmentAllocator {
       await file.handle?.close()
       await this.fileSystem.remove(this.temporaryPath)
     } catch {
-      // It is removed before another one is made; what matters is the error that led here.
+      // Keep the original error. The file is removed before the next one is created.
     }
   }
 }

@@ -22,11 +22,11 @@ import {
 import { corruptAt, listSegments, replaySegments } from './recovery.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
-/** Stands in the headers of segments where the log of a single group has the group's id. */
+/** Placeholder for the group ID in segment headers. */
 const sharedGroupId = 0n
 const mebibyte = 1024 * 1024
 
-/** The headers of segments say nothing of the groups: what is needed of older segments is written again. */
+/** Segment headers hold no group state. Live data is rewritten before an old segment is removed. */
 const emptyStart: LogStart = {
   previous: { index: 0, term: 0 },
   hardState: initialHardState,
@@ -42,16 +42,17 @@ const sectionKind = { records: 1, checkpoint: 2, replacement: 3, removal: 4 } as
 /** What a group's state machine holds durably. Its log is needed only after that. */
 export interface GroupCheckpoint {
   readonly snapshot: SnapshotMetadata
-  /** What the state machine has to know to find its data again. */
+  /** Opaque data with which the state machine locates its state. */
   readonly state: Buffer
 }
 
 export interface GroupWrite {
   /**
-   * `replacesLog`: it came from the leader, and takes the place of the whole log. Otherwise entries after it stay.
+   * `replacesLog` marks a checkpoint from the leader, which replaces the whole log. Otherwise later
+   * entries are kept.
    */
   readonly checkpoint?: (GroupCheckpoint & { readonly replacesLog: boolean }) | undefined
-  /** If the log already has the first index, this entry replaces that one and all after it. */
+  /** Replaces any existing entries from the first one's index onward. */
   readonly entries: readonly Entry[]
   readonly hardState: HardState | undefined
   /** False if this write holds only a new commit index that may safely be lost in a crash. */
@@ -65,7 +66,7 @@ export interface RecoveredGroup {
   readonly entries: readonly Entry[]
 }
 
-/** What the log asks of its groups when it needs space. */
+/** Callbacks used to reclaim log space. */
 export interface SharedLogUser {
   /** Brings these groups' checkpoints up to date, as far as that can be done now. */
   makeCheckpoints(groupIds: readonly bigint[]): Promise<void>
@@ -82,23 +83,23 @@ export interface SharedLogOptions extends SegmentWriterOptions {
 interface OpenedSharedLog {
   readonly log: SharedLog
   readonly groups: ReadonlyMap<bigint, RecoveredGroup>
-  /** Groups that were removed, as far as the log still tells. Some of their data may be left. */
+  /** Removed groups still recorded in the log. Some of their data may remain. */
   readonly removed: ReadonlySet<bigint>
   readonly tornTail: TornTail | undefined
 }
 
 /**
- * The write-ahead log of all groups of a process but the first. What they append in one turn of the event loop, and while a
- * write is under way, goes to the disk with one write and one sync.
+ * The WAL shared by all groups of a process except the first. Appends made in one event loop turn,
+ * or during a write, share one write and one fsync.
  *
- * A segment is removed although some groups have written nothing for long: what is still needed of it is written again.
+ * Idle groups do not pin old segments: their live data is rewritten first.
  */
 export class SharedLog {
   readonly #segments: SegmentWriter
   readonly #maxSealedBytes: number
   readonly #groups: Map<bigint, GroupState>
   #next = new Batch(new ByteWriter())
-  /** Used again for the next batch but one. */
+  /** The second buffer; batches alternate between the two. */
   #spare = new ByteWriter()
   #writing: Promise<void> | undefined
   /** Resolves when all that was appended so far is durable. */
@@ -179,7 +180,7 @@ export class SharedLog {
     const group = known ?? new GroupState()
     this.#groups.set(groupId, group)
     if (write.hardState !== undefined) group.hardState = write.hardState
-    // What the caller does next may rely on all that it has appended before.
+    // The caller may rely on its earlier appends being durable.
     if (!write.mustSync) return this.#lastWritten
     this.#next.add(groupId, group, write)
     return this.#written()
@@ -194,7 +195,7 @@ export class SharedLog {
     return this.#written()
   }
 
-  /** Finishes the writes under way and closes the files. Idempotent. */
+  /** Waits for pending writes and closes the files. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -207,7 +208,7 @@ export class SharedLog {
   }
 
   async #writeAll(): Promise<void> {
-    // What other groups append in this turn joins the first batch.
+    // Let other groups' appends from this event loop turn join the first batch.
     await Promise.resolve()
     while (!this.#next.isEmpty && this.#failure === undefined) {
       const batch = this.#next
@@ -217,7 +218,7 @@ export class SharedLog {
         await this.#segments.write(batch.frame, emptyStart)
         batch.finish(this.#segments.sequence)
       } catch (error) {
-        // On a full disk, what a write has left is a torn end.
+        // On a full disk, a partial write is recovered as a torn tail.
         this.#failure = creationFailed(`writing ${this.#segments.path}`, error)
         batch.fail(this.#failure)
       }
@@ -230,14 +231,14 @@ export class SharedLog {
   #reclaim(): void {
     if (this.#closing !== undefined || this.#failure !== undefined) return
     this.#reclaiming ??= this.#removeOldest()
-      // A failed write is reported to those who append.
+      // Write failures are reported through `append`.
       .catch(() => {})
       .finally(() => {
         this.#reclaiming = undefined
       })
   }
 
-  /** Removes the oldest segment. What is still needed of it is written again before. */
+  /** Rewrites the oldest segment's live data, then removes the segment. */
   async #removeOldest(): Promise<void> {
     const oldest = this.#segments.oldestSealed
     const user = this.#user
@@ -261,7 +262,8 @@ export class SharedLog {
     await this.#writing
     await this.#reclaiming
     await this.#segments.close(async () => {
-      // An empty frame says that all before it are synced: damage to them is never taken for a torn write.
+      // An empty frame confirms that earlier frames are synced, so corruption is never mistaken for
+      // a torn write.
       const { lastWriteUnconfirmed, room } = this.#segments
       const last = new Batch(this.#spare)
       const isWanted = this.#failure === undefined && lastWriteUnconfirmed
@@ -272,14 +274,13 @@ export class SharedLog {
   }
 }
 
-/** Where the entries of a group are that it needs. */
+/** Locates a group's live entries in a segment. */
 interface Mark {
   readonly segment: number
   /** The first entry that was written to this segment. */
   readonly firstIndex: number
 }
 
-/** What the log knows of one group. */
 class GroupState {
   checkpoint: GroupCheckpoint | undefined
   hardState: HardState = initialHardState
@@ -392,7 +393,7 @@ class Batch {
   }
 }
 
-/** The state of all groups that the frames read so far result in. */
+/** The state of all groups, accumulated during replay. */
 class Replay {
   readonly groups = new Map<bigint, ReplayedGroup>()
   readonly removed = new Set<bigint>()
@@ -435,7 +436,7 @@ class ReplayedGroup {
     const first = this.#entries[0]?.index
     if (checkpoint === undefined) return undefined
     if (first !== undefined && first !== checkpoint.snapshot.index + 1) return undefined
-    // The data must not keep the large buffers in memory with which the files were read.
+    // Copy, so that the entries do not pin the large read buffers.
     const entries = this.#entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data) }))
     return { checkpoint, hardState: this.#hardState, entries }
   }
@@ -446,7 +447,10 @@ class ReplayedGroup {
     this.#entries = replacesLog ? [] : this.#entries.filter((entry) => entry.index > index)
   }
 
-  /** The first entry may follow others that are in no segment any more: a checkpoint comes that holds them. */
+  /**
+   * The first entry's predecessors may have been in removed segments; a later checkpoint covers
+   * them.
+   */
   entry(entry: Entry): void {
     const first = this.#entries[0]?.index ?? entry.index
     const position = entry.index - first

@@ -30,9 +30,9 @@ import {
 import type { Segment } from './segment.js'
 import { SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
-/** Writes that come later wait for the next batch, so that nobody waits for a very large one. */
+/** Limits batch size to bound write latency. */
 const maxBatchBytes = 4 * 1024 * 1024
-/** More than a frame with nothing but hard state takes. */
+/** Upper bound on the size of a frame that holds only the hard state. */
 const lastWriteBytes = 128
 
 interface Waiting {
@@ -42,8 +42,8 @@ interface Waiting {
 }
 
 /**
- * The write-ahead log in segment files. One batch is written and synced at a time. What is appended
- * meanwhile becomes the next batch (group commit).
+ * The segmented WAL. One batch is written and synced at a time; concurrent appends form the next
+ * batch (group commit).
  */
 export class WriteAheadLog implements LogStorage {
   private readonly encoder = new FrameEncoder()
@@ -142,8 +142,8 @@ export class WriteAheadLog implements LogStorage {
   }
 
   /**
-   * Writes a last frame which says that all before it are synced. Damage to them is then reported
-   * as corruption and never taken for a torn write.
+   * Writes a final frame confirming that all earlier ones are synced, so that corruption is never
+   * mistaken for a torn write.
    */
   private async confirmLastWrite(): Promise<void> {
     if (!this.segments.lastWriteUnconfirmed && !this.hardStateChanged) return
