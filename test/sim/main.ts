@@ -8,21 +8,21 @@ import { Summary } from './run/summary.js'
 
 const usage = `Usage: npm run sim -- [options]
 
-Runs whole clusters of members over simulated time, network and disks, which suffer all kinds of faults and then
-heal, and holds them against what they promise. One seed is one run; the same seed gives the same run.
+Runs whole clusters on simulated time, network and disks, injects faults, heals them and checks all invariants.
+Runs are deterministic: the same seed gives the same run.
 
-  --seeds N     how many seeds (default 100)
-  --seed S      the first one (default 1); without --seeds that one alone
-  --members N   so many members instead of one, three or five, as the seed says
-  --jobs N      processes at once (default 1)
-  --twice       runs each seed twice and compares all that happened
-  --trace       prints all that happened in a run
-  --planted     puts one bug after another into the members, and tells after how many seeds each is found;
-                at most --seeds N, 200 by default
-  --plant TEXT  only bugs whose names contain TEXT
-  --topics      clusters whose clients create, fill, move and delete topics, instead of all that
+  --seeds N     number of seeds (default 100)
+  --seed S      first seed (default 1); without --seeds, run only this one
+  --members N   cluster size (default: 1, 3 or 5, depending on the seed)
+  --jobs N      parallel processes (default 1)
+  --twice       run each seed twice and compare the traces
+  --trace       print the trace of each run
+  --planted     inject each planted bug and report how many seeds it takes to find it,
+                up to --seeds N (default 200)
+  --plant TEXT  inject only bugs whose names contain TEXT
+  --topics      run the topic workload instead: create, fill, move and delete topics
 
-Failures go to the standard output, progress to the standard error. The exit code is 1 when a seed failed.
+Failures go to stdout and progress to stderr. The exit code is 1 if any seed fails.
 `
 
 const { values } = parseArgs({
@@ -78,7 +78,7 @@ async function simulateTopics(): Promise<void> {
       process.stdout.write(`npm run sim -- --topics --seed ${seed}\n${text}\n`)
     }
   }
-  process.stdout.write(`${count - failed} of ${count} seeds kept all promises\n`)
+  process.stdout.write(`${count - failed} of ${count} seeds passed\n`)
   process.exitCode = failed > 0 ? 1 : 0
 }
 
@@ -104,6 +104,6 @@ async function findPlantedBugs(): Promise<void> {
 function wholeNumber(name: string, text: string): number {
   const number = Number(text)
   if (Number.isSafeInteger(number) && number >= 1) return number
-  process.stderr.write(`--${name} takes a whole number from 1 on, not ${text}\n`)
+  process.stderr.write(`--${name} must be a positive integer, not ${text}\n`)
   process.exit(2)
 }

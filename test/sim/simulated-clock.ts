@@ -49,7 +49,8 @@ export class SimulatedClock implements Clock {
     await this.settle()
     while (!condition()) {
       const next = this.timers[0]
-      if (next === undefined || next.atMs > endMs) throw new Error('it did not come about in time')
+      if (next === undefined || next.atMs > endMs)
+        throw new Error('timed out waiting for the condition')
       takeFirst(this.timers)
       if (next.callback === undefined) continue
       this.now = Math.max(this.now, next.atMs)

@@ -171,7 +171,7 @@ export class FrameClient {
         .slice(-10)
         .map(({ type, streamId }) => `${type} on ${streamId}`)
         .join(', ')
-      const message = () => new Error(`waited in vain for ${description}; had ${had}`)
+      const message = () => new Error(`timed out waiting for ${description}; received ${had}`)
       timer = setTimeout(() => reject(message()), timeoutMs)
     })
     return Promise.race([promise, late]).finally(() => clearTimeout(timer))

@@ -27,7 +27,7 @@ export async function refusal(call: Promise<unknown>): Promise<ErrorCode> {
   } catch (error) {
     return (error as { code: ErrorCode }).code
   }
-  throw new Error('the call was not refused')
+  throw new Error('expected the request to be rejected')
 }
 
 /** A watch create request with string keys. */

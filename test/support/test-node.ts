@@ -32,11 +32,11 @@ export class EchoMachine implements StateMachine {
   }
 
   capture(): never {
-    throw new Error('not asked of a machine that is durable by itself')
+    throw new Error('not supported by a state machine with its own persistence')
   }
 
   restore(): never {
-    throw new Error('no snapshot comes here')
+    throw new Error('unexpected incoming snapshot')
   }
 
   private take(entries: readonly AppliedEntry[]): void {
@@ -64,11 +64,11 @@ export class TestTransport implements Transport {
   }
 
   sendSnapshot(): never {
-    throw new Error('no snapshot is sent here')
+    throw new Error('unexpected outgoing snapshot')
   }
 
   sendRequest(): never {
-    throw new Error('nobody is asked here')
+    throw new Error('unexpected peer request')
   }
 
   async close(): Promise<void> {

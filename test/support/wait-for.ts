@@ -14,7 +14,7 @@ export async function waitFor(
   const deadline = performance.now() + timeoutMs
   while (!(await condition())) {
     if (performance.now() > deadline) {
-      throw new Error(`waited ${timeoutMs} ms in vain: ${description}`)
+      throw new Error(`timed out after ${timeoutMs} ms waiting for: ${description}`)
     }
     await pause(pollIntervalMs)
   }

@@ -52,7 +52,7 @@ export class Histories {
     const known = this.#seen[revision]
     assert(
       known === undefined || known === text,
-      `two watchers saw revision ${revision} otherwise: "${known}" and "${text}"`,
+      `watchers disagree on revision ${revision}: "${known}" and "${text}"`,
     )
     if (known !== undefined) return
     this.#seen[revision] = text
@@ -64,13 +64,16 @@ export class Histories {
     for (const { revision, text } of this.#acknowledged) {
       const seen = this.#seen[revision]
       const isThere = seen?.split(' ').includes(text) === true
-      assert(isThere, `${text} was acknowledged at ${revision}, where there is "${seen}"`)
+      assert(
+        isThere,
+        `${text} was acknowledged at revision ${revision}, but the history has "${seen}"`,
+      )
     }
   }
 
   #deleted(key: string): void {
     const earlyMs = (this.#aliveUntilMs.get(key) ?? 0) - performance.now()
-    assert(earlyMs <= 0, `the lease of ${key} ended ${earlyMs.toFixed(0)} ms before its time`)
+    assert(earlyMs <= 0, `the lease of ${key} expired ${earlyMs.toFixed(0)} ms early`)
   }
 }
 

@@ -3,14 +3,14 @@ import { runFaults } from './run.js'
 
 const usage = `Usage: npm run test:cluster -- [options]
 
-Kills, stops, cuts off, restarts, upgrades, adds, removes and replaces the members of a real cluster under load, fills
-their disks, floods them with idle connections under a low file descriptor limit, and judges what clients and watchers
-saw. Three members and five take turns.
+Injects faults into a real cluster under load and checks what clients and watchers observe. Faults include kills,
+pauses, partitions, restarts, upgrades, membership changes, full disks, and floods of idle connections under a low file
+descriptor limit. Runs alternate between three and five members.
 
-  --minutes N   how long (default 5)
-  --members N   so many members each time
-  --only TEXTS  only faults whose names contain one of these texts, separated by commas
-  --seed S      what befalls them in which order (default: any)
+  --minutes N   duration (default 5)
+  --members N   fixed cluster size
+  --only TEXTS  inject only faults whose names contain one of these comma-separated strings
+  --seed S      seed for the fault sequence (default: random)
 `
 
 const { values } = parseArgs({
@@ -55,6 +55,6 @@ async function run(minutes: number): Promise<void> {
   failoversMs.sort((left, right) => left - right)
   const median = failoversMs[Math.floor(failoversMs.length / 2)]?.toFixed(0) ?? '-'
   process.stdout.write(
-    `${kills} kills in all; first answer after the death of a leader: median ${median} ms of ${failoversMs.length}\n`,
+    `${kills} kills; median failover time: ${median} ms over ${failoversMs.length} failovers\n`,
   )
 }

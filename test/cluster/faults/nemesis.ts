@@ -48,11 +48,7 @@ export class Nemesis {
       const killedMs = performance.now()
       await this.roster.kill(leader)
       const isAnswered = () => this.histories.lastAnsweredCallMs > killedMs
-      await waitFor(
-        'a call is answered after the death of the leader',
-        isAnswered,
-        failoverTimeoutMs,
-      )
+      await waitFor('a request succeeds after the leader is killed', isAnswered, failoverTimeoutMs)
       this.failoversMs.push(performance.now() - killedMs)
       await this.roster.start(leader)
     },

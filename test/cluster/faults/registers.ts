@@ -87,9 +87,7 @@ export class Registers {
     this.#calls.delete(key)
     if (isLinearizable(register, calls)) return
     const lines = calls.map((call) => JSON.stringify(call))
-    throw new Violation(
-      `no order of operations explains what clients saw of ${key}:\n${lines.join('\n')}`,
-    )
+    throw new Violation(`the history of ${key} is not linearizable:\n${lines.join('\n')}`)
   }
 
   /**

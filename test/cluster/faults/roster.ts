@@ -207,7 +207,7 @@ export class Roster implements AsyncDisposable {
       const answer = await this.#anyClient().unary(ClusterService.memberAdd, request)
       if ('response' in answer) id = answer.response.member?.id
       else if (answer.failure.message !== 'etcdserver: unhealthy cluster') {
-        throw new Error(`no member is added: ${answer.failure.message}`)
+        throw new Error(`cannot add a member: ${answer.failure.message}`)
       }
       return id !== undefined
     }
@@ -221,12 +221,12 @@ export class Roster implements AsyncDisposable {
     const signal = (await process?.ended)?.signal ?? null
     if (signal === null) return
     const lastLines = process?.output.slice(-keptCharacters)
-    throw new Error(`${member.name} was ended by ${signal}:\n${lastLines}`)
+    throw new Error(`${member.name} was killed by ${signal}:\n${lastLines}`)
   }
 
   #anyClient(): RawClient {
     const member = this.members.find((each) => this.isRunning(each))
-    if (member === undefined) throw new Error('no member runs')
+    if (member === undefined) throw new Error('no member is running')
     return member.client
   }
 

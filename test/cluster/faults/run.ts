@@ -118,7 +118,7 @@ class FaultRun {
         return 'response' in answer
       }
       await waitFor(`${name} takes writes`, isTaken, recoveryMs).catch((cause: unknown) => {
-        throw new Error(`${name} takes no writes: ${failure}`, { cause })
+        throw new Error(`${name} does not accept writes: ${failure}`, { cause })
       })
     }
   }

@@ -23,7 +23,7 @@ interface CornerCase {
 const quiet: Operation = { kind: 'quiet' }
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
 const raw: Codec<Buffer> = {
-  name: 'bytes as they are',
+  name: 'binary data is preserved',
   encode: (bytes) => bytes,
   decode: (bytes) => Buffer.from(bytes),
 }
@@ -35,7 +35,7 @@ export const cornerCases: readonly CornerCase[] = [
     operations: [compact(0), compact(0), compact(1), compact(1), compact(2)],
   },
   {
-    name: 'sorting by value without an order cuts after sorting one row more than asked for',
+    name: 'sorting by value without an order truncates after sorting limit + 1 rows',
     operations: [
       ...['9', '8', '1', '0'].map((value, index) => put(`sorted/${index}`, value)),
       range({ ...prefix('sorted/'), limit: 2, sortTarget: 4 }),
@@ -104,7 +104,7 @@ export const cornerCases: readonly CornerCase[] = [
     ],
   },
   {
-    name: 'a large answer of a watch comes in fragments where they were asked for',
+    name: 'a large watch response is fragmented on request',
     operations: [
       { kind: 'watch-create', stream: 0, request: watchOf('fragment/', true) },
       { kind: 'watch-create', stream: 1, request: watchOf('fragment/', false) },
@@ -122,7 +122,7 @@ export const cornerCases: readonly CornerCase[] = [
     ].flat(),
   },
   {
-    name: 'the hash of all pairs stays what it is when the servers start again',
+    name: 'the key-value hash is unchanged by a restart',
     operations: [
       ...['h/1', 'h/2', 'h/1'].map((key) => put(key, key)),
       txn([putOperation('h/3'), deleteOperation('h/2'), putOperation('h/4')]),
@@ -136,7 +136,7 @@ export const cornerCases: readonly CornerCase[] = [
     ],
   },
   {
-    name: 'bytes that are no message',
+    name: 'malformed messages',
     operations: [
       call('malformed', { ...KvService.put, request: raw }, Buffer.from([0x0a, 0x7f, 0x01])),
       call('malformed', { ...KvService.range, request: raw }, Buffer.from('garbage')),

@@ -3,7 +3,7 @@ import type { AppliedEntry } from '../../../src/node/index.js'
 import { Command } from '../../../src/wire/index.js'
 import { emptyState, execute, type ModelState } from './model.js'
 import type { ModelEvent, ModelRange } from './model-values.js'
-import { Rights, type Rules } from './permissions.js'
+import { type Rules, UserPermissions } from './permissions.js'
 import { tagOf } from './tags.js'
 import { assert } from './violation.js'
 
@@ -64,10 +64,10 @@ export class AppliedLog {
     const known = this.pages[index - 1]
     if (known !== undefined) {
       const same = known.term === term && known.payload.equals(payload)
-      assert(same, `${member} applies another entry than others at ${index}`)
+      assert(same, `${member} applied a conflicting entry at index ${index}`)
       return
     }
-    assert(index === this.pages.length + 1, `${member} applies ${index} ahead of all before it`)
+    assert(index === this.pages.length + 1, `${member} applied index ${index} out of order`)
     this.pages.push({ term, payload: Buffer.from(payload) })
     if (payload.length > 0) this.write(index, Command.decode(asBuffer(payload)))
     this.moments.push(this.state)
@@ -120,7 +120,7 @@ export class AppliedLog {
     if (tag !== undefined && answer !== 'auth-revision-old' && answer !== 'user-name-empty') {
       const earlier = this.byTag.get(tag)
       const once = earlier === undefined
-      assert(once, `operation ${tag} takes place twice, at ${earlier?.index} and ${index}`)
+      assert(once, `operation ${tag} was applied twice, at ${earlier?.index} and ${index}`)
       this.byTag.set(tag, applied)
     }
     this.onCommand(applied, before)
@@ -128,5 +128,5 @@ export class AppliedLog {
 }
 
 function mayRead({ rules }: Moment, user: string, asked: ModelRange): boolean {
-  return new Rights(rules, user, () => []).mayRead(asked)
+  return new UserPermissions(rules, user, () => []).mayRead(asked)
 }

@@ -83,7 +83,7 @@ export class History {
     else if (operation.kind !== 'compact') this.checkRead(operation, revision)
     if (operation.serializable) return
     const { seenRevision, what } = operation
-    const late = `${what} was answered at ${revision}, though ${seenRevision} had been seen before`
+    const late = `${what} returned revision ${revision} after ${seenRevision} had been observed`
     assert(revision >= seenRevision, late)
     this.seenRevision = Math.max(this.seenRevision, revision)
   }
@@ -107,7 +107,7 @@ export class History {
       if (tag === undefined || !(error instanceof MetastoreError)) continue
       const applied = this.appliedLog.byTag.get(tag)
       if (applied === undefined || applied.answer === error.code) continue
-      assert(!refusals.has(error.code), `${what} took place and was refused with ${error.code}`)
+      assert(!refusals.has(error.code), `${what} was applied but rejected with ${error.code}`)
     }
   }
 
@@ -135,8 +135,8 @@ export class History {
 
   private checkWrite({ tag, what, answer }: Operation, revision: number): void {
     const applied = this.appliedLog.byTag.get(tag ?? '')
-    assert(applied !== undefined, `${what} was answered and is not in the log`)
-    const wrong = `${what} was answered "${answer}" and not "${applied.answer}"`
+    assert(applied !== undefined, `${what} was acknowledged but is not in the log`)
+    const wrong = `${what} returned "${answer}", expected "${applied.answer}"`
     assert(applied.answer === answer && (applied.revision === revision || !applied.wrote), wrong)
   }
 
@@ -146,15 +146,18 @@ export class History {
   ): void {
     const at = kind === 'read-past' ? operation.revision : revision
     const state = this.appliedLog.states[at]
-    assert(state !== undefined, `${what} was answered at ${revision}, which nobody has reached`)
+    assert(
+      state !== undefined,
+      `${what} returned revision ${revision}, which no member has reached`,
+    )
     if (asked === undefined) return
     const { user, serializable, calledIndex } = operation
     if (user !== undefined) {
       const from = serializable ? 0 : calledIndex
       const isAllowed = this.appliedLog.mightRead(user, asked, from, revision)
-      assert(isAllowed, `${what} was answered at ${revision}, and ${user} had no right to it`)
+      assert(isAllowed, `${what} succeeded at revision ${revision}, but ${user} lacked permission`)
     }
     const expected = describeRange(revision, valuesIn(state.values, asked))
-    assert(answer === expected, `${what} was answered "${answer}" and not "${expected}"`)
+    assert(answer === expected, `${what} returned "${answer}", expected "${expected}"`)
   }
 }

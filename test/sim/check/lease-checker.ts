@@ -56,11 +56,11 @@ export class LeaseChecker {
     this.expired++
     this.renewals.expired(lease.id, index)
     const early = lease.aliveUntilMs - this.nowMs()
-    assert(early <= 0, `lease ${lease.id} dies at ${index}, ${early.toFixed(0)} ms before its time`)
+    assert(early <= 0, `lease ${lease.id} expired ${early.toFixed(0)} ms early, at index ${index}`)
   }
 
   checkGone({ state }: AppliedLog): void {
     const left = [...state.leases.keys()]
-    assert(left.length === 0, `leases ${left.join(', ')} live on without renewals`)
+    assert(left.length === 0, `leases ${left.join(', ')} did not expire without renewals`)
   }
 }

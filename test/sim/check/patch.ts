@@ -23,7 +23,7 @@ export function patch<Method>(
  */
 function dispatcherOf(prototype: object, name: string): Dispatcher {
   const method = Object.getOwnPropertyDescriptor(prototype, name)?.value
-  if (method === undefined) throw new Error(`nothing is called ${name} there any more`)
+  if (method === undefined) throw new Error(`cannot patch ${name}: no such method`)
   if ('slot' in method) return method
   const slot = { method }
   function dispatch(this: unknown, ...args: unknown[]): unknown {

@@ -38,7 +38,7 @@ export type KeysOfLease = (lease: bigint) => readonly string[]
 const root = 'root'
 
 /** The permissions of one user. */
-export class Rights {
+export class UserPermissions {
   private readonly isRoot: boolean
   private readonly roles: readonly string[]
   private readonly granted: readonly Granted[]
@@ -131,10 +131,12 @@ export function refusalOf(
   if (authRevision !== 0 && authRevision !== rules.revision) return 'auth-revision-old'
   if (allRights) return undefined
   if (user === '') return 'user-name-empty'
-  return isAllowed(new Rights(rules, user, keysOf), command) ? undefined : 'permission-denied'
+  return isAllowed(new UserPermissions(rules, user, keysOf), command)
+    ? undefined
+    : 'permission-denied'
 }
 
-function isAllowed(rights: Rights, command: Command): boolean {
+function isAllowed(rights: UserPermissions, command: Command): boolean {
   const { put, deleteRange, txn, leaseGrant, leaseRevoke } = command
   if (put !== undefined) return rights.mayPut(put)
   if (deleteRange !== undefined) return rights.mayDelete(deleteRange)

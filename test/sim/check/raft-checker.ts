@@ -145,7 +145,10 @@ export class RaftChecker {
 
   private checkRestart(id: bigint, { log, term }: RaftState): void {
     const promised = this.promisedTerms.get(id) ?? 0
-    assert(term >= promised, `${id} has spoken in term ${promised} and starts with ${term}`)
+    assert(
+      term >= promised,
+      `${id} sent messages in term ${promised} but restarted in term ${term}`,
+    )
     const left = this.left.get(id)
     if (left === undefined) return
     assert(log.lastIndex >= left.stable, `${id} has lost entries up to ${left.stable}`)
@@ -178,7 +181,7 @@ export class RaftChecker {
         continue
       }
       const same = known.before === before && sameBytes(known.entry.data, entry.data)
-      assert(same, `the log of ${id} is another one at ${place}`)
+      assert(same, `the log of ${id} diverges at ${place}`)
     }
   }
 
@@ -196,10 +199,7 @@ export class RaftChecker {
   private checkOneChange({ id, role, term, log }: RaftState, entries: readonly Entry[]): void {
     const own = entries.filter((entry) => entry.term === term && entry.kind === 'configuration')
     const pending = own.filter(({ index }) => index > log.applied)
-    assert(
-      role !== 'leader' || pending.length < 2,
-      `${id} makes two changes of the members at once`,
-    )
+    assert(role !== 'leader' || pending.length < 2, `${id} has two membership changes in progress`)
   }
 
   /**
@@ -229,7 +229,7 @@ export class RaftChecker {
       const term = log.termAt(index)
       if (term === undefined || index < log.firstIndex) continue
       if (known !== undefined) {
-        assert(known.term === term, `${id} commits another entry at ${index}`)
+        assert(known.term === term, `${id} committed a conflicting entry at index ${index}`)
         continue
       }
       const [entry] = log.slice(index, index, 0)
@@ -238,7 +238,7 @@ export class RaftChecker {
       assert(isSafe, `${id} commits ${index}, which is not on the disks of a quorum`)
       for (const promoted of this.members.committed(entry)) {
         const isEmpty = !this.lives.has(promoted) && !this.left.has(promoted)
-        assert(!isEmpty, `${promoted} gets a vote before it has any data`)
+        assert(!isEmpty, `${promoted} was promoted before it had any data`)
       }
       const committed = { term, data: entry.data, inTerm }
       this.committed.set(index, committed)

@@ -24,7 +24,7 @@ export function checkStrictSerializability(history: History, appliedLog: Applied
     return leaseGrant === undefined ? [] : [[leaseGrant.id, leaseGrant.ttl] as const]
   })
   const model = storeModel({ ...emptyState, leases: new Map(leases) })
-  assert(isLinearizable(model, calls), 'no order of operations explains all answers')
+  assert(isLinearizable(model, calls), 'the history is not strictly serializable')
 }
 
 function storeModel(initial: ModelState): SequentialModel<ModelState, Step> {

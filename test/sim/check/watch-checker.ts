@@ -57,7 +57,7 @@ export class WatchChecker {
       return
     }
     const before = this.headerRevision
-    assert(revision >= before, `${what}: time goes back from ${before} to ${revision}`)
+    assert(revision >= before, `${what}: revision regressed from ${before} to ${revision}`)
     this.headerRevision = revision
     if (response.events.length === 0) this.progress(revision)
     else this.events(response.events, response.fragment)
@@ -74,10 +74,10 @@ export class WatchChecker {
       // A stream opened while authentication was disabled has no user.
       const isNobody = cancelReason.includes('user name is empty')
       const isRight = this.appliedLog.mightBeRefused(isNobody ? '' : user, asked, beganIndex)
-      assert(isRight, `${what} of ${user} is refused: ${cancelReason}`)
+      assert(isRight, `${what} of ${user} was rejected: ${cancelReason}`)
       return
     }
-    assert(compactRevision > 0, `${what} is cancelled without need: ${cancelReason}`)
+    assert(compactRevision > 0, `${what} was cancelled unexpectedly: ${cancelReason}`)
     const { compacted } = this.appliedLog.state
     const wrong = `${what} at ${this.nextRevision} is cancelled for ${compactRevision}`
     assert(compactRevision <= compacted && this.nextRevision < compactRevision, wrong)
@@ -88,7 +88,10 @@ export class WatchChecker {
     const { what } = this.options
     assert(this.partial === undefined, `${what}: a revision ends in the middle`)
     const [missed] = this.expected(revision)
-    assert(missed === undefined, `${what} is told ${revision} and has not seen ${missed?.revision}`)
+    assert(
+      missed === undefined,
+      `${what} reported progress at ${revision} before delivering ${missed?.revision}`,
+    )
     this.nextRevision = Math.max(this.nextRevision, revision + 1)
   }
 
@@ -100,7 +103,10 @@ export class WatchChecker {
     for (const [at, event] of events.entries()) {
       const next = expected[at]
       const found = `${what}: ${event.kv.key.toString('latin1')} at ${event.kv.modRevision}`
-      assert(next !== undefined, `${found} comes where nothing follows ${this.nextRevision - 1}`)
+      assert(
+        next !== undefined,
+        `unexpected event ${found} after revision ${this.nextRevision - 1}`,
+      )
       this.compare(event, next)
       this.seen++
     }
@@ -120,21 +126,30 @@ export class WatchChecker {
     const { what, prevKv, user, asked } = this.options
     if (user !== undefined) {
       const isAllowed = this.appliedLog.mightHearOf(revision, user, asked)
-      assert(isAllowed, `${what} hears of ${revision}, and ${user} had no right to it`)
+      assert(isAllowed, `${what} delivered revision ${revision}, but ${user} lacked permission`)
     }
     const type = event.type === EventType.DELETE ? 'delete' : 'put'
     const found = `${type} ${describeValue(modelValue(event.kv))}`
     const wanted = `${expected.type} ${describeValue(expected.value)}`
-    assert(found === wanted, `${what}: "${found}" comes in place of "${wanted}" of ${revision}`)
+    assert(
+      found === wanted,
+      `${what}: got "${found}", expected "${wanted}" at revision ${revision}`,
+    )
     if (!prevKv) {
-      assert(event.prevKv === undefined, `${what}: an event tells unasked what was before`)
+      assert(
+        event.prevKv === undefined,
+        `${what}: an event has a previous value that was not requested`,
+      )
       return
     }
     // The previous version may have been compacted.
     if (event.prevKv === undefined && revision <= this.appliedLog.state.compacted) return
     const before = describeValue(event.prevKv && modelValue(event.prevKv))
     const previous = describeValue(expected.previous)
-    assert(before === previous, `${what}: before ${revision} stood "${previous}", not "${before}"`)
+    assert(
+      before === previous,
+      `${what}: the value before revision ${revision} was "${previous}", not "${before}"`,
+    )
   }
 
   private expected(lastRevision: number): Expected[] {

@@ -16,15 +16,15 @@ type Range = (
 
 export const authBugs: readonly PlantedBug[] = [
   {
-    name: 'rights not checked in the log',
-    effect: 'whatever is in the log is done, whoever asked for it',
+    name: 'permissions not checked in the log',
+    effect: 'logged commands are applied without a permission check',
     members: 3,
     scenario: { auth: true },
     inject: () => patch(AuthTable.prototype, 'admit', () => () => {}),
   },
   {
-    name: 'rights of the proposal',
-    effect: 'a command is done for a user whose rights have changed since it was proposed',
+    name: 'permissions of the proposal',
+    effect: 'a command is applied although permissions changed since it was proposed',
     members: 3,
     scenario: { auth: true },
     inject: () =>
@@ -38,7 +38,7 @@ export const authBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'rights forgotten',
+    name: 'permissions forgotten',
     effect: 'a member that starts, or gets a snapshot, knows no users and roles',
     members: 3,
     scenario: { auth: true },
@@ -46,7 +46,7 @@ export const authBugs: readonly PlantedBug[] = [
   },
   {
     name: 'read checked before it waits',
-    effect: 'a range looks at the rights when it is called, and not when it reads',
+    effect: 'a range checks permissions on arrival instead of when it reads',
     members: 3,
     scenario: { auth: true },
     inject: () =>
@@ -58,8 +58,8 @@ export const authBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'watch outlives its rights',
-    effect: 'a watch goes on when its user may no longer read the keys',
+    name: 'watch outlives its permissions',
+    effect: 'a watch continues after its user loses read permission',
     members: 1,
     scenario: { auth: true },
     inject: () => patch(HubStream.prototype, 'rightsChanged', () => () => {}),

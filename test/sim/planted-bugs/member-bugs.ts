@@ -55,7 +55,7 @@ export const memberBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'a removed member goes on',
+    name: 'a removed member keeps running',
     effect: 'a member does not stop when it is removed',
     members: 3,
     scenario,
@@ -66,7 +66,7 @@ export const memberBugs: readonly PlantedBug[] = [
   },
   {
     name: 'promoted without data',
-    effect: 'the leader takes every learner for one that has caught up',
+    effect: 'the leader treats every learner as caught up',
     members: 3,
     scenario,
     inject: () =>
@@ -79,7 +79,7 @@ export const memberBugs: readonly PlantedBug[] = [
   },
   {
     name: 'unknown entry skipped',
-    effect: 'an older program answers an entry that it does not know with a refusal, and goes on',
+    effect: 'an older release rejects an unknown entry and continues',
     members: 3,
     // All members must be upgraded before one is rolled back, and that one must find the new
     // entries in its log.

@@ -13,13 +13,13 @@ type Confirm = (this: LinearizableReads, state: ReadState, applied: number) => v
 export const nodeBugs: readonly PlantedBug[] = [
   {
     name: 'forwarded proposal proposed twice',
-    effect: 'a leader takes every copy of a message with proposals',
+    effect: 'a leader accepts duplicates of a proposal message',
     members: 3,
     inject: () => patch<() => boolean>(DuplicateFilter.prototype, 'isFirst', () => () => true),
   },
   {
     name: 'read id not looked at',
-    effect: 'any answer to a read of a follower confirms the one under way',
+    effect: 'any read response confirms the pending read of a follower',
     members: 3,
     inject: () =>
       patch<Confirm>(LinearizableReads.prototype, 'confirm', (confirm) => {
@@ -42,7 +42,7 @@ export const nodeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'commit without a quorum',
-    effect: 'what any one member has counts as committed',
+    effect: 'an entry stored on any one member is considered committed',
     members: 3,
     inject: () =>
       patch<(this: ProgressTracker) => number>(
@@ -57,7 +57,7 @@ export const nodeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'two votes in a term',
-    effect: 'a member does not keep in mind whom it has voted for',
+    effect: 'a member forgets its vote',
     members: 5,
     inject: () => patch<() => void>(RaftState.prototype, 'voteFor', () => () => {}),
   },

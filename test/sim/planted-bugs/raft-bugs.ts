@@ -54,7 +54,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'vote without a sync',
-    effect: 'hard state alone is not synced before the answer leaves',
+    effect: 'a hard state change is not synced before the response is sent',
     members: 3,
     inject: () =>
       patch<Append>(WriteAheadLog.prototype, 'append', (append) => {
@@ -96,7 +96,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'ReadIndex before the first commit',
-    effect: 'a new leader answers reads before it knows how far the terms before had come',
+    effect: 'a new leader serves reads before committing an entry in its term',
     members: 3,
     inject: () =>
       patchAll(
@@ -106,7 +106,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'ReadIndex without its round',
-    effect: 'any answer to a heartbeat confirms all reads',
+    effect: 'any heartbeat response confirms all reads',
     members: 3,
     scenario: {
       ...{ faults: ['isolate-except-in-flight'], faultIntervalMs: 2500, clients: 8, thinkMs: 30 },
@@ -123,7 +123,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'stale leader serves reads',
-    effect: 'whoever believes that it leads answers reads without asking anybody',
+    effect: 'a leader serves reads without confirming its leadership',
     members: 3,
     inject: () =>
       patch<(this: Raft, requestId: number) => boolean>(Raft.prototype, 'readIndex', () => {

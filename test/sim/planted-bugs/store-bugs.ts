@@ -74,7 +74,7 @@ export const storeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'two engine batches under way',
-    effect: 'batches are written side by side and end in any order',
+    effect: 'batches are written concurrently and complete in any order',
     members: 1,
     inject: () =>
       patch<(this: SimulatedEngine) => void>(SimulatedEngine.prototype, 'launchLater', () => {
@@ -97,7 +97,7 @@ export const storeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'lease extension lost',
-    effect: 'a new leader goes on with the deadlines it would have had as a follower',
+    effect: 'a new leader keeps the lease deadlines it had as a follower',
     members: 3,
     inject: () =>
       patch<(this: Lessor, extraMs: number) => void>(Lessor.prototype, 'promote', (promote) => {
@@ -133,7 +133,7 @@ export const storeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'keys outlive their lease',
-    effect: 'a lease that goes leaves its keys behind',
+    effect: 'a revoked lease leaves its keys behind',
     members: 1,
     inject: () => patch<() => Buffer[]>(AttachedKeys.prototype, 'of', () => () => []),
   },

@@ -276,7 +276,7 @@ export class SimulatedMember {
         if (isOfDisk(error) && this.world.anyDiskFaulty()) return
         // It also fails if the receiver was rolled back.
         if (scenario.mixedVersions && hasCode(error, 'program-too-old')) return
-        broken(new Violation(`${this.id} has trouble ${what}: ${describe(error)}`))
+        broken(new Violation(`${this.id} reported an error (${what}): ${describe(error)}`))
       },
     })
   }

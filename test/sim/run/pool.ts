@@ -72,6 +72,6 @@ function lost(seed: number): SeedResult {
     hashesCompared: 0,
     simulatedMs: 0,
   }
-  const failure = 'the run does not come to an end'
+  const failure = 'the run did not terminate'
   return { seed, failure, fingerprint: '', counts, kind: '', lines: [] }
 }

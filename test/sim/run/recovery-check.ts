@@ -46,7 +46,7 @@ export class RecoveryCheck {
   async check(): Promise<void> {
     await this.becomesLive()
     const { appliedLog, leases, members, watchers, clock } = this.world
-    await this.reach('clients hear of their calls', this.world.clientsEnded, quietWithinMs)
+    await this.reach('all requests complete', this.world.clientsEnded, quietWithinMs)
     const lateMs = clock.nowMs() + latestMessageMs
     clock.schedule(latestMessageMs, () => {})
     await this.world.wait(() => clock.nowMs() >= lateMs, latestMessageMs)
@@ -54,7 +54,7 @@ export class RecoveryCheck {
     leases.checkGone(appliedLog)
     const applied = (member: SimulatedMember) => member.node?.status().applied
     await this.reach(
-      'all apply the same',
+      'applied indexes converge',
       () => members.every((member) => applied(member) === appliedLog.lastIndex),
       liveWithin * electionTimeoutMs,
     )
@@ -85,7 +85,7 @@ export class RecoveryCheck {
       if (error instanceof Violation) throw error
       const silent = members.filter((each) => !live.has(each)).map(({ id }) => id)
       throw new Violation(
-        `members ${silent.join(', ')} are not live ${limitMs} ms after the harm: ${error}`,
+        `members ${silent.join(', ')} are not live ${limitMs} ms after healing: ${error}`,
       )
     }
   }
@@ -133,7 +133,7 @@ export class RecoveryCheck {
     const expected = describeRange(state.revision, valuesIn(state.values, everything))
     const hashes: string[] = []
     for (const { serving, id } of members) {
-      if (serving === undefined) throw new Violation(`${id} has ended after the harm`)
+      if (serving === undefined) throw new Violation(`${id} exited after healing`)
       const { store } = serving
       const request = { key: Buffer.from('k'), rangeEnd: Buffer.from('z'), serializable: true }
       const found = rangeAnswer(await this.complete(store.range(request)))
@@ -163,7 +163,7 @@ export class RecoveryCheck {
         return reached()
       }, limitMs)
     } catch (error) {
-      if (error instanceof Error && error.message === 'it did not come about in time') {
+      if (error instanceof Error && error.message === 'timed out waiting for the condition') {
         throw new Violation(`${what}: not within ${limitMs} ms`)
       }
       throw error

@@ -45,7 +45,7 @@ export class Roster {
         !isLeaving &&
         serving.node.status().state !== 'unknown'
       ) {
-        this.world.broken(new Violation(`${id} goes on though it knows that it was removed`))
+        this.world.broken(new Violation(`${id} kept running after learning of its removal`))
       }
       if (!stores.some((store) => store.wasRemoved(id))) continue
       this.gone.add(id)

@@ -24,7 +24,7 @@ export async function runSeed(seed: number, options: SeedOptions = {}): Promise<
   if (options.twice !== true || result.failure !== undefined) return result
   const again = await runOnce(seed, options)
   if (again.fingerprint === result.fingerprint) return result
-  return { ...result, failure: 'the same seed gave another run' }
+  return { ...result, failure: 'the same seed produced a different run' }
 }
 
 async function runOnce(seed: number, options: SeedOptions): Promise<SeedResult> {

@@ -43,8 +43,8 @@ export class Summary {
         `${this.done} seeds, ${this.failed} failed; ${seconds.toFixed(0)} s, ${perMinute} runs a minute`,
         `${simulated} minutes simulated, ${sum('operations')} calls, ${sum('answered')} answered`,
         `${sum('revisions')} revisions, ${sum('watchEvents')} events watched, ${sum('hashesCompared')} hashes compared`,
-        `${sum('elections')} elections, ${sum('lives')} lives of members, ${sum('snapshots')} snapshots sent`,
-        `${sum('leasesExpired')} leases run out, ${sum('denied')} calls denied, ${sum('membersChanged')} changes of members`,
+        `${sum('elections')} elections, ${sum('lives')} member starts, ${sum('snapshots')} snapshots sent`,
+        `${sum('leasesExpired')} leases expired, ${sum('denied')} requests denied, ${sum('membersChanged')} membership changes`,
         '',
       ].join('\n'),
     )
