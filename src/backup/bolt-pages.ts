@@ -1,13 +1,13 @@
 /**
- * The pages of a file of bbolt, format version 2. All numbers are little-endian.
+ * The bbolt page format, version 2. All numbers are little-endian; sizes are in bytes.
  *
- * - Each page begins with its number (8), flags (2), count of elements (2), and how many pages follow that belong to
- *   it (4).
- * - A leaf's element is flags (4), where its key is, counted from the element (4), length of the key (4), length of the
- *   value (4). The value follows the key. The value of a bucket is the number of its root page (8) and a sequence (8).
- *   If that number is 0, the root page itself follows.
- * - A branch's element is where its key is (4), length of the key (4), and the number of the page below (8).
- * - Pages 0 and 1 hold meta data, as {@link encodeMetaPages} writes it. The valid one with the higher transaction counts.
+ * - Page header: ID (8), flags (2), element count (2), overflow page count (4).
+ * - Leaf element: flags (4), key offset from the element (4), key length (4), value length (4). The
+ * value follows the key.
+ * - Bucket value: root page ID (8), sequence (8). If the ID is 0, the root page follows inline.
+ * - Branch element: key offset (4), key length (4), child page ID (8).
+ * - Pages 0 and 1 are meta pages (see {@link encodeMetaPages}). The valid one with the higher
+ * transaction ID wins.
  */
 export const pageBytes = 4096
 export const pageHeaderBytes = 16
@@ -25,13 +25,12 @@ const magic = 0xed0cdaed
 const formatVersion = 2
 
 export interface Layout {
-  /** The page with the names of the buckets. */
+  /** The page that lists the buckets. */
   readonly rootPage: number
   readonly freelistPage: number
   readonly pageCount: number
 }
 
-/** What a reader needs of the meta data. */
 export interface Meta extends Omit<Layout, 'freelistPage'> {
   readonly pageBytes: number
   readonly transaction: bigint
@@ -68,7 +67,7 @@ export function encodeMetaPages(layout: Layout): Buffer {
   return pages
 }
 
-/** `meta`: the bytes behind the header of the page. Undefined: they are no valid meta data. */
+/** Decodes the bytes after a meta page's header. Returns undefined if they are invalid. */
 export function decodeMeta(meta: Buffer): Meta | undefined {
   if (meta.length < metaBytes || meta.readUInt32LE(0) !== magic) return undefined
   if (meta.readUInt32LE(4) !== formatVersion) return undefined
@@ -86,12 +85,12 @@ export function writeUInt64(bytes: Buffer, value: number, at: number): void {
   bytes.writeBigUInt64LE(BigInt(value), at)
 }
 
-/** Above 2^53 it is not exact, and larger than any file. */
+/** Inexact above 2^53, which exceeds any file size. */
 export function readUInt64(bytes: Buffer, at: number): number {
   return Number(bytes.readBigUInt64LE(at))
 }
 
-/** FNV-1a with 64 bits. */
+/** 64-bit FNV-1a. */
 function checksum(meta: Buffer): bigint {
   let hash = 0xcbf29ce484222325n
   for (const byte of meta.subarray(0, metaBytes - 8)) {

@@ -15,12 +15,12 @@ import {
 } from './bolt-pages.js'
 import type { BoltRow } from './bolt-writer.js'
 
-/** bbolt takes the page size of the system that it runs on. */
+/** bbolt uses the operating system's page size. */
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536]
-/** Read at once, because neighbouring pages are often wanted next. */
+/** Read-ahead size, since adjacent pages are often needed next. */
 const windowBytes = 64 * 1024
 const maxRowBytes = 1024 ** 3
-/** Trees of any size are lower: a page of a branch names two others at least. */
+/** No valid tree is this deep, since each branch has at least two children. */
 const maxHeight = 64
 
 /** The elements of one page. A branch's value is empty. */
@@ -30,13 +30,13 @@ interface Page {
 }
 
 interface PageElement extends BoltRow {
-  /** In a leaf the element's flags, in a branch the number of the page below. */
+  /** Flags in a leaf, or the child page ID in a branch. */
   readonly detail: number
 }
 
 /**
- * Reads a file of bbolt row by row. Whatever the file holds, it reads each page once at most, and all that is wrong is
- * an error `data-corrupt` that says where.
+ * Streams rows from a bbolt file. The work is bounded even for malformed input, which throws
+ * `data-corrupt` with the byte offset.
  */
 export class BoltReader {
   readonly #file: FileHandle
@@ -54,7 +54,7 @@ export class BoltReader {
     this.#meta = meta
   }
 
-  /** `fileBytes`: where the file ends, without what others have appended. The caller closes `file`. */
+  /** `fileBytes` excludes any trailer, such as a checksum. The caller closes `file`. */
   static async open(file: FileHandle, fileBytes: number): Promise<BoltReader> {
     const reader = new BoltReader(file, fileBytes, await readMeta(file))
     const { pageCount, pageBytes, rootPage } = reader.#meta
@@ -69,7 +69,7 @@ export class BoltReader {
     return reader
   }
 
-  /** Without the unused end that the file may have. */
+  /** Excludes unused space at the end of the file. */
   get sizeBytes(): number {
     return this.#meta.pageCount * this.#meta.pageBytes
   }
@@ -78,14 +78,13 @@ export class BoltReader {
     return [...this.#buckets.keys()]
   }
 
-  /** All rows of a bucket in order, those of a page at a time. There are none if there is no such bucket. */
+  /** Yields a bucket's rows in order, one page at a time. A missing bucket has no rows. */
   async *rows(bucket: string): AsyncGenerator<readonly BoltRow[], void> {
     const root = this.#rootOf(bucket)
     if (typeof root === 'number') yield* this.#walk(root)
     else if (root !== undefined) yield root.elements
   }
 
-  /** The last row of a bucket; undefined: it has none. */
   async lastRow(bucket: string): Promise<BoltRow | undefined> {
     const root = this.#rootOf(bucket)
     if (typeof root !== 'number') return root?.elements.at(-1)
@@ -99,7 +98,7 @@ export class BoltReader {
     }
   }
 
-  /** Its root page: the number of it, or the page itself where it stands in the bucket's own row. */
+  /** The bucket's root page ID, or the page itself for an inline bucket. */
   #rootOf(bucket: string): number | Page | undefined {
     const header = this.#buckets.get(bucket)
     if (header === undefined) return undefined
@@ -207,7 +206,7 @@ function readBranchElement(page: Buffer, at: number): PageElement | undefined {
   }
 }
 
-/** Answers the last key. */
+/** Returns the last key. */
 function requireOrder(
   elements: readonly PageElement[],
   before: Buffer | undefined,

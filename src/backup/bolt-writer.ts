@@ -18,39 +18,38 @@ export interface BoltRow {
   readonly value: Buffer
 }
 
-/** Rows of one bucket, in the order of their keys, without a key twice. */
+/** A bucket's rows must be sorted and have unique keys. */
 export interface BoltBucket {
   readonly name: string
   readonly rows: AsyncIterable<readonly BoltRow[]> | Iterable<readonly BoltRow[]>
   readonly most: RowLimits
 }
 
-/** What a bucket holds at most. The nearer this is to what it holds, the fewer pages of the file are free. */
+/** Upper bounds on a bucket's contents. Tighter bounds leave fewer free pages. */
 export interface RowLimits {
   readonly rows: number
-  /** Of all keys and values. */
+  /** Total size of keys and values. */
   readonly bytes: number
-  /** Of one key. */
+  /** Size of the longest key. */
   readonly keyBytes: number
 }
 
 export interface BoltFile {
   readonly sizeBytes: number
-  /** The whole file, in pieces of some 128 KiB. A piece with a larger row is larger. */
+  /** The file in chunks of about 128 KiB, or more for a large row. */
   readonly pieces: AsyncIterable<Buffer>
 }
 
 const metaPages = 2
-/** A node of a tree ends with the element that makes it as large as this. It takes as many pages as it needs. */
+/** A node is full once it reaches this size. It may span several pages. */
 const nodeBytes = 128 * 1024
-/** A list that names more pages has their number in front of them. */
+/** A freelist this long stores its count before the page IDs. */
 const maxShortList = 0xffff
 
 /**
- * Writes a file of bbolt in one go, with little memory however many rows there are. Its first page names its last ones.
- * So what the buckets hold at most decides how long the file is. Pages that are left over are free, as in any file of
- * bbolt that has rows deleted. The list of free pages and the page with the names of the buckets come last. The buckets
- * have to be in the order of their names. There are so few that one page holds all names.
+ * Streams a bbolt file in one pass with bounded memory. The meta pages point to the freelist and
+ * root page at the end, so the file size is computed up front from the bucket limits. Unused pages
+ * go on the freelist. Buckets must be sorted by name, and their names must fit on one page.
  */
 export function encodeBoltFile(buckets: readonly BoltBucket[]): BoltFile {
   let rootPage = metaPages
@@ -86,13 +85,13 @@ export function encodeBoltFile(buckets: readonly BoltBucket[]): BoltFile {
   return { sizeBytes: pageCount * pageBytes, pieces: pieces() }
 }
 
-/** The pages that the tree of a bucket takes at most, level by level. */
+/** Upper bound on the pages of a bucket's tree. */
 function mostPages({ rows, bytes, keyBytes }: RowLimits): number {
   let pages = 0
   let elements = Math.max(rows, 1)
   let size = bytes + rows * elementBytes
   for (;;) {
-    // All nodes of a level but its last one are full, and have two elements at least.
+    // Every node but the last in a level is full and has at least two elements.
     const fullNodes = Math.min(Math.floor(size / nodeBytes), Math.floor((elements - 1) / 2))
     const nodes = fullNodes + 1
     pages += nodes + Math.ceil((size + nodes * pageHeaderBytes) / pageBytes)
@@ -108,7 +107,7 @@ function bucketElement(name: string, rootPage: number): Element {
   return { key: Buffer.from(name), value, detail: bucketElementFlag }
 }
 
-/** Says that the pages from `first` up to `page`, where it stands itself, are free. It takes `count` pages. */
+/** Encodes a freelist of pages [first, page), stored in `count` pages starting at `page`. */
 function encodeFreelist(first: number, page: number, count: number): Buffer {
   const list = Buffer.alloc(count * pageBytes)
   const free = page - first
@@ -123,12 +122,12 @@ function encodeFreelist(first: number, page: number, count: number): Buffer {
   return list
 }
 
-/** Gives pages their numbers in the order in which they are written. */
+/** Assigns page IDs in write order. */
 class PageSink {
   nextPage = metaPages
   #written: Buffer[] = []
 
-  /** Answers the number of the first of `count` pages, which `encode` makes. */
+  /** Appends `count` pages produced by `encode` and returns the first ID. */
   add(count: number, encode: (first: number) => Buffer): number {
     const first = this.nextPage
     this.nextPage += count
@@ -144,8 +143,8 @@ class PageSink {
 }
 
 /**
- * A B+ tree whose rows come in order. Of each level only the last node is in memory. When that is full, it is written,
- * and the level above is told its first key.
+ * Builds a B+tree from sorted rows, keeping only the last node of each level in memory. A full node
+ * is written and its first key added to the parent.
  */
 class Tree {
   readonly #pages: PageSink
@@ -159,7 +158,7 @@ class Tree {
     this.#add(0, row)
   }
 
-  /** Writes what is left, and answers the number of the root page. */
+  /** Flushes the remaining nodes and returns the root page ID. */
   finish(): number {
     for (let height = 0; ; height++) {
       const node = this.#levels[height] as Node
@@ -171,7 +170,7 @@ class Tree {
     }
   }
 
-  /** A full node is written when the next element comes, so that no node is empty but the only one. */
+  /** A full node is written only when another element arrives, so only the root can be empty. */
   #add(height: number, element: Element): void {
     this.#levels[height] ??= new Node(branchFlag)
     const node = this.#levels[height]
@@ -188,7 +187,7 @@ interface Element {
   readonly key: Buffer
   /** Undefined in a branch. */
   readonly value: Buffer | undefined
-  /** In a leaf the element's flags, in a branch the number of the page below. Default: 0. */
+  /** Flags in a leaf, or the child page ID in a branch. Defaults to 0. */
   readonly detail?: number
 }
 
@@ -206,7 +205,7 @@ class Node {
     return this.#elements[0]?.key ?? Buffer.alloc(0)
   }
 
-  /** With two elements at least, each level has fewer nodes than the one below. */
+  /** Requiring two elements makes each level smaller than the one below. */
   get isFull(): boolean {
     return this.#bytes >= nodeBytes + pageHeaderBytes && this.#elements.length > 1
   }
@@ -216,7 +215,7 @@ class Node {
     this.#bytes += elementBytes + element.key.length + (element.value?.length ?? 0)
   }
 
-  /** Answers the number of its first page, and begins the next node. */
+  /** Writes and resets the node. Returns its first page ID. */
   write(pages: PageSink): number {
     const elements = this.#elements
     const count = Math.ceil(this.#bytes / pageBytes)
@@ -236,7 +235,7 @@ class Node {
   }
 }
 
-/** Writes the element's header at `at` and its bytes at `dataAt`. Answers where the next bytes go. */
+/** Writes the element's header at `at` and its data at `dataAt`. Returns the next data offset. */
 function writeElement(
   page: Buffer,
   at: number,

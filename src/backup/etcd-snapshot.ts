@@ -21,7 +21,7 @@ import {
   type RowLimits,
 } from './bolt-writer.js'
 
-/** A member as etcd's snapshots name it. Its id and URLs are those of the cluster that made the snapshot. */
+/** A member of the cluster that took the snapshot. */
 export interface SnapshotMember {
   readonly id: bigint
   readonly name: string
@@ -30,33 +30,34 @@ export interface SnapshotMember {
   readonly isLearner: boolean
 }
 
-/** What a snapshot says of the cluster that made it. A restored cluster is a new one, so it is not read. */
+/** Describes the source cluster. Ignored on restore, which creates a new cluster. */
 export interface SnapshotOrigin {
   readonly appliedIndex: number
   readonly appliedTerm: number
   readonly members: readonly SnapshotMember[]
-  /** Such as 3.7.0; undefined: not decided yet. */
+  /** For example 3.7.0. Undefined if not yet decided. */
   readonly clusterVersion: string | undefined
   /** The version of etcd's stored format, such as 3.7.0. */
   readonly storageVersion: string
 }
 
 /**
- * Writes the database that an etcd with the same history would have. Its buckets:
+ * Encodes the database that etcd would have after the same history. Numbers are big-endian.
+ * Buckets:
  *
- * - `key`: each change. Its key is the revision (8), `_`, the place within the revision (8), and `t` for a deletion;
- *   its value an mvccpb.KeyValue.
- * - `lease`: id (8) and leasepb.Lease
- * - `alarm`: an etcdserverpb.AlarmMember as key
- * - `auth`, `authUsers`, `authRoles`: whether users count, and authpb.User and authpb.Role by name
- * - `members`: what is known of each member, as JSON; `cluster`: the version
- * - `meta`: the log entry that all this stands for, which revision is compacted, and whether `__metastore/` is reserved
- *
- * Numbers are big-endian here.
+ * - `key`: revision (8), `_`, sub-revision (8) and `t` for a tombstone, mapped to an
+ * mvccpb.KeyValue
+ * - `lease`: ID (8) mapped to a leasepb.Lease
+ * - `alarm`: etcdserverpb.AlarmMember keys
+ * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
+ * - `members`: member attributes as JSON
+ * - `cluster`: the cluster version
+ * - `meta`: applied index and term, compacted revision, and the owner of `__metastore/`
  */
 export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigin): BoltFile {
   const { auth } = contents
-  // The file cannot say that an alarm concerns a stopped member alone, so it would forbid all writes after a restore.
+  // The format cannot limit an alarm to one stopped member, so such an alarm would block all writes
+  // after a restore.
   const alarms = contents.alarms.filter(({ memberStops }) => !memberStops)
   return encodeBoltFile([
     bucket('alarm', alarms.map(rowOfAlarm)),
@@ -116,13 +117,13 @@ const separator = '_'.charCodeAt(0)
 const deletionMark = 't'.charCodeAt(0)
 const revisionBytes = 17
 
-/** What a field with a number takes at most: its tag, and ten bytes. */
+/** Maximum size of a varint field: one tag byte and ten value bytes. */
 const longestFieldBytes = 11
 
-/** Key and value need a tag and a length each: that is one byte more for 128 bytes at most. */
+/** The key and value each need a tag and a length, which grows by at most one byte per 128. */
 function mostChanges({ known, revision }: CapturedContents): RowLimits {
   const keyBytes = revisionBytes + 1
-  // Neither the revision of a key's creation nor its version is above the current revision.
+  // A key's create revision and version never exceed the current revision.
   const numberBytes = 1 + Math.ceil(Math.log2(revision + 1) / 7)
   const fieldBytes = 2 * 2 + 3 * numberBytes
   const leaseBytes = known.leased * longestFieldBytes
@@ -161,7 +162,7 @@ function clusterRows({ clusterVersion }: SnapshotOrigin): BoltRow[] {
   return clusterVersion === undefined ? [] : [row('clusterVersion', clusterVersion)]
 }
 
-/** JSON.stringify cannot write ids of 64 bits as numbers. */
+/** JSON.stringify cannot write 64-bit IDs as numbers. */
 function rowOfMember({ id, isLearner, name, peerUrls, clientUrls }: SnapshotMember): BoltRow {
   const learner = isLearner ? { isLearner } : {}
   const rest = JSON.stringify({ peerURLs: peerUrls, ...learner, name, clientURLs: clientUrls })
@@ -199,12 +200,12 @@ function metaRows(
   ]
 }
 
-/** Behind a snapshot that was sent, but not behind the database of an etcd that has stopped. */
+/** A streamed snapshot ends with a SHA-256. A database copied from a stopped etcd does not. */
 const checksumBytes = 32
-/** etcd tells the two apart by the size, which is otherwise a multiple of this. */
+/** etcd detects the checksum from the file size, which is otherwise a multiple of this. */
 const sectorBytes = 512
 
-/** Read at once for the checksum. */
+/** Read size for checksumming. */
 const hashedBytes = 1024 * 1024
 
 export interface SnapshotSummary {
@@ -218,15 +219,15 @@ export interface SnapshotSummary {
 
 /** A snapshot or a database of etcd. */
 export class EtcdSnapshot implements StateContents {
-  /** Whether a SHA-256 of all before it follows the database. */
+  /** Whether the file ends with a SHA-256 of the database. */
   readonly hasChecksum: boolean
-  /** That of the last change. */
+  /** Revision of the last change. */
   readonly revision: number
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
   readonly prefixOwner: PrefixOwner | undefined
-  /** Undefined: from before etcd 3.6. */
+  /** Undefined before etcd 3.6. */
   readonly storageVersion: string | undefined
   readonly #file: FileHandle
   readonly #bolt: BoltReader
@@ -285,8 +286,9 @@ export class EtcdSnapshot implements StateContents {
   }
 
   /**
-   * Reads everything once, and answers what there is. `onChanges` hears how many changes were read so far.
-   * @throws MetastoreError `data-corrupt`, which says where the file is damaged
+   * Verifies the whole snapshot and returns a summary. `onChanges` receives the number of changes
+   * read so far.
+   * @throws MetastoreError `data-corrupt`
    */
   async check(onChanges?: (changes: number) => void): Promise<SnapshotSummary> {
     let [changes, leases] = [0, 0]
@@ -300,8 +302,8 @@ export class EtcdSnapshot implements StateContents {
   }
 
   /**
-   * Compares the whole file with its checksum, if it has one. Read all changes and leases before: their errors say where
-   * the file is damaged, and this one cannot.
+   * Verifies the checksum, if any. Read changes and leases first, since their errors locate the
+   * corruption.
    * @throws MetastoreError `data-corrupt`
    */
   async checkChecksum(): Promise<void> {
@@ -355,8 +357,9 @@ function decodeRevision(key: Buffer): Omit<Change, 'keyValue'> {
 }
 
 /**
- * The same contents at a higher revision, at which all history is compacted. So nobody takes what the new cluster writes
- * for what the old one had written after the snapshot. Like etcd, it has a change without a key at that revision.
+ * Bumps the revision and marks all history compacted, so clients cannot confuse new revisions with
+ * those the old cluster wrote after the snapshot. Like etcd, adds a change with an empty key at
+ * that revision.
  */
 export function raiseRevision(contents: StateContents, revision: number): StateContents {
   const fields = { key: emptyBuffer, value: emptyBuffer, lease: 0n }
@@ -374,7 +377,7 @@ export function raiseRevision(contents: StateContents, revision: number): StateC
   }
 }
 
-/** Says of what cannot be read what it is. */
+/** Runs `read`, wrapping any error as `data-corrupt`. */
 function readable<T>(what: string, read: () => T): T {
   try {
     return read()

@@ -7,21 +7,22 @@ import { EtcdSnapshot, type SnapshotSummary } from './etcd-snapshot.js'
 
 export interface SnapshotFileOptions {
   readonly files: FileSystem
-  /** A file that has this name already is replaced. */
+  /** An existing file is replaced. */
   readonly path: string
-  /** The pieces of the file, and at last its SHA-256. */
+  /** The file's chunks, followed by its SHA-256. */
   readonly responses: AsyncIterable<SnapshotResponse>
   readonly onProgress?: (writtenBytes: number, totalBytes: number) => void
 }
 
 /**
- * Writes a snapshot under another name, reads all of it back, and then gives it its name. If it fails before that, it
- * leaves nothing.
- * @throws MetastoreError `data-corrupt` if the file is not what was sent; what `responses` throws; errors of the system
+ * Writes a snapshot to a temporary file, verifies it, then renames it into place. Removes the
+ * temporary file on failure.
+ * @throws MetastoreError `data-corrupt` if verification fails, a system error, or any error from
+ * `responses`
  */
 export async function writeSnapshotFile(options: SnapshotFileOptions): Promise<SnapshotSummary> {
   const { files, path } = options
-  // The random part keeps two that write the same file apart.
+  // The random suffix keeps concurrent writers from colliding.
   const part = `${path}.${randomUUID().slice(0, 8)}.part`
   const file = await files.open(part, 'create')
   try {

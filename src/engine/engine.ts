@@ -9,8 +9,8 @@ export interface Row {
 }
 
 /**
- * Which scan reads from the disk first. `start`: the member cannot start without it, so it goes first and
- * never pauses for other work. `read`: a client waits for it. `background`: nobody waits for it.
+ * Disk scheduling priority. `start` blocks startup, so it runs first and never yields. `read`
+ * serves a client request. `background` is everything else.
  */
 export type ScanPriority = 'start' | 'read' | 'background'
 
@@ -22,25 +22,24 @@ export interface RowRange {
   readonly priority?: ScanPriority
 }
 
-/** The values of rows. `undefined`: there is no such row. */
+/** Row values, with `undefined` for missing rows. */
 export type Values = readonly (Buffer | undefined)[]
 
-/** A running scan of a view. Who opened it closes it, also after an error. */
+/** A scan over a view. The caller must close it, even after an error. */
 export interface RowScan {
   /**
-   * Returns the next rows in order, at most `limit`. An empty array means that there are no more. The answer is a
-   * promise if rows have to be read from the disk, or if the scan pauses to let other work run. Do not call it
-   * again before the promise has resolved.
+   * Returns up to `limit` rows in order, or an empty array at the end. Returns a promise if it must
+   * read from disk or yield. Do not call concurrently.
    */
   next(limit: number): Row[] | Promise<Row[]>
   /** Idempotent. */
   close(): void
 }
 
-/** The rows as they were when the view was made. Later commits do not change it. Who made it closes it. */
+/** A point-in-time view, unaffected by later commits. The caller must close it. */
 export interface EngineView {
   get(key: ByteString): Buffer | undefined
-  /** Returns the values in the order of `keys`. The answer is a promise if many rows have to be read from the disk. */
+  /** Returns the values in the order of `keys`, asynchronously if many must be read from disk. */
   getMany(keys: readonly ByteString[]): Values | Promise<Values>
   scan(range: RowRange): RowScan
   /** Also closes the scans of the view. Idempotent. */
@@ -58,48 +57,47 @@ export interface EngineSizes {
 }
 
 /**
- * An ordered key-value store. Only one caller commits. Every later read in this process sees a commit at once. It
- * becomes durable later: whole, and after the commits before it.
+ * An ordered key-value store with a single writer. Commits are visible immediately and become
+ * durable later, atomically and in order.
  *
- * Neither side changes a buffer once it was passed to the engine or returned by it.
+ * Buffers passed to or returned by the engine must not be modified.
  */
 export interface Engine {
   readonly kind: 'memory' | 'level'
   /** The last committed value. */
   get(key: ByteString): Buffer | undefined
-  /** Makes a view of all rows as they are now. */
   view(): EngineView
   /**
-   * Makes all changes visible at once. `position` is the index of the log entry that the rows stand for after the
-   * commit. It never decreases.
+   * Applies changes atomically. `position` is the log index that the rows reflect afterwards, and
+   * never decreases.
    *
-   * When the disk is full, the rows are accepted and can be read, but stay in memory. The log still has them. Check
+   * When the disk is full, rows stay readable in memory and recoverable from the log. Check
    * {@link failure} before accepting more writes.
-   * @throws MetastoreError `disk-failed` after any other failed write, `data-corrupt` after stored rows were found to
-   *   be damaged
+   * @throws MetastoreError `disk-failed` after any other write failure, `data-corrupt` once
+   * corruption is detected
    */
   commit(changes: RowChanges, position: number): void
   /**
-   * The position that the rows have after a crash. It is 0 for the memory engine, whose rows have to be restored from
-   * a snapshot and the log.
+   * The position that would survive a crash. Always 0 for the memory engine, which recovers from a
+   * snapshot and the log.
    */
   readonly durablePosition: number
   /** Sets the listener that is called whenever {@link durablePosition} has grown. */
   onDurable(listener: (position: number) => void): void
-  /** Why commits no longer become durable: `no-space`, `disk-failed` or `data-corrupt`. `undefined`: they do. */
+  /** Set once commits can no longer become durable: `no-space`, `disk-failed` or `data-corrupt`. */
   readonly failure: MetastoreError | undefined
   /** Sets the listener that is called once, when {@link failure} is set. */
   onFailure(listener: (error: MetastoreError) => void): void
-  /** Whether so many commits wait for the disk that new writes should wait too. */
+  /** Whether the write backlog is large enough that callers should apply backpressure. */
   readonly congested: boolean
   sizes(): EngineSizes
   /** Resolves when every commit until now is durable. The memory engine resolves at once. */
   flush(): Promise<void>
   /**
-   * Frees the disk space of deleted and replaced rows, in small steps. It first waits for the views that
-   * are open, which may show such rows. `signal` ends it after the current step.
-   * @throws MetastoreError `request-timed-out` if one of the views is still open after 30 s, `request-canceled`,
-   *   `server-stopped` if the engine is closed meanwhile, or {@link failure}
+   * Incrementally reclaims the disk space of deleted and overwritten rows, after waiting for open
+   * views to close. `signal` cancels it after the current step.
+   * @throws MetastoreError `request-timed-out` if a view is still open after 30 s,
+   * `request-canceled`, `server-stopped` if the engine is closed, or {@link failure}
    */
   reclaim(signal?: CancelSignal): Promise<void>
   /** Makes all commits durable and releases all resources. Idempotent. */
@@ -107,8 +105,8 @@ export interface Engine {
 }
 
 /**
- * A new set of rows, which is filled while the engine goes on with its present ones, and then takes their place. Who
- * made it discards it, also after an error.
+ * A new set of rows, built while the engine keeps serving the current one. The caller must discard
+ * it, even after an error.
  */
 export interface EngineReplacement extends Pick<Engine, 'view'> {
   /**
@@ -117,29 +115,28 @@ export interface EngineReplacement extends Pick<Engine, 'view'> {
    */
   add(rows: RowChanges): Promise<void>
   /**
-   * To be called after the last row. `position` is the index of the log entry that the rows stand for. Resolves when
-   * they are durable. Only then can they be read.
+   * Call after the last row, with the log index that the rows reflect. Resolves once they are
+   * durable and readable.
    * @throws MetastoreError `no-space`, `disk-failed`
    */
   finish(position: number): Promise<void>
-  /** Removes the new rows, unless they have taken the place of the engine's. Idempotent. */
+  /** Removes the new rows unless they were installed. Idempotent. */
   discard(): Promise<void>
 }
 
-/** An engine that can exchange all of its rows at once, as for a snapshot from the leader. */
+/** An engine that can replace all rows atomically, to install a snapshot. */
 export interface ReplaceableEngine extends Engine {
-  /** Begins a new set of rows. The present ones stay in use. */
+  /** Starts a replacement. The current rows stay in use. */
   replacement(): Promise<EngineReplacement>
   /**
-   * Puts the finished `replacement` in the place of all rows. After a crash there are either all old rows or all new
-   * ones. Commits that are made before the new rows are visible are lost with the old ones. Existing views show the
-   * old rows until they are closed. `onReplaced` is called as soon as the new rows are visible, before any other read.
-   * @throws MetastoreError `disk-failed`: it is unknown which rows there are after a restart
+   * Installs a finished `replacement`, atomically even across a crash. Commits made before the
+   * switch are lost with the old rows, which open views keep seeing. `onReplaced` runs at the
+   * switch, before any other read.
+   * @throws MetastoreError `disk-failed`, in which case a restart may find either set of rows
    */
   replaceBy(replacement: EngineReplacement, onReplaced?: () => void): Promise<void>
 }
 
-/** The error of a call to something that was closed before. */
 export function closedError(what: 'engine' | 'view' | 'scan'): MetastoreError {
   return new MetastoreError('server-stopped', `the ${what} is closed`)
 }

@@ -26,7 +26,7 @@ export class MemoryEngine implements ReplaceableEngine {
   readonly #pacer: ScanPacer
   #closed = false
 
-  /** `nextTurn` lets other work of the process run amid long scans. */
+  /** `nextTurn` yields to the event loop during long scans. */
   constructor(nextTurn?: () => Promise<void>) {
     this.#pacer = new ScanPacer(nextTurn)
   }
@@ -177,7 +177,7 @@ class MemoryView implements EngineView {
 
 class MemoryScan implements RowScan {
   #cursor: OrderedMapCursor | undefined
-  /** `undefined`: the scan never pauses. */
+  /** Undefined if the scan never yields. */
   readonly #pacer: ScanPacer | undefined
   readonly #onClose: (scan: MemoryScan) => void
 

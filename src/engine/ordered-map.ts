@@ -1,7 +1,7 @@
 import type { ByteString } from '../base/bytes.js'
 import type { Row } from './engine.js'
 
-/** The most entries of a node. 16 and 64 were measured to be slower for writes to any of 10,000 rows. */
+/** Maximum entries per node. 16 and 64 were both slower for random writes. */
 const maxEntries = 32
 const minEntries = maxEntries / 4
 /** Entries that stay in a node that splits after an append, so that rows added in order fill their nodes. */
@@ -23,14 +23,14 @@ interface Split {
   readonly right: TreeNode
 }
 
-/** The leaf of the last write, and the keys that belong into it: `low` <= key < `high`. */
+/** The most recently written leaf and its key range [low, high). */
 interface LastLeaf {
   leaf: TreeNode
   low: ByteString
   high: ByteString | undefined
 }
 
-/** Stands for "no last leaf": it has no owner, so no key belongs into it. */
+/** Sentinel for no cached leaf. No map owns it, so it never matches. */
 const noLeaf = leafNode({}, [], [])
 
 /**
@@ -132,7 +132,7 @@ export class OrderedMap {
     return copy
   }
 
-  /** Whether the key belongs into the leaf of the last write, and there is room. */
+  /** Whether the key belongs in the cached leaf and fits there. */
   #belongsToLast(key: ByteString): boolean {
     const { leaf, low, high } = this.#last
     if (leaf.owner !== this.#owner || leaf.keys.length >= maxEntries) return false
@@ -250,9 +250,9 @@ function insertAt<Item>(items: Item[], index: number, item: Item): void {
 
 /** A position in an ordered map. It moves over a range of rows. */
 export class OrderedMapCursor {
-  /** The key of the current row. `undefined`: there are no more rows. */
+  /** Undefined at the end of the range. */
   key: ByteString | undefined
-  /** The value of the current row. `undefined`: the row is deleted. */
+  /** Undefined if the row is deleted. */
   value: Buffer | undefined
 
   /** Where the range ends. */

@@ -1,19 +1,15 @@
 import type { ByteString } from '../base/bytes.js'
 import type { Row } from './engine.js'
 
-/** A position that moves over rows in order. */
 export interface RowCursor {
-  /** The key of the current row. `undefined`: there are no more rows, or the next one has to be read from the disk. */
+  /** Undefined at the end of the range, or if the next row must be read from disk. */
   readonly key: ByteString | undefined
-  /** The value of the current row. `undefined`: the row is deleted. */
+  /** Undefined if the row is deleted. */
   readonly value: Buffer | undefined
   advance(): void
 }
 
-/**
- * Merges several cursors into one. Where some of them have rows with the same key, the first cursor wins, also if
- * its row is deleted.
- */
+/** Merges several cursors. For equal keys the first cursor wins, even if its row is deleted. */
 export class MergingCursor implements RowCursor {
   key: ByteString | undefined
   readonly #cursors: readonly RowCursor[]
@@ -43,7 +39,7 @@ export class MergingCursor implements RowCursor {
     this.settle()
   }
 
-  /** Finds the current row. To be called after a cursor that had no key has read more rows. */
+  /** Finds the current row. Call after a cursor has been refilled. */
   settle(): void {
     let first: RowCursor | undefined
     let key: ByteString | undefined

@@ -1,25 +1,27 @@
 import { nextTurn as nextTurnOfProcess } from '../base/timers.js'
 import type { ScanPriority } from './engine.js'
 
-/** These take about a millisecond. */
+/** About a millisecond of work. */
 const rowsBetweenPauses = 1024
 /** Tasks of higher priority that may overtake a waiting background task. */
 const maxOvertakes = 16
 
 /**
- * Makes scans pause, so that other work of the process can run. This is needed where rows come from memory: without
- * a pause, a long scan would block the event loop until its end. All scans of an engine share one pacer.
+ * Makes in-memory scans yield periodically so that they do not block the event loop. All scans of
+ * an engine share one pacer.
  */
 export class ScanPacer {
   readonly #nextTurn: () => Promise<void>
   #rowsSincePause = 0
 
-  /** `nextTurn` resolves after other work of the process has run. */
+  /** `nextTurn` yields to the event loop. */
   constructor(nextTurn: () => Promise<void> = nextTurnOfProcess) {
     this.#nextTurn = nextTurn
   }
 
-  /** To be called with the number of rows just read. Returns a promise if the scan has to pause until it resolves. */
+  /**
+   * Call with the number of rows just read. Returns a promise to await if the scan should yield.
+   */
   pauseAfter(rows: number): Promise<void> | undefined {
     this.#rowsSincePause += rows
     if (this.#rowsSincePause < rowsBetweenPauses) return undefined

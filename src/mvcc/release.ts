@@ -7,19 +7,18 @@ import { clusterVersionRow, downgradeRow } from './rows/rows.js'
 export type CommandKind = Exclude<keyof Command, 'header'>
 
 /**
- * The versions of a program. They matter while members of different versions run in one cluster. `version` is
- * metastore's own: it decides which commands a member understands, and so which may be written to the log.
- * `apiVersion` is the version of etcd's API that it serves. Clients of etcd ask for it, and the lowest one of all
- * members is what etcd calls the cluster's version. Neither follows from the other.
+ * Version information for mixed-version clusters. `version` is the metastore version, which
+ * determines the commands that can be written to the log. `apiVersion` is the etcd API version
+ * served; its minimum across members is etcd's cluster version. The two are independent.
  */
 export interface Release {
   readonly version: string
   readonly apiVersion: string
-  /** For each kind of command, the first version of metastore that knows it. */
+  /** The first metastore version that supports each kind of command. */
   readonly introducedIn: Readonly<Record<CommandKind, string>>
 }
 
-/** The first version of all. Every member knows its commands. */
+/** The initial release. Every member supports its commands. */
 export const firstVersion = '0.1.0'
 
 /** Once the state requires this version, a lease records the index of its grant, and an expiry names it. */
@@ -29,8 +28,8 @@ export const namedGrantsVersion = '0.1.1'
 export const userPrefixVersion = '0.2.0'
 
 /**
- * This program. For a new kind of command, add a line with the version in package.json that will have it first.
- * The command is proposed only when every member has that version or a later one.
+ * Register each new kind of command here with the version that introduces it. A command is proposed
+ * only once every member runs at least that version.
  */
 export const thisRelease: Release = {
   version: metastoreVersion,
@@ -57,17 +56,17 @@ export const thisRelease: Release = {
 
 const kinds = Object.keys(thisRelease.introducedIn) as CommandKind[]
 
-/** Undefined: this program does not know the kind of the command. */
+/** Returns undefined for a command that this release does not recognize. */
 export function kindOf(command: Command): CommandKind | undefined {
   return kinds.find((kind) => command[kind] !== undefined)
 }
 
-/** The level of etcd's API that all members serve, as applied here, such as 3.7.0; undefined: not set yet. */
+/** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()
 }
 
-/** The earlier level of etcd's API that the cluster is to go down to, as applied here; undefined: it is not. */
+/** The locally applied downgrade target version. Undefined if no downgrade is in progress. */
 export function downgradeTarget(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(downgradeRow)?.toString()
 }

@@ -7,14 +7,14 @@ import type { OpenReads } from './reads/open-reads.js'
 import { type Meta, savedIndexRow } from './rows/rows.js'
 import type { Pause } from './steps.js'
 
-/** Where the index of keys is saved. */
+/** Location of the saved key index. */
 export interface IndexFolder {
   readonly fileSystem: FileSystem
-  /** It may hold other files, too. */
+  /** May also contain unrelated files. */
   readonly directory: string
 }
 
-/** What a file must be to be believed. It stands among the rows that the file belongs to. */
+/** Identifies the valid index file. Stored as a row alongside the data it indexes. */
 interface Description {
   readonly revision: number
   readonly bytes: number
@@ -22,30 +22,29 @@ interface Description {
 }
 
 const namePrefix = 'index-'
-/** The length of a piece stands before it. */
+/** Size of each chunk's length prefix. */
 const lengthBytes = 4
-/** So much is written between two syncs: with more at once, the log would have to wait for the disk. */
+/** Bytes written between syncs. Larger syncs would stall the Raft log. */
 const unsyncedBytes = 4 * 1024 * 1024
 
 export interface SavedIndexParts {
   readonly engine: Engine
   readonly index: KeyIndex
   readonly reads: OpenReads
-  /** What the state is at now. */
   readonly committed: () => Meta
-  /** Undefined: the index is never saved. */
+  /** If undefined, the index is never saved. */
   readonly folder: IndexFolder | undefined
 }
 
 /**
- * A file with the index of keys, so that a start reads only the rows that came later. It counts once a row of the same
- * data describes it: no other file is believed.
+ * Persists the key index so that startup replays only later rows. A file is trusted only if a row
+ * in the same database describes it.
  */
 export class SavedIndex {
   readonly #parts: SavedIndexParts
   readonly #files: IndexFiles | undefined
   #row: Buffer | undefined
-  /** The saved index, or the one that is being saved, is as of then; Infinity: there is none. */
+  /** Revision of the saved (or in-progress) index, or Infinity if there is none. */
   #revision = Number.POSITIVE_INFINITY
   #changes = 0
 
@@ -54,7 +53,10 @@ export class SavedIndex {
     this.#files = parts.folder && new IndexFiles(parts.folder)
   }
 
-  /** Rows of deletions have to stay from this revision on: without them, the saved index would bring the keys back. */
+  /**
+   * Tombstones from this revision on must be kept, or loading the saved index would resurrect their
+   * keys.
+   */
   get deletionsBefore(): number {
     return this.#revision + 1
   }
@@ -64,7 +66,10 @@ export class SavedIndex {
     return this.#parts.index.changes - this.#changes
   }
 
-  /** Fills the empty index. Answers the revision after which changes are still missing. */
+  /**
+   * Loads the saved file into the empty index. Returns the revision after which changes must be
+   * replayed.
+   */
   async load(): Promise<number> {
     const { engine, index } = this.#parts
     const row = engine.get(savedIndexRow)
@@ -75,15 +80,15 @@ export class SavedIndex {
       this.#revision = decodeDescription(row).revision
       return this.#revision
     }
-    // Rows of deletions may go from now on, so nobody must find the file later.
+    // Tombstones can be swept from now on, so the file must never be loaded later.
     engine.commit(new Map([[savedIndexRow, undefined]]), engine.durablePosition)
     return 0
   }
 
   /**
-   * Saves the index as it is at the call, while it changes. `goesOn` answers whether to go on: not when other data has
-   * taken the place of the engine's.
-   * @throws the error of the operating system when the file cannot be written; MetastoreError as {@link Engine.flush}
+   * Saves the index as of the current revision while writes continue. `goesOn` returns false to
+   * abort, for example after a snapshot has replaced the data.
+   * @throws a system error if the file cannot be written; see also {@link Engine.flush}
    */
   async save(pause: Pause, goesOn: () => boolean): Promise<void> {
     if (this.#files === undefined) return
@@ -94,7 +99,7 @@ export class SavedIndex {
     const before = this.#revision
     this.#revision = Math.min(before, revision)
     let isSaved = false
-    // What is being saved must not be forgotten meanwhile.
+    // Pin the history for the duration of the save.
     const end = reads.begin(0)
     try {
       await this.#files.removeAllBut(this.#row)
@@ -118,7 +123,7 @@ export class SavedIndex {
   }
 }
 
-/** The files with the index, which have their revision in their name. */
+/** Index files, named by revision. */
 class IndexFiles {
   readonly #fileSystem: FileSystem
   readonly #directory: string
@@ -129,8 +134,8 @@ class IndexFiles {
   }
 
   /**
-   * Writes a file; `revision` names it. Answers the row that describes it, when the file is durable; undefined: it was
-   * not to go on.
+   * Writes and syncs the file for `revision`. Returns the row that describes it, or undefined if
+   * aborted.
    */
   async write(
     revision: number,
@@ -163,7 +168,9 @@ class IndexFiles {
     }
   }
 
-  /** Answers the pieces of the file that the row describes; undefined: there is no such file, or it is damaged. */
+  /**
+   * Returns the chunks of the file that `row` describes, or undefined if it is missing or corrupt.
+   */
   async read(row: Buffer): Promise<Uint8Array[] | undefined> {
     const description = decodeDescription(row)
     try {
@@ -174,7 +181,7 @@ class IndexFiles {
         await file.close()
       }
     } catch {
-      // The rows hold all that the file does.
+      // The index can be rebuilt from the rows.
       return undefined
     }
   }

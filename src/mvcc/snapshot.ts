@@ -19,7 +19,7 @@ import { requireSingleRows, TableCensus, type TableSizes } from './rows/table-ce
 import { indexChange, readStoredState, type StoredState } from './stored-state.js'
 
 const chunkBytes = 1024 * 1024
-/** Room for the last row of a piece, which may make it longer than planned. */
+/** Headroom for the last row of a chunk, which may exceed the target size. */
 const spareBytes = 16 * 1024
 
 /** The rows of a state at one moment, for a snapshot. */
@@ -62,9 +62,9 @@ export function captureRows(
 }
 
 /**
- * All rows of a view, in pieces of about 1 MiB: key length (4), key, value length (4), value. Without what is true of
- * this member alone: its saved index, the metadata of the snapshot that it was restored from, and changes of an entry that
- * has not ended.
+ * Encodes a view's rows in chunks of about 1 MiB: key length (4), key, value length (4), value.
+ * Omits member-local rows: the saved index, snapshot metadata and the changes of a partially
+ * applied entry.
  */
 export async function* encodeRows(view: EngineView, check?: RowCheck): AsyncGenerator<Buffer> {
   const piece = new Piece()
@@ -84,21 +84,20 @@ export async function* encodeRows(view: EngineView, check?: RowCheck): AsyncGene
 
 export interface ReceivedRows {
   readonly index: number
-  /** The pieces that {@link encodeRows} has yielded. Each contains whole rows. */
+  /** The output of {@link encodeRows}. Each chunk contains whole rows. */
   readonly chunks: AsyncIterable<Buffer>
-  /** The node's own description of the snapshot, kept with the rows. */
+  /** The Raft node's snapshot metadata, stored with the rows. */
   readonly metadata?: Buffer | undefined
 }
 
-/** A snapshot whose rows are stored beside the present ones. */
+/** A snapshot that is stored but not yet installed. */
 export interface ReceivedState extends StoredState {
   readonly index: KeyIndex
 }
 
 /**
- * Fills `replacement` with the rows, and finishes it. The index of keys is made on the way, so that no row has to be read
- * again.
- * @throws MetastoreError as {@link readStoredState}, and what the replacement and the pieces throw
+ * Fills and finishes `replacement`, building the key index in the same pass.
+ * @throws MetastoreError from {@link readStoredState}, or any error from `replacement` or `chunks`
  */
 export async function receiveState(
   replacement: EngineReplacement,
@@ -115,7 +114,7 @@ export async function receiveState(
     await replacement.add(new Map([[snapshotMetadataRow, metadata]]))
   }
   await replacement.finish(index)
-  // The version is checked first: a change of a newer program is unreadable here, but not damaged.
+  // Check the version first: rows from a newer release may be undecodable without being corrupt.
   const stored = await readStoredState(replacement, release)
   if (unreadable !== undefined) throw unreadable
   return { ...stored, index: keys }
@@ -133,7 +132,7 @@ async function* decodeChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Map<
   }
 }
 
-/** Answers an error if one of the changes cannot be read. */
+/** Returns an error if a change cannot be decoded. */
 function indexChanges(keys: KeyIndex, rows: Map<string, Buffer>): MetastoreError | undefined {
   try {
     for (const [key, value] of rows) if (isChangeRow(key)) indexChange(keys, { key, value })
@@ -146,7 +145,7 @@ function indexChanges(keys: KeyIndex, rows: Map<string, Buffer>): MetastoreError
   }
 }
 
-/** Encodes rows one after the other into a buffer, which is then handed on. */
+/** Accumulates encoded rows into a chunk. */
 class Piece {
   length = 0
   #bytes: Buffer = emptyBuffer

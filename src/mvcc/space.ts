@@ -2,12 +2,12 @@ import type { Command, PutRequest, RequestOp, TxnRequest } from '../wire/index.j
 import { type KeyIndex, versionCost } from './key-index/key-index.js'
 import type { LeaseTable } from './lease-table.js'
 
-/** What a lease takes (bytes). */
+/** Quota cost of a lease. */
 const leaseBytes = 64
 
 /**
- * What counts against the quota: all versions of keys that can be read, and all leases. It follows from the log alone,
- * so that all members agree on it, however far each has come with removing what was compacted.
+ * Quota usage: all readable key versions and all leases. It depends only on the log, so members
+ * agree regardless of their sweep progress.
  */
 export function storedBytes(
   { liveBytes, past }: KeyIndex,
@@ -18,7 +18,7 @@ export function storedBytes(
   return liveBytes + replacedBytes + leases.size * leaseBytes
 }
 
-/** Bytes that a command may add to what is stored; 0: it adds nothing. */
+/** Upper bound on the quota usage that a command adds. */
 export function costOf({ put, txn, leaseGrant }: Command): number {
   if (put !== undefined) return costOfPut(put)
   if (txn !== undefined) return costOfTxn(txn)
@@ -29,7 +29,7 @@ function costOfPut({ key, value }: PutRequest): number {
   return versionCost(key.length, value.length)
 }
 
-/** Of the branch that costs more: which one is taken shows only later. */
+/** Uses the more expensive branch, since the outcome is not known yet. */
 function costOfTxn({ success, failure }: TxnRequest): number {
   return Math.max(costOfAll(success), costOfAll(failure))
 }

@@ -1,12 +1,12 @@
 import { isPromise } from '../base/realm.js'
 
 /**
- * Work that may have to wait for the disk. It yields the promises for which it waits. If there are none, it runs
- * to its end synchronously, so the same code serves both cases without the cost of a promise.
+ * A computation that may wait for I/O by yielding promises. If it yields none, it completes
+ * synchronously with no promise overhead.
  */
 export type Steps<T> = Generator<Promise<unknown>, T, unknown>
 
-/** Lets other work of the process run. Rejects when the result is no longer needed. */
+/** Yields to the event loop. Rejects if the result is no longer needed. */
 export type Pause = () => Promise<void>
 
 /** Runs the work. Returns a plain value if it did not have to wait, and a promise otherwise. */
@@ -15,7 +15,7 @@ export function runSteps<T>(steps: Steps<T>): T | Promise<T> {
   return first.done ? first.value : continueSteps(steps, first.value)
 }
 
-/** Waits for a promise inside such work. Returns a plain value at once. */
+/** The equivalent of `await` inside {@link Steps}. Does not yield for a plain value. */
 export function* settled<T>(value: T | Promise<T>): Steps<T> {
   return isPromise(value) ? ((yield value) as T) : value
 }

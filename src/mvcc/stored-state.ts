@@ -25,7 +25,7 @@ export interface Progress extends Meta {
   readonly quota: SetQuota
 }
 
-/** What a member keeps in memory of its rows, beside the index of keys. */
+/** The in-memory state other than the key index. */
 export interface StoredState {
   readonly progress: Progress
   /** The oldest version of metastore that understands the rows. */
@@ -61,8 +61,9 @@ export async function readStoredState(
 }
 
 /**
- * Adds the changes after `savedRevision` to the index, at a start. Those after the revision of `meta` are removed
- * instead: a crash has left them of an entry that had not ended. The log has that entry still, and it is applied anew.
+ * At startup, replays changes after `savedRevision` into the index. Changes beyond `meta.revision`
+ * belong to an entry interrupted by a crash; they are deleted, and the entry is reapplied from the
+ * log.
  */
 export async function recoverChanges(
   engine: Engine,
@@ -93,7 +94,7 @@ export async function recoverChanges(
   }
 }
 
-/** Adds a stored change to the index of keys. Changes have to be added in the order of their revisions. */
+/** Adds a stored change to the key index. Call in revision order. */
 export function indexChange(index: KeyIndex, row: Row): void {
   const { key, createRevision, version, lease, valueBytes } = KeyValue.fromEncoded(row.value)
   const main = mainOf(row.key)

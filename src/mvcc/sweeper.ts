@@ -2,28 +2,27 @@ import { CancelSource } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Engine } from '../engine/engine.js'
 
-/** What the sweeper asks of the state it cleans. */
 export interface SweepTarget {
-  /** Whether there is something to remove that nobody can read any more. */
+  /** Whether any compacted changes remain to be removed. */
   readonly canSweep: boolean
-  /** An estimate of what its rows take in the engine, rather too high than too low. */
+  /** A conservative (high) estimate of the rows' size in the engine. */
   readonly rowBytes: number
-  /** Removes at most `limit` changes; answers how many bytes their rows took. */
+  /** Removes up to `limit` changes and returns the size of their rows. */
   sweep(limit: number): number
 }
 
 /** About half a millisecond's work. */
 const changesPerTurn = 256
-/** After so many turns it waits for the disk, so that it never fills the engine's memory. */
+/** Flush this often to bound the engine's memory use. */
 const turnsPerFlush = 16
-/** Space is given back when the rows removed since the last time make up this part of all, */
+/** Space is reclaimed once removed rows reach this fraction of the total size. */
 const wastePart = 0.25
-/** and are worth the work. */
+/** Minimum removed bytes worth reclaiming. */
 const leastWasteBytes = 8 * 1024 * 1024
 
 /**
- * Removes in the background, in small steps, the rows that compaction made unreadable, and has the engine give their
- * space back when that is worth it. A crash at any step does no harm: the state finds the rest again when it is opened.
+ * Incrementally removes compacted rows in the background and reclaims their disk space when
+ * worthwhile. Crash-safe: remaining rows are found again at startup.
  */
 export class Sweeper {
   readonly #engine: Engine
@@ -34,24 +33,27 @@ export class Sweeper {
   #wasteBytes: number
   #isPostponed = false
 
-  /** `nextTurn` lets other work of the process go on. */
+  /** `nextTurn` yields to the event loop. */
   constructor(engine: Engine, target: SweepTarget, nextTurn: () => Promise<void>) {
     this.#engine = engine
     this.#target = target
     this.#nextTurn = nextTurn
-    // The last run may have stopped before it gave the space back.
+    // The previous process may have stopped before reclaiming.
     this.#wasteBytes = Math.max(engine.sizes().inUseBytes - target.rowBytes, 0)
   }
 
-  /** Whether a long read has kept the last sweep from giving space back. The next sweep tries again. */
+  /**
+   * Whether a long-running read prevented the last sweep from reclaiming space. The next sweep
+   * retries.
+   */
   get isPostponed(): boolean {
     return this.#isPostponed
   }
 
   /**
-   * Resolves when all that is compacted by now is removed, and its space given back unless {@link isPostponed}.
-   * @throws MetastoreError `server-stopped` when closed before, `no-space`, `disk-failed`,
-   *   `data-corrupt`
+   * Resolves once all compacted rows are removed and, unless {@link isPostponed}, their space is
+   * reclaimed.
+   * @throws MetastoreError `server-stopped`, `no-space`, `disk-failed`, `data-corrupt`
    */
   async sweep(): Promise<void> {
     do {
@@ -62,7 +64,7 @@ export class Sweeper {
     } while (this.#target.canSweep)
   }
 
-  /** Stops after the step under way. Idempotent. */
+  /** Stops after the current step. Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort(undefined)
     await this.#running?.catch(() => {})
@@ -70,7 +72,7 @@ export class Sweeper {
 
   async #run(): Promise<void> {
     this.#isPostponed = false
-    // The engine measures behind its answer: asked now, it knows by the end.
+    // Sizes are measured asynchronously. Start now so that they are fresh after the sweep.
     this.#engine.sizes()
     for (let turn = 1; this.#target.canSweep; turn++) {
       await this.#nextTurn()

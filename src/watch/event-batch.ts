@@ -7,7 +7,7 @@ import {
 } from '../wire/index.js'
 import { filterEvents, type Watcher } from './watcher.js'
 
-/** Space for the fields of a response beside its events. */
+/** Size reserved for a response's fields other than events. */
 const responseOverheadBytes = 64
 /** Space for a tag and a length before each event. */
 const eventOverheadBytes = 6
@@ -54,23 +54,24 @@ export class EventBatch {
     this.lastRevision = events.revision
   }
 
-  /** There are no further events for these keys up to `revision`. Do not call it after {@link sendTo}. */
+  /** Marks the batch complete up to `revision`. Do not call after {@link sendTo}. */
   extendTo(revision: number): void {
     this.lastRevision = revision
   }
 
   /**
-   * Sends the watcher all events that it has not received yet, until its client reads too slowly. Then it returns the
-   * first revision that was not sent; otherwise `undefined`.
+   * Sends the watcher its outstanding events. If the stream is paused, stops and returns the first
+   * unsent revision.
    *
-   * The fragments of a response are always sent together. Clients cannot handle other responses between them.
+   * A response's fragments are always sent together, because clients cannot handle interleaved
+   * responses.
    */
   sendTo(watcher: Watcher, budget: TurnBudget): number | undefined {
     const { stream, id } = watcher
     const responses = this.responsesFor(watcher)
     if (responses.length === 0 || stream.paused) budget.spend(0)
     for (const { firstRevision, sizeBytes, fragments } of responses) {
-      // Sending can end a watcher, if the client closes the stream.
+      // The client may have closed the stream during the previous send.
       if (watcher.state === 'ended') return undefined
       if (stream.paused) return firstRevision
       watcher.isIdle = false
@@ -189,20 +190,20 @@ function splitIntoFragments(
   return fragments
 }
 
-/** The cost of the work that may run in one turn of the event loop: about as many small responses. */
+/** Work budget per event loop turn, in units of one small response. */
 const defaultCostPerTurn = 512
-/** So many bytes of a response cost as much as a small response. */
+/** Response bytes that count as one more unit of cost. */
 const bytesPerCost = 4096
 
 /**
- * Limits the work for watchers in each turn of the event loop, so that ten thousand watchers do not hold up other
- * requests. When the budget is exhausted, wait for {@link nextTurn} before going on.
+ * Limits watcher work per event loop turn so that large fan-outs do not delay other requests. When
+ * the budget is exhausted, await {@link nextTurn}.
  */
 export class TurnBudget {
   private left: number
   private turn: Promise<void> | undefined
 
-  /** `nextTurnOfProcess` resolves after other work of the process has run. */
+  /** `nextTurnOfProcess` yields to the event loop. */
   constructor(
     private readonly nextTurnOfProcess: () => Promise<void>,
     private readonly costPerTurn = defaultCostPerTurn,
@@ -214,14 +215,14 @@ export class TurnBudget {
     return this.left <= 0
   }
 
-  /** To be called for each watcher that was visited. `sizeBytes`: the response that was sent to it; 0: none. */
+  /** Call for each watcher visited, with the size of the response sent, or 0. */
   spend(sizeBytes: number): void {
     this.left -= 1 + Math.floor(sizeBytes / bytesPerCost)
-    // The budget is renewed in the next turn, also if nobody waits for it.
+    // Schedule the refill even if no caller awaits it.
     void this.nextTurn()
   }
 
-  /** Resolves in the next turn, when the budget is whole again. */
+  /** Resolves in the next event loop turn, once the budget is refilled. */
   nextTurn(): Promise<void> {
     this.turn ??= this.renew()
     return this.turn

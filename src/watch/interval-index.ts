@@ -147,7 +147,7 @@ export class IntervalTree<Member> {
     if (this.newGroups.length > maxNewGroups(this.sorted.length)) this.rebuild()
   }
 
-  /** To be called when a group has lost its last member. It must not be used again. */
+  /** Call when a group loses its last member. The group must not be reused. */
   groupEmptied(): void {
     this.emptyGroups++
     if (this.emptyGroups * 2 > this.sorted.length + minNewGroups) this.rebuild()

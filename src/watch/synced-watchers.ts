@@ -13,15 +13,15 @@ import { rangeOf, type Watcher } from './watcher.js'
 const maxWaitingEvents = 4096
 const maxWaitingBytes = 4 * 1024 * 1024
 
-/** Events on their way to all watchers of some keys, one watcher after the other. */
+/** A batch being delivered to each watcher of one key range in turn. */
 interface Delivery {
   readonly firstRevision: number
-  /** `undefined`: the events were dropped, so the watchers have to read them from the history. */
+  /** Undefined if the events were dropped and must be read from history. */
   batch: EventBatch | undefined
   readonly watchers: Iterator<Watcher>
 }
 
-/** What some watchers of the same keys have not received yet. */
+/** Undelivered events for the watchers of one key range. */
 interface PendingEvents {
   current: Delivery | undefined
   /** Events that were published since the current delivery began. */
@@ -37,20 +37,22 @@ export interface SyncedWatchersOptions extends EventBatchOptions {
   /** The last revision that was published. */
   readonly publishedRevision: () => number
   readonly onReadError: (error: unknown) => void
-  /** Called for a watcher that was removed, since it has to read events from its `nextRevision` on from the history. */
+  /**
+   * Called when a watcher is removed because it must catch up from history, starting at
+   * `nextRevision`.
+   */
   readonly onUnsynced: (watcher: Watcher) => void
 }
 
 /**
- * The watchers that have received all events so far. New events are sent to them as they are published.
+ * Watchers that are up to date and receive events as they are published.
  *
- * If there are many watchers, this takes several turns of the event loop, so that a put does not have to wait for ten
- * thousand of them. Events that are published meanwhile are sent together, in fewer and larger responses. A watcher
- * whose client reads too slowly becomes unsynced.
+ * A large fan-out is spread over several event loop turns so that it does not delay writes. Events
+ * published in the meantime are batched. A watcher with a slow client becomes unsynced.
  */
 export class SyncedWatchers {
   private readonly index = new IntervalIndex<Watcher>()
-  /** By the watchers that share an interval. */
+  /** Keyed by watcher group. */
   private readonly pending = new Map<ReadonlySet<Watcher>, PendingEvents>()
   private waitingEvents = 0
   private waitingBytes = 0
@@ -67,7 +69,7 @@ export class SyncedWatchers {
     this.index.delete(watcher)
   }
 
-  /** Sends the events of a revision, or begins to. */
+  /** Starts delivering the events of a revision. */
   publish(published: RevisionEvents): void {
     // With no watchers, `events` is not read: it may have to be computed.
     if (this.index.size > 0) {
@@ -79,7 +81,7 @@ export class SyncedWatchers {
     if (!this.waitsForTurn) this.sendPending()
   }
 
-  /** Whether events are on their way to this watcher, or to others of the same keys. */
+  /** Whether the watcher's group has undelivered events. */
   hasPendingEvents(watcher: Watcher): boolean {
     const watchers = this.index.groupOf(watcher)
     return watchers !== undefined && this.pending.has(watchers)
@@ -134,7 +136,7 @@ export class SyncedWatchers {
     }
   }
 
-  /** Lets all watchers that have not received everything read the rest from the history. */
+  /** Drops undelivered events and makes the affected watchers catch up from history. */
   private dropPending(): void {
     this.dropWaiting()
     for (const [watchers, pending] of this.pending) {
@@ -213,7 +215,7 @@ export class SyncedWatchers {
     try {
       unsentRevision = batch.sendTo(watcher, budget)
     } catch (error) {
-      // Previous values are read only now, and that has failed. The watchers try again by way of the history.
+      // Lazily loading previous values failed. The watchers retry from history.
       onReadError(error)
       delivery.batch = undefined
       unsentRevision = Math.max(firstRevision, watcher.nextRevision)

@@ -19,12 +19,12 @@ const maxRows = 512
 const largeReadBytes = 4 * 1024 * 1024
 const smallReadBytes = 1024 * 1024
 const retryDelayMs = 100
-/** Without reads from the disk, other work may have to wait for so long. */
+/** Maximum time to run without yielding to the event loop. */
 const maxTurnMs = 5
 /** When more is published during a read, the events are read from the history as well. */
 const maxNewEvents = 1024
 const maxNewBytes = 4 * 1024 * 1024
-/** So many events of one revision are matched and encoded before other work may run: about a millisecond. */
+/** Events of one revision matched and encoded between yields: about a millisecond of work. */
 const eventsPerTurn = 1024
 
 export interface UnsyncedWatchersOptions extends EventBatchOptions {
@@ -34,17 +34,20 @@ export interface UnsyncedWatchersOptions extends EventBatchOptions {
   /** The last revision that was published. */
   readonly publishedRevision: () => number
   readonly onReadError: (error: unknown) => void
-  /** Called for a watcher that was removed, since it has received all events so far. */
+  /** Called when a watcher is removed because it has caught up. */
   readonly onSynced: (watcher: Watcher) => void
 }
 
 /**
- * The watchers that still have to receive events of the past. The history is read in chunks, one at a time, and each
- * chunk is sent to all watchers that need events in it.
+ * Watchers that are catching up. History is read one chunk at a time, and each chunk is shared by
+ * all watchers that need it.
  */
 export class UnsyncedWatchers {
   private readonly queue = new UnsyncedQueue()
-  /** Kept for further watchers of the same stream, whose client may take only a few responses at a time. */
+  /**
+   * Cached for the stream's other watchers, since a slow client accepts only a few responses at a
+   * time.
+   */
   private lastChunk: EventChunk | undefined
   private newEvents: NewEvents | undefined
   private retryTimer: Timer | undefined
@@ -74,12 +77,12 @@ export class UnsyncedWatchers {
     this.start()
   }
 
-  /** To be called with every revision that is published. */
+  /** Call for every published revision. */
   published(events: RevisionEvents): void {
     this.newEvents?.add(events)
   }
 
-  /** To be called if there are new revisions that were not published. */
+  /** Call when revisions were applied without being published. */
   revisionsSkipped(): void {
     this.newEvents?.drop()
   }
@@ -109,7 +112,7 @@ export class UnsyncedWatchers {
       if (next === undefined) break
       if (this.lastChunk?.serves(next) !== true) this.lastChunk = await this.read(next)
       if (this.lastChunk !== undefined) await this.send(this.lastChunk)
-      // The memory engine answers without waiting for the disk, so other work would not run until the end.
+      // The memory engine never waits for I/O, so yield explicitly.
       if (clock.nowMs() - turnStartMs < maxTurnMs) continue
       await budget.nextTurn()
       turnStartMs = clock.nowMs()
@@ -140,7 +143,8 @@ export class UnsyncedWatchers {
           ])
         : new EventChunk(fromRevision, chunk.nextRevision - 1, previousOf, chunk.batches)
     } catch (error) {
-      // If the revision was compacted meanwhile, the watchers that need it are ended before the next read.
+      // If the revision was compacted during the read, its watchers are canceled before the next
+      // one.
       const wasCompacted = hasCode(error, 'compacted') && fromRevision < history.compactedRevision
       if (!wasCompacted) await this.retryLater(error)
       return undefined
@@ -158,7 +162,7 @@ export class UnsyncedWatchers {
         if (this.queue.isReady(watcher)) this.sendTo(watcher, batch, chunk.lastRevision)
       }
     } catch (error) {
-      // Events that were published during the read can still have to read their previous values.
+      // Loading previous values can fail for events published during the read.
       this.lastChunk = undefined
       await this.retryLater(error)
     }
@@ -185,7 +189,7 @@ export class UnsyncedWatchers {
     }
   }
 
-  /** Ends the watchers whose next revision is compacted. Like etcd's, the header has revision 0. */
+  /** Cancels watchers whose next revision is compacted. As in etcd, the header revision is 0. */
   private endCompacted(): void {
     const { history, header } = this.options
     const { compactedRevision } = history
@@ -233,7 +237,7 @@ async function matchInSteps(
   return [...found].map(([members, matched]) => ({ members, events: matched }))
 }
 
-/** The events that a watcher gets of a chunk; `undefined`: none. */
+/** A watcher's events from one chunk, if any. */
 interface WatcherBatch {
   readonly watcher: Watcher
   readonly batch: EventBatch | undefined
@@ -262,8 +266,8 @@ class EventChunk {
   }
 
   /**
-   * Returns a batch for each of `watchers` whose next events are in this chunk. `index` has the same watchers. Other work
-   * goes on amid a revision with many events. Watchers that come meanwhile get their events later.
+   * Returns a batch for each watcher whose next events are in this chunk. `index` must contain the
+   * same watchers. Yields during large revisions; watchers added in the meantime are served later.
    */
   async batchesFor(
     index: IntervalIndex<Watcher>,
@@ -299,15 +303,15 @@ class EventChunk {
 }
 
 /**
- * The events that are published while the history is being read. They are added to what was read, so that a watcher can
- * become synced although there are always new revisions.
+ * Events published during a history read. Appending them to the result lets a watcher catch up
+ * under continuous writes.
  */
 class NewEvents {
   private kept: RevisionEvents[] | undefined = []
   private eventCount = 0
   private sizeBytes = 0
 
-  /** `undefined`: there were too many. */
+  /** Undefined if the buffer overflowed or was dropped. */
   get revisions(): readonly RevisionEvents[] | undefined {
     return this.kept
   }
@@ -334,16 +338,16 @@ const allKeys: KeyRange = { start: '', end: undefined }
 /** The part of the history that should be read next. */
 export interface NextRead {
   readonly fromRevision: number
-  /** The keys of which a watcher wants `prevKv`. */
+  /** Keys for which a watcher requested `prevKv`. */
   readonly previousOf: KeySet
 }
 
 /**
- * Unsynced watchers, in the order in which they are served. Those whose client reads too slowly wait apart, so that they
- * cost the others no time.
+ * Unsynced watchers in service order. Watchers of paused streams are kept separately so that they
+ * do not slow down the rest.
  */
 class UnsyncedQueue {
-  /** The watchers that can be served. Who was served last is at the end. */
+  /** Watchers that can be served, least recently served first. */
   private readonly ready = new Set<Watcher>()
   private readonly readyIndex = new IntervalIndex<Watcher>()
   /** Watchers whose stream is paused, or was until a moment ago. */
@@ -402,7 +406,7 @@ class UnsyncedQueue {
     this.resumed.delete(watcher.stream)
   }
 
-  /** To be called after the watcher was served, so that the others come first. */
+  /** Call after serving the watcher. */
   moveToEnd(watcher: Watcher): void {
     this.ready.delete(watcher)
     this.ready.add(watcher)
@@ -436,10 +440,9 @@ class UnsyncedQueue {
   }
 
   /**
-   * Chooses what to read next, or returns `undefined` if no watcher is ready. Every other time it is the smallest
-   * revision that any watcher needs, so that watchers meet there and share the following reads. In between it is the
-   * revision for the watcher that has waited longest: one that reads all of the history must not hold up one that needs
-   * only the last revisions.
+   * Picks the next read, or returns undefined if no watcher is ready. Alternates between the lowest
+   * needed revision, so that watchers converge and share reads, and the longest-waiting watcher, so
+   * that a full replay cannot starve one that is nearly caught up.
    */
   nextRead(): NextRead | undefined {
     this.readSmallest = !this.readSmallest

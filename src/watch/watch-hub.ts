@@ -15,34 +15,34 @@ import {
 } from './watch-stream.js'
 import type { Watcher } from './watcher.js'
 
-/** As in etcd: the default limit for requests, and some space for the message around them. */
+/** As in etcd: the default request limit plus message overhead. */
 const defaultFragmentBytes = 1.5 * 1024 * 1024 + 512 * 1024
 /** By default, gRPC clients accept messages of up to 4 MiB. Some of that is needed for the header. */
 const defaultResponseBytes = 4 * 1024 * 1024 - 1024
 
-/** Of a revision with more events, watchers read them from the history, which lets other work go on. */
+/** Larger revisions are delivered from history, which yields to the event loop. */
 const maxEventsAtOnce = 10_000
 
 interface PublishedEvents extends RevisionEvents {
-  /** Known before the events are made. */
+  /** Available without building the events. */
   readonly eventCount?: number
   /** Contains the key of every event. Default: all keys. */
   readonly affectedKeys?: KeySet
 }
 
 export interface WatchHubOptions {
-  /** The revisions that it has when the hub is created count as published. */
+  /** Its existing revisions are treated as already published. */
   readonly history: History
   readonly clock: Clock
   /** Returns the header for responses. The hub sets its revision. */
   readonly header: () => ResponseHeader
-  /** A watch with `progress_notify` gets a notification when it had no events for so long. */
+  /** Idle time after which a `progress_notify` watch gets a notification. */
   readonly progressIntervalMs: number
   /** Watches with `fragment` get larger responses in fragments of this size. 2 MiB by default. */
   readonly fragmentBytes?: number
   /** A response with events of several revisions is smaller than this. Just below 4 MiB by default. */
   readonly responseBytes?: number
-  /** Resolves after other work of the process has run. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
   /** See {@link TurnBudget}. 512 by default. */
   readonly costPerTurn?: number
@@ -51,11 +51,11 @@ export interface WatchHubOptions {
 }
 
 /**
- * Sends each event to all watchers of its key, exactly once and in order.
+ * Delivers each event to all watchers of its key, exactly once and in order.
  *
- * As in etcd, a watcher is either synced or unsynced. A synced one has received all events so far and gets new ones at
- * once. An unsynced one still needs events of the past, because it began there or because its client read too slowly.
- * They are read from the history, so the hub never has to keep many events in memory.
+ * As in etcd, a synced watcher is up to date and receives new events directly. An unsynced watcher
+ * started at an old revision or has a slow client, and catches up from history, which bounds the
+ * hub's memory use.
  */
 export class WatchHub {
   private readonly streams = new Set<HubStream>()
@@ -91,7 +91,7 @@ export class WatchHub {
     })
     this.unsynced = new UnsyncedWatchers({
       ...shared,
-      // Each has a budget of its own, so that neither can keep the other waiting.
+      // Separate budgets keep synced and unsynced watchers from starving each other.
       budget: newBudget(),
       onSynced: (watcher) => this.synced.add(watcher),
     })
@@ -107,14 +107,14 @@ export class WatchHub {
     return this.streams.size
   }
 
-  /** The number of watches that still need events of the past. */
+  /** The number of watches that are catching up. */
   get unsyncedCount(): number {
     return this.unsynced.size
   }
 
   /**
-   * To be called for every revision, in order, as soon as it is applied. The events must have `prevKv` where there is
-   * one. If there are many watchers, some get the events only in later turns of the event loop.
+   * Call for every revision, in order, as soon as it is applied. Events must include `prevKv` if
+   * there is one. Delivery may span several event loop turns.
    */
   publish(events: PublishedEvents): void {
     const { revision } = events
@@ -133,8 +133,8 @@ export class WatchHub {
   }
 
   /**
-   * To be called when a snapshot from the leader has replaced the state. Its new revisions were not published, so all
-   * watchers read them from the history.
+   * Call after installing a snapshot. Its revisions were never published, so all watchers catch up
+   * from history.
    */
   restored(): void {
     const { revision } = this.options.history
@@ -149,8 +149,8 @@ export class WatchHub {
   }
 
   /**
-   * Opens a stream of watches, which the caller has to close.
-   * `access` says which keys the client may watch. Default: all.
+   * Opens a watch stream, which the caller must close. `access` authorizes watches and allows all
+   * by default.
    * @throws MetastoreError `server-stopped` if the hub is closed
    */
   open(sink: WatchSink, access: WatchAccess = () => {}): WatchStream {
@@ -160,7 +160,7 @@ export class WatchHub {
     return stream
   }
 
-  /** Ends the watches whose clients may no longer read their keys. */
+  /** Cancels watches whose clients have lost read permission. */
   rightsChanged(): void {
     for (const stream of this.streams) stream.rightsChanged()
   }

@@ -37,13 +37,13 @@ export interface WatchStream {
    * request is ignored.
    */
   requestProgress(): void
-  /** To be called when the sink can take more, after {@link WatchSink.send} has returned false. */
+  /** Call when the sink is writable again after {@link WatchSink.send} returned false. */
   drained(): void
-  /** Ends all watches. There are no responses after it. Idempotent. */
+  /** Cancels all watches and sends no further responses. Idempotent. */
   close(): void
 }
 
-/** What a stream needs of the hub. */
+/** The hub's interface to its streams. */
 export interface StreamHost {
   readonly clock: Clock
   readonly progressIntervalMs: number
@@ -59,7 +59,7 @@ export interface StreamHost {
   closed(stream: HubStream): void
 }
 
-/** The stream of a {@link WatchHub}: answers the client's requests and sends progress notifications. */
+/** A {@link WatchHub} stream. Handles client requests and sends progress notifications. */
 export class HubStream implements WatchStream, WatcherStream {
   private readonly watchers = new Map<bigint, Watcher>()
   private nextId = 0n
@@ -108,7 +108,7 @@ export class HubStream implements WatchStream, WatcherStream {
     this.send(canceledResponse(this.currentHeader(), watchId))
   }
 
-  /** Ends the watches of keys that the client may no longer read. */
+  /** Cancels watches for which the client has lost read permission. */
   rightsChanged(): void {
     for (const watcher of this.watchers.values()) {
       const refusal = this.refusalOf(watcher.keys, 'running')
@@ -145,7 +145,7 @@ export class HubStream implements WatchStream, WatcherStream {
     this.sink.ended?.(error)
   }
 
-  /** Why the client may not watch these keys, in etcd's words; undefined: it may. */
+  /** Returns the cancel reason in etcd's format, or undefined if the watch is permitted. */
   private refusalOf(
     { key = emptyBuffer, rangeEnd = emptyBuffer }: WatchKeys,
     watch: 'created' | 'running',
@@ -236,7 +236,7 @@ function intervalOf(request: Partial<WatchCreateRequest>): KeyInterval | undefin
   return start < end ? { start, end } : undefined
 }
 
-/** The watch id of responses that belong to no watch: refused requests, and progress that a client asked for. */
+/** The watch ID for rejected requests and requested progress notifications. */
 const noWatchId = -1n
 
 function createdResponse(header: ResponseHeader, watchId: bigint): WatchResponse {

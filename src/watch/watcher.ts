@@ -17,13 +17,14 @@ export interface WatcherStream {
 }
 
 /**
- * `synced`: the watcher has received all events so far, and gets new ones as they are published.
- * `unsynced`: it still has to receive events of the past, which are read from the history.
- * `ended`: it gets no more events. It was cancelled, or a compaction removed events that it still needed.
+ * Watcher states:
+ * - `synced`: up to date, and receives events as they are published.
+ * - `unsynced`: catching up from history.
+ * - `ended`: canceled, either explicitly or because events it needed were compacted.
  */
 export type WatcherState = 'synced' | 'unsynced' | 'ended'
 
-/** The keys of a watch as the client named them. */
+/** The key range as given in the request. */
 export type WatchKeys = Partial<Pick<WatchCreateRequest, 'key' | 'rangeEnd'>>
 
 export interface WatcherOptions {
@@ -80,7 +81,7 @@ const prevKvBit = 1
 const noPutBit = 2
 const noDeleteBit = 4
 
-/** `filters`: those of the request. Unknown ones have no effect. */
+/** Unknown `filters` are ignored. */
 export function eventFilter(prevKv: boolean, filters: readonly number[] = []): EventFilter {
   const noPut = filters.includes(FilterType.NOPUT) ? noPutBit : 0
   const noDelete = filters.includes(FilterType.NODELETE) ? noDeleteBit : 0

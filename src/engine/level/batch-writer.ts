@@ -8,11 +8,10 @@ import type { OrderedMap } from '../ordered-map.js'
 import { type LevelDatabase, openFailure, type RowChecksum } from './level-database.js'
 
 interface BatchWriterEvents {
-  /** A batch starts. Returns all rows that it has to write; they must not change any more. */
+  /** Returns the rows for the batch that is starting. They must not change afterwards. */
   onStart(): OrderedMap
-  /** A batch is durable, after so long. */
   onDurable(position: number, durationMs: number): void
-  /** A batch could not be written. Called once: there are no batches after it. */
+  /** Called at most once. No further batches are written. */
   onFailed(error: MetastoreError): void
 }
 
@@ -23,15 +22,15 @@ interface Waiter {
 }
 
 /**
- * Rows wait for this long before they are written. Nobody is kept waiting, since the log has them already, and with
- * fewer, larger batches the log can use the disk more.
+ * Batching delay. No request waits for it, since the rows are already in the log, and fewer batches
+ * leave more disk bandwidth for the log.
  */
 const batchDelayMs = 20
 /** A batch with more bytes than this starts at once. */
 const fullBatchBytes = 1024 * 1024
 /** A larger batch is not reused, because it would keep its memory. */
 const maxReusedBytes = 8 * 1024 * 1024
-/** Rows that are added to a batch before other work may run: about half a millisecond. */
+/** Rows added between yields: about 0.5 ms of work. */
 const rowsBetweenPauses = 512
 
 /**
@@ -73,7 +72,7 @@ export class BatchWriter {
     this.#events = events
   }
 
-  /** To be called after each commit. `waitingBytes`: the bytes of all rows that are in no batch yet. */
+  /** Call after each commit with the size of all rows not yet in a batch. */
   committed(position: number, waitingBytes: number): void {
     if (this.#state === 'failed') return
     this.#hasRows = true
@@ -104,7 +103,7 @@ export class BatchWriter {
     else this.#delay = this.#clock.schedule(batchDelayMs, () => this.#start())
   }
 
-  /** Starts the batch after the code that runs now, which may commit more rows. */
+  /** Starts the batch in a microtask, so that the current tick can commit more rows. */
   #startSoon(): void {
     this.#delay?.cancel()
     this.#delay = undefined
@@ -168,8 +167,8 @@ export class BatchWriter {
 }
 
 /**
- * The methods of a chained batch of classic-level that its implementation provides. They are called directly, because
- * the public methods allow only one write for each batch. This also takes 0.16 µs for each row instead of 0.5.
+ * The internal methods of classic-level's chained batch. Called directly because the public ones
+ * are slower and allow only one write per batch.
  */
 interface NativeBatch {
   _put(key: string, value: Buffer): void
@@ -180,9 +179,8 @@ interface NativeBatch {
 }
 
 /**
- * A LevelDB batch that can be written again and again. A new batch for each write would take too much memory: LevelDB
- * frees it only after V8 has collected the JavaScript object, which looks small to V8. 400 batches of 1 MiB took
- * 400 MiB.
+ * A reusable LevelDB batch. Allocating one per write wastes memory: the native buffer is freed only
+ * when V8 collects its small wrapper object.
  */
 export class ReusableBatch {
   readonly #native: NativeBatch
@@ -224,7 +222,10 @@ export class ReusableBatch {
   }
 }
 
-/** A full disk has its own error code: the stored rows are intact, and the member can go on when there is space. */
+/**
+ * A full disk gets its own code: the stored rows are intact, and the member can resume once space
+ * is freed.
+ */
 export function writeFailure(thrown: unknown): MetastoreError {
   if (thrown instanceof MetastoreError) return thrown
   if (isNoSpace(thrown)) return new MetastoreError('no-space', undefined, { cause: thrown })
@@ -261,9 +262,8 @@ interface Batch {
 }
 
 /**
- * Adds the rows to a batch that show whether it was lost. This is needed because LevelDB silently skips damaged records
- * of its log. Each batch adds a sequence row with its number and deletes the oldest one. If a batch was lost, its
- * own row is missing. Later, the row that it should have deleted is left over.
+ * Adds rows that detect lost batches, since LevelDB silently skips corrupt log records. Each batch
+ * adds its sequence row and deletes the oldest, so a lost batch leaves either a gap or a stale row.
  */
 function addSequenceRows(batch: Batch, checksum: RowChecksum, id: BatchId): void {
   putSequenceRow(batch, checksum, id)
@@ -322,7 +322,7 @@ function findLastBatch(rows: ReadonlyMap<string, string>, folder: string): Batch
   return last
 }
 
-/** Writes the sequence rows of a database that was filled without them. `position`: that of its rows. */
+/** Initializes the sequence rows of a new database whose rows are at `position`. */
 export async function writeFirstSequenceRows(
   database: LevelDatabase,
   checksum: RowChecksum,

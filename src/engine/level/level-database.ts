@@ -7,9 +7,8 @@ import { classifyIoError, systemCodeOf } from '../../base/io-errors.js'
 import { isError } from '../../base/realm.js'
 
 /**
- * A LevelDB with byte strings as keys. LevelDB stores them as UTF-8, which has the same order. Strings are passed to it
- * faster than buffers: a scan takes 1.1 µs for each row instead of 2.8, and the look-up of a missing row 0.7 µs instead
- * of 1.5.
+ * A LevelDB keyed by byte strings. They are stored as UTF-8, which preserves their order, and cross
+ * the native boundary about twice as fast as buffers.
  */
 export type LevelDatabase = ClassicLevel<string, Buffer>
 
@@ -20,13 +19,12 @@ export interface StoredReadOptions {
   readonly snapshot: ReturnType<LevelDatabase['snapshot']>
 }
 
-/** The options of LevelDB. */
 export interface LevelTuning {
   /** The number of tables that LevelDB keeps open. It maps up to 1,000 of them into memory, which then take no file descriptor. */
   readonly maxOpenFiles: number
   /** The cache for blocks that are not mapped into memory: those of further tables, and compressed ones. */
   readonly cacheSizeBytes: number
-  /** LevelDB collects so many bytes in memory before it writes a table. There are up to two such buffers. */
+  /** Memtable size. Up to two memtables exist at a time. */
   readonly writeBufferSizeBytes: number
   readonly compression: boolean
 }
@@ -37,7 +35,7 @@ export interface LevelTuning {
  */
 const tableBytes = 4 * 1024 * 1024
 
-/** Creates the object. {@link openLevelDatabase} then has to open it at once, or it opens by itself. */
+/** Pass the result to {@link openLevelDatabase} in the same tick, or it opens automatically. */
 export function createLevelDatabase(folder: string, tuning: LevelTuning): LevelDatabase {
   return new ClassicLevel<string, Buffer>(folder, {
     keyEncoding: 'utf8',
@@ -71,13 +69,12 @@ export async function openLevelDatabase(
 }
 
 /**
- * The longest key that is looked up as a string. classic-level copies it into a buffer, and replaces the buffer only when
- * a key fills it to the last byte. A longer key whose last character in it would take two bytes is cut off there, and
- * another row is found, or none.
+ * The longest key looked up as a string. classic-level grows its key buffer only when a key fills
+ * it exactly, so a longer key can be truncated at a two-byte character and match the wrong row.
  */
 const longestStringKey = 512
 
-/** Looks up a row at once. Without `options`, it reads the newest rows. */
+/** Synchronous lookup. Reads the latest data unless `options` has a snapshot. */
 export function getStored(
   database: LevelDatabase,
   key: ByteString,
@@ -93,7 +90,7 @@ export function getStored(
 }
 
 /**
- * The names in a folder; none if it does not exist. A folder that cannot be read must never pass for an empty one.
+ * Lists a directory. A missing directory is empty; an unreadable one throws.
  * @throws MetastoreError `data-directory-unusable`
  */
 export async function listFolder(folder: string): Promise<string[]> {
@@ -106,8 +103,8 @@ export async function listFolder(folder: string): Promise<string[]> {
 }
 
 /**
- * Makes sure that the folder holds a whole database or nothing. LevelDB would create an empty database beside any other
- * files. If only its CURRENT file was missing, it would even delete all tables.
+ * Requires the directory to be empty or hold a complete database. LevelDB would otherwise create a
+ * database among unrelated files, or delete all tables if only CURRENT is missing.
  */
 async function refuseForeignFolder(folder: string): Promise<void> {
   let names: string[]
@@ -164,9 +161,9 @@ function codeOf(thrown: unknown): unknown {
 
 const checksumBytes = 4
 const scratchBytes = 64 * 1024
-/** Where a short value is copied to in the scratch buffer. Its key is copied in front of it. */
+/** Offset of short values in the scratch buffer. The key goes directly before it. */
 const valueStart = 1024
-/** Up to this length, encoded values are returned in buffers that are reused: making one takes as long as the checksum. */
+/** Buffer views up to this length are cached, since creating one costs as much as the checksum. */
 const maxViewBytes = 2048
 
 /**
@@ -224,7 +221,7 @@ function encode(key: ByteString, value: Buffer, target: Buffer, start: number): 
   target[end + 3] = checksum
 }
 
-/** For short keys this is faster than `Buffer.write`. Returns false if the key is no byte string. */
+/** Faster than `Buffer.write` for short keys. Returns false if the key is not a byte string. */
 function copyKey(key: ByteString, target: Buffer, start: number): boolean {
   let seen = 0
   for (let index = 0; index < key.length; index++) {

@@ -25,16 +25,16 @@ import { FolderSize, SpaceReclaimer } from './space-reclaimer.js'
 import { TableVerifier } from './table-verifier.js'
 
 export interface LevelEngineOptions extends Partial<LevelTuning> {
-  /** It is created if it is missing. Nothing else may be in it. */
+  /** Created if missing. Must not contain other files. */
   readonly folder: string
-  /** When the rows that are not durable yet take so much memory, the engine is {@link Engine.congested}. */
+  /** Size of unflushed rows at which the engine becomes {@link Engine.congested}. */
   readonly maxOverlayBytes?: number
   /** Bytes of tables that are verified before the engine opens. The others are verified later. */
   readonly verifiedAtOpenBytes?: number
   /** Bytes of tables that one step of {@link Engine.reclaim} rewrites. */
   readonly reclaimStepBytes?: number
   readonly clock?: Clock
-  /** Called with the time that each batch took to be durable. */
+  /** Called with each batch's write latency. */
   readonly onBatchWritten?: (durationMs: number) => void
   /** Creates the database. Tests pass one that fails or waits. */
   readonly createDatabase?: (folder: string, tuning: LevelTuning) => LevelDatabase
@@ -43,14 +43,13 @@ export interface LevelEngineOptions extends Partial<LevelTuning> {
 const defaultMaxOverlayBytes = 64 * 1024 * 1024
 /** Verifying them takes about 0.1 s. */
 const defaultVerifiedAtOpenBytes = 64 * 1024 * 1024
-/** How long {@link Engine.reclaim} waits for older views, and how often it looks whether they are closed. */
+/** Timeout and polling interval for older views in {@link Engine.reclaim}. */
 const maxViewWaitMs = 30_000
 const viewCheckMs = 50
 
 /**
- * Measured with 300,000 commits of four rows each. With compression, the folder takes a third of the space, but commits
- * take twice as long. A write buffer of 16 MiB takes a fifth less processor time than one of 4 MiB. With 64 MiB, the
- * next start takes half a second longer, because LevelDB has to read its log.
+ * Compression cuts disk use to a third but doubles commit time. A 16 MiB write buffer uses 20% less
+ * CPU than 4 MiB, while 64 MiB adds half a second of log replay to startup.
  */
 export const defaultTuning: LevelTuning = {
   maxOpenFiles: 1000,
@@ -77,7 +76,7 @@ export class LevelEngine implements Engine {
   readonly #scanTasks = new TaskQueue()
   readonly #pacer = new ScanPacer()
   readonly #views = new Set<LevelView>()
-  /** For the views that are made until the next batch starts. */
+  /** Shared by views created before the next batch starts. */
   #snapshot: SharedSnapshot
   #position: number
   #durablePosition: number
@@ -219,7 +218,7 @@ export class LevelEngine implements Engine {
     try {
       await this.#writer.flush()
     } catch {
-      // The listener has been told of the failure. The folder still has to be released.
+      // The failure was already reported. The directory must still be released.
     }
     await this.#reclaimer.close()
     await this.#verifier.close()
@@ -277,7 +276,7 @@ export class LevelEngine implements Engine {
     this.#failureListener(error)
   }
 
-  /** Reads are still right after a failed write, but not if stored rows are damaged. */
+  /** Reads remain valid after a write failure, but not after corruption. */
   #mustBeReadable(): void {
     this.#mustBeOpen()
     if (this.#failure?.code === 'data-corrupt') throw this.#failure

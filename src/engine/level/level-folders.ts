@@ -6,18 +6,19 @@ import { type PlatformFiles, platformFiles } from '../../base/platform-files.js'
 import { listFolder, openFailure } from './level-database.js'
 
 /**
- * The file that names the folder in use. Without it, the database is in the root itself. That is so until it is replaced
- * for the first time.
+ * Names the active database directory. Until the first replacement, this file is absent and the
+ * database is in the root.
  */
 const activeName = 'ACTIVE'
-/** The next version of that file, until it is renamed. */
+/** Temporary file that is renamed to ACTIVE. */
 const nextActiveName = 'ACTIVE.new'
 const folderPattern = /^state-(\d{1,15})$/
 /** The files of LevelDB itself. */
 const levelPattern = /^(CURRENT|LOCK|LOG|LOG\.old|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/
 
 /**
- * The folders of a data directory that hold databases: the root itself, or `state-<number>` in it. One of them is in use.
+ * Manages database directories: the root or its `state-<number>` subdirectories, one of which is
+ * active.
  */
 export class LevelFolders {
   readonly #root: string
@@ -83,7 +84,7 @@ export class LevelFolders {
     this.#prepared = folder
   }
 
-  /** Makes this the folder in use. When it resolves, that is so also after a crash. */
+  /** Durably makes `folder` the active directory. */
   async activate(folder: string): Promise<void> {
     if (this.#prepared !== folder) await this.prepare(folder)
     this.#prepared = undefined
@@ -102,7 +103,7 @@ export class LevelFolders {
     }
   }
 
-  /** Removes all other databases. A crash can leave some that were not finished, or already replaced. */
+  /** Removes unfinished or replaced databases left by a crash. */
   async removeAllBut(active: string): Promise<void> {
     for (const name of await listFolder(this.#root)) {
       const folder = join(this.#root, name)

@@ -21,20 +21,20 @@ import {
 } from './level-database.js'
 import { getFromLayers, type OverlayLayers } from './overlay.js'
 
-/** Rows that are read from LevelDB at once. They are few, so that other work can run during long scans. */
+/** Rows per read. Kept small so that long scans do not starve other work. */
 const maxChunkRows = 64
 const maxBackgroundChunkRows = 256
-/** A start waits for these scans, so they read more at once. It takes about 2 ms. */
+/** Startup scans use larger chunks, of about 2 ms each. */
 const maxStartChunkRows = 1024
-/** So few single rows are read at once: that takes less time than to wait for another thread. */
+/** Up to this many lookups are synchronous, which is faster than using the thread pool. */
 const maxBlockingRows = 16
-/** Single rows that another thread reads before other scans have their turn. */
+/** Lookups per thread pool task. */
 const maxRowsAtOnce = 256
 /** An iterator that holds more memory than this has to release it before it is closed. */
 const maxHeldBytes = 8 * 1024
-/** The memory that an iterator needs for a row, beside the bytes of the row. */
+/** Per-row memory overhead of an iterator. */
 const heldRowBytes = 64
-/** Above the keys of all rows, also of the engine's own. */
+/** Sorts after all keys, including internal ones. */
 const aboveAllRows = '\uffff'
 
 /** A view of the engine: the rows of the overlay, and below them the rows in LevelDB. */
@@ -99,7 +99,7 @@ export class LevelView implements EngineView {
     this.#onClose(this)
   }
 
-  /** `missing`: the keys whose place in `values` is null, in order. */
+  /** `missing` lists, in order, the keys whose entry in `values` is null. */
   async #readMany(
     missing: readonly ByteString[],
     values: readonly (Buffer | undefined | null)[],
@@ -114,7 +114,7 @@ export class LevelView implements EngineView {
       }
       const stored = await this.#tasks.run(readChunk)
       if (this.#closed) throw closedError('view')
-      // Checksums are compared outside of the task, so that the next task can read meanwhile.
+      // Verify checksums outside the task so that the next read can start.
       for (const [at, value] of stored.entries()) {
         read.push(value && this.#checksum.decode(keys[at] as ByteString, value))
       }
@@ -133,7 +133,7 @@ export class SharedSnapshot {
   readonly #database: LevelDatabase
   readonly #checksum: RowChecksum
   #openViews = 0
-  /** `undefined`: no snapshot was taken yet. */
+  /** Undefined until a snapshot is taken. */
   #options: StoredReadOptions | undefined
 
   constructor(database: LevelDatabase, checksum: RowChecksum) {
@@ -141,12 +141,10 @@ export class SharedSnapshot {
     this.#checksum = checksum
   }
 
-  /** To be called by each view that uses it. */
   retain(): void {
     this.#openViews++
   }
 
-  /** To be called by each view when it is closed. */
   release(): void {
     this.#openViews--
     if (this.#openViews > 0 || this.#options === undefined) return
@@ -154,7 +152,7 @@ export class SharedSnapshot {
     this.#options = undefined
   }
 
-  /** To be called before the next batch is written. Takes a snapshot if a view is still open. */
+  /** Call before writing the next batch. Takes a snapshot if a view is still open. */
   freeze(): void {
     if (this.#openViews === 0) return
     this.#options = {
@@ -198,7 +196,7 @@ export class SharedSnapshot {
 class LevelScan implements RowScan {
   readonly #rows: MergingCursor
   readonly #disk: DiskCursor
-  /** `undefined`: the scan never pauses. */
+  /** Undefined if the scan never yields. */
   readonly #pacer: ScanPacer | undefined
   readonly #onClose: (scan: LevelScan) => void
   #reading = false
@@ -290,7 +288,7 @@ type RowIterator = LevelIterator<LevelDatabase, string, Buffer>
 
 /** A position in the rows of LevelDB, which are read in chunks. */
 class DiskCursor implements RowCursor {
-  /** The key of the current row. `undefined`: there are no more rows, or {@link needsRead} is true. */
+  /** Undefined at the end of the range, or while {@link needsRead} is true. */
   key: ByteString | undefined
   value: Buffer | undefined
   /** Whether the next chunk has to be read before the next row is known. */
@@ -344,16 +342,15 @@ class DiskCursor implements RowCursor {
   }
 
   /**
-   * A closed iterator keeps the memory of its last chunk until V8 collects the iterator. To V8 that is a small object,
-   * so it may take long: counts of many keys held 200 MiB in this way. So it first reads an empty chunk, from above all
-   * rows.
+   * A closed iterator retains its last chunk until V8 collects the small wrapper object, which can
+   * take a long time. Reading an empty chunk first frees that memory.
    */
   async #releaseMemory(iterator: RowIterator): Promise<void> {
     try {
       iterator.seek(aboveAllRows)
       await iterator.nextv(1)
     } catch {
-      // Nobody waits for these rows any more.
+      // The result is not needed.
     } finally {
       await iterator.close()
     }
@@ -398,7 +395,7 @@ function maxChunkOf({ priority }: RowRange): number {
   return priority === 'background' ? maxBackgroundChunkRows : maxChunkRows
 }
 
-/** The bytes of a chunk, at least as many as LevelDB counts: it stores a character of a key in one or two bytes. */
+/** Upper bound on LevelDB's size for a chunk. Each key character takes up to two bytes. */
 function sizeOf(entries: readonly Entry[]): number {
   let bytes = 0
   for (const [key, value] of entries) bytes += 2 * key.length + value.length

@@ -3,7 +3,7 @@ import { invariant } from '../../base/errors.js'
 import type { RowChanges } from '../engine.js'
 import { OrderedMap } from '../ordered-map.js'
 
-/** An estimate of the memory that a row takes beside its own bytes. */
+/** Estimated per-row memory overhead. */
 const rowOverheadBytes = 96
 
 /** The rows of an overlay at one moment, the newest layer first. */

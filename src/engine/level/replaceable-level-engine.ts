@@ -112,7 +112,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     try {
       await engine.reclaim(signal)
     } catch (error) {
-      // A database that was replaced meanwhile is removed as a whole.
+      // A database that has since been replaced is deleted anyway.
       if (engine === this.#current) throw error
     }
   }
@@ -160,8 +160,8 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   }
 
   /**
-   * Opens the engine of a new database, whose files are durable then. Its tables were written a moment ago, so nobody waits
-   * until they are verified.
+   * Opens a new database and syncs its files. Its tables were just written, so they are verified in
+   * the background.
    */
   async #openDurable(folder: string): Promise<LevelEngine> {
     const engine = await LevelEngine.open({ ...this.#options, folder, verifiedAtOpenBytes: 0 })

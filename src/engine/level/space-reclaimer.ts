@@ -10,11 +10,11 @@ import { TaskQueue } from '../scan-scheduling.js'
 import { internalPrefix } from './batch-writer.js'
 import type { LevelDatabase } from './level-database.js'
 
-/** Two keys are compared by so many bytes after those that they share. A number can hold six exactly. */
+/** Bytes compared after the common prefix. Six fit exactly in a double. */
 const comparedBytes = 6
 /** Bytes of tables that are rewritten in one step. It takes less than a second, for which a cancellation has to wait. */
 const defaultStepBytes = 32 * 1024 * 1024
-/** A step consists of about so many parts, each of them much smaller than a table. */
+/** Approximate parts per step. Each is much smaller than a table. */
 const partsPerStep = 32
 
 /** A part of a range of rows. It begins where the one before it ends. */
@@ -24,8 +24,8 @@ interface Part {
 }
 
 /**
- * Frees the disk space of deleted and replaced rows. For this, LevelDB has to rewrite the tables that hold them. It does
- * that by itself only when a level becomes too large, which may never happen.
+ * Reclaims the space of deleted and overwritten rows by forcing LevelDB compactions. LevelDB
+ * compacts automatically only when a level grows too large, which may never happen.
  */
 export class SpaceReclaimer {
   readonly #database: LevelDatabase

@@ -8,7 +8,7 @@ import { type FileHandle, type FileSystem, systemFileSystem } from '../../base/f
 import { classifyIoError } from '../../base/io-errors.js'
 import { listFolder, openFailure } from './level-database.js'
 
-/** While the engine is in use, so much is verified between two pauses. That takes about 2 % of the time. */
+/** Bytes verified per background step, for about 2% CPU time. */
 const stepBytes = 2 * 1024 * 1024
 const pauseMs = 100
 /** The pause after a table could not be read for lack of descriptors, memory or permissions. */
@@ -26,7 +26,7 @@ const maskDelta = 0xa282ead8
 
 interface ListedTable {
   readonly name: string
-  /** Tells whether LevelDB has written another table with the same name. */
+  /** Detects a different table written under the same name. */
   readonly identity: string
 }
 
@@ -36,8 +36,8 @@ interface BlockHandle {
 }
 
 /**
- * Verifies the checksums of all tables that are there at the start, the newest first. Some of them are verified before
- * the engine opens, the others slowly while it is in use. Tables that LevelDB writes later are not verified.
+ * Verifies the checksums of all tables present at startup, newest first: some before the engine
+ * opens, the rest in the background. Tables written later are not verified.
  */
 export class TableVerifier {
   readonly #folder: string
@@ -54,7 +54,7 @@ export class TableVerifier {
     this.#clock = clock
   }
 
-  /** Lists the tables. To be called before LevelDB opens the folder. */
+  /** Call before LevelDB opens the directory. */
   async list(): Promise<void> {
     const names = await listFolder(this.#folder)
     const tables = names
@@ -84,8 +84,8 @@ export class TableVerifier {
   }
 
   /**
-   * Verifies the rest step by step, until it is closed or calls `onFailure`. A table that cannot be read for lack of
-   * descriptors, memory or permissions is no failure, and is tried again later.
+   * Verifies the remaining tables in the background until closed or `onFailure` is called. Retries
+   * tables that are unreadable for lack of descriptors, memory or permissions.
    */
   start(onFailure: (error: MetastoreError) => void, delayMs = pauseMs): void {
     if (this.#isDone) return
@@ -118,7 +118,7 @@ export class TableVerifier {
         // LevelDB may have removed the table, or may be writing another one with its name.
         const { name, identity } = table
         if ((await this.#identify(name).catch(() => identity)) !== identity) continue
-        // Its next turn comes last, so that it does not hold up the other tables.
+        // Retry it last so that it does not block the other tables.
         this.#tables.unshift(table)
         throw this.#failure(name, cause)
       } finally {

@@ -18,26 +18,26 @@ export interface RevisionEvents {
 }
 
 export interface HistoryReadOptions {
-  /** The events of these keys carry `prevKv`, where there is one and it is not compacted. Default: none. */
+  /** Keys whose events include `prevKv`, unless it is compacted. Defaults to none. */
   readonly previousOf?: KeySet
-  /** At least 1. A revision with more rows than this comes whole, alone. */
+  /** At least 1. A revision is never split, so it can exceed this. */
   readonly maxRows: number
-  /** At least 1; counts the bytes of rows and previous values, as `maxRows` counts rows. */
+  /** At least 1. Includes previous values. A revision is never split. */
   readonly maxBytes: number
 }
 
 export interface HistoryChunk {
   /** Ascending; revisions without events may be missing. */
   readonly batches: RevisionEvents[]
-  /** Where the next read goes on; every revision from the first asked for to before this was read. */
+  /** The first revision that was not read. */
   readonly nextRevision: number
 }
 
-/** The events of the past, as far as they are not compacted. */
+/** The uncompacted event history. */
 export interface History {
   /** The current revision; the last one whose events can be read. */
   readonly revision: number
-  /** -1: nothing has been compacted. */
+  /** -1 if never compacted. */
   readonly compactedRevision: number
   /**
    * Events of the revisions `fromRevision` to `toRevision` (both included; `toRevision` at most the
@@ -85,9 +85,9 @@ export async function readHistory(
 }
 
 /**
- * Visits the events of the revisions `fromRevision` to `toRevision` in order, until `visit` answers false. It holds only a
- * few at a time, however large a revision is. They have no `prevKv`.
- * @throws as {@link History.read}
+ * Visits the events from `fromRevision` to `toRevision` in order, without `prevKv`, until `visit`
+ * returns false. Memory use is independent of revision size.
+ * @throws see {@link History.read}
  */
 export async function scanHistory(
   reader: CommittedReader,
@@ -135,7 +135,7 @@ class Collector {
   }
 }
 
-/** `reader`: where the previous value is to be found, if it is asked for. */
+/** Pass `reader` to include the previous value. */
 function eventOf(change: KeyValue, revision: number, reader: CommittedReader | undefined): Event {
   const isCreation = change.createRevision === revision
   const previous = reader && !isCreation ? readKey(reader, change.key, revision - 1) : undefined

@@ -9,51 +9,52 @@ import { type Pause, type Steps, settled } from '../steps.js'
 
 type Rows = readonly (Buffer | undefined)[]
 
-/** What reading keys needs. */
 export interface KeyReader {
   readonly index: KeyIndex
   readonly cache: RowCache
   /** What is read counts against this memory limit. */
   readonly share?: ByteShare | undefined
-  /** Lets other work go on amid many keys. */
+  /** Yields to the event loop during large reads. */
   readonly pause?: Pause | undefined
-  /** So many keys are read or deleted between two pauses. */
+  /** Keys read or deleted between pauses. */
   readonly keysPerTurn: number
   get(row: ByteString): Buffer | undefined
   getMany(rows: readonly ByteString[]): Rows | Promise<Rows>
-  /** To be called before waiting: what can be read now has to stay readable. */
+  /** Call before any await, to keep the current data readable. */
   hold(): void
 }
 
-/** With large values, a turn ends when so much is read. */
+/** Maximum bytes read between pauses. */
 export const bytesPerTurn = 4 * 1024 * 1024
-/** What the revisions, tags and lengths of a key take in a response; an estimate. */
+/** Estimated size of a key's revisions, tags and lengths in a response. */
 const fieldOverheadBytes = 24
 
 export interface Take {
-  /** Keys are read as they were then. */
+  /** The revision to read at. */
   readonly revision: number
-  /** 0: all. */
+  /** 0 for no limit. */
   readonly limit: number
-  /** Reading ends before the key that would exceed it, but not before the first one. Default: no bound. */
+  /** Size limit; at least one key is always read. Unlimited by default. */
   readonly maxBytes?: number
-  /** The last keys first. */
   readonly reverse?: boolean
 }
 
 export interface Taken {
   readonly keyValues: EncodedKeyValues
-  /** What was not read; undefined: there are no more keys. */
+  /** The unread remainder, or undefined if there are no more keys. */
   readonly rest: KeySpan | undefined
 }
 
-/** How etcd reads `range_end`: a single zero byte is "to the end". An empty one stands for a single key, and has no span. */
+/**
+ * As in etcd, a `range_end` of one zero byte is unbounded. Callers must handle an empty `range_end`
+ * (a single key) themselves.
+ */
 export function spanOf(key: Uint8Array, rangeEnd: Uint8Array): KeySpan {
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0
   return { start: key, end: isOpen ? undefined : rangeEnd }
 }
 
-/** What the key held at `revision`; undefined: it was not there. */
+/** Reads a key at `revision`. Returns undefined if it did not exist. */
 export function readKey(
   reader: KeyReader,
   key: Uint8Array,
@@ -64,14 +65,14 @@ export function readKey(
   return version < 0 ? undefined : readVersion(reader, record, version)
 }
 
-/** What a key holds in one of its versions; see {@link KeyIndex.versionAt}. */
+/** Reads a version returned by {@link KeyIndex.versionAt}. */
 export function readVersion(reader: KeyReader, record: number, version: number): KeyValue {
   const keyValue = findVersion(reader, record, version)
   invariant(keyValue !== undefined, 'missing row for a readable key version')
   return keyValue
 }
 
-/** The same; undefined: its row is gone. */
+/** Like {@link readVersion}, but returns undefined if the row was removed. */
 export function findVersion(
   reader: KeyReader,
   record: number,
@@ -87,7 +88,7 @@ export function findVersion(
   return KeyValue.fromEncoded(row)
 }
 
-/** How many keys of the span there were at `revision`. */
+/** Counts the keys in the span at `revision`. */
 export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): Steps<number> {
   if (reader.index.newestRevision <= revision) return reader.index.count(span)
   let count = 0
@@ -98,8 +99,8 @@ export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): 
 }
 
 /**
- * Visits the keys of the span in order, and lets other work go on amid them. Answers the rest, if there is one. Values do
- * not count towards `maxBytes`.
+ * Visits the keys in the span in order, yielding periodically. Returns the unvisited remainder, if
+ * any. Values do not count towards `maxBytes`.
  */
 export function* walkKeys(
   reader: KeyReader,
@@ -128,7 +129,7 @@ export function* walkKeys(
   }
 }
 
-/** Reads the keys of the span and what they hold, in order. */
+/** Reads the key-value pairs in the span, in order. */
 export function* readKeys(
   reader: KeyReader,
   span: KeySpan,
@@ -167,7 +168,7 @@ export function* otherWork(reader: KeyReader): Steps<void> {
   if (reader.pause !== undefined) yield* settled(reader.pause())
 }
 
-/** Of the key and its value. */
+/** Combined size of the key and value. */
 function versionBytes(index: KeyIndex, record: number, version: number): number {
   if (version > 0) return index.pastBytes(version)
   return index.records.keyBytes(record) + index.records.valueBytes(record)
@@ -175,7 +176,7 @@ function versionBytes(index: KeyIndex, record: number, version: number): number 
 
 /** A version whose row is not in the cache. */
 interface Missing {
-  /** Its place among those that were found. */
+  /** Index in the batch. */
   readonly at: number
   readonly record: number
   readonly isNewest: boolean
@@ -183,12 +184,12 @@ interface Missing {
   readonly sub: number
 }
 
-/** Versions that were found in one turn, and whose rows are then read together. */
+/** A batch of versions whose rows are read together. */
 class FoundVersions {
-  /** Of their keys and values. */
+  /** Total size of keys and values. */
   bytes = 0
   readonly #reader: KeyReader
-  /** Where the cache has their rows; 0: nowhere. */
+  /** Row cache positions, or 0 for a miss. */
   readonly #cached: number[] = []
   readonly #missing: Missing[] = []
 
@@ -214,12 +215,12 @@ class FoundVersions {
     this.#cached.push(isCached ? place : 0)
   }
 
-  /** The fields `kvs` of a RangeResponse. */
+  /** Returns the encoded `kvs` fields of a RangeResponse. */
   *read(): Steps<Buffer> {
     this.#reader.share?.take(this.bytes + this.size * fieldOverheadBytes)
     if (this.#missing.length === 0) return this.#copyCached()
     const { cache } = this.#reader
-    // Others may fill the cache while this waits.
+    // Copy the cached rows first, since they may be evicted during the read.
     const rows = this.#cached.map((place) => (place === 0 ? undefined : cache.get(place)))
     const names = this.#missing.map(({ main, sub }) => changeRow(main, sub))
     const read = yield* settled(this.#reader.getMany(names))
@@ -245,7 +246,7 @@ class FoundVersions {
     return writer.bytes
   }
 
-  /** The key may have been changed meanwhile, or its record may be that of another key. */
+  /** Caches the row, unless the key changed or its record was reused during the read. */
   #keep({ record, isNewest, main, sub }: Missing, row: Buffer): void {
     const { index, cache } = this.#reader
     const { records } = index

@@ -22,12 +22,12 @@ import {
   walkKeys,
 } from './key-reader.js'
 
-/** What a range answers, without a header. */
+/** A range response without its header. */
 export interface RangeResult {
   readonly keyValues: readonly KeyValue[]
   readonly more: boolean
   readonly count: number
-  /** Present where the keys are encoded already; {@link keyValues} are then decoded when somebody looks. */
+  /** Set if the keys are already encoded, in which case {@link keyValues} is decoded lazily. */
   readonly encoded?: EncodedKeyValues
 }
 
@@ -37,10 +37,9 @@ export interface Readable {
   readonly compactedRevision: number
 }
 
-/** Memory that a key takes in an answer beside its bytes; an estimate. */
+/** Estimated per-key memory overhead in a response. */
 const keyOverheadBytes = 128
 
-/** Keys that are encoded already. */
 class EncodedRange implements RangeResult {
   constructor(
     readonly encoded: EncodedKeyValues,
@@ -54,7 +53,7 @@ class EncodedRange implements RangeResult {
 }
 
 /**
- * Answers a range request: revision filters, then sort, then limit.
+ * Executes a range request: filters by revision, sorts, then applies the limit.
  * @throws Refusal `future-revision`, `compacted`
  */
 export function* executeRange(
@@ -84,7 +83,7 @@ export function* executeRange(
   return new EncodedRange(keyValues, keyValues.count < all, all)
 }
 
-/** The answer for one key at `revision`. */
+/** Executes a single-key range at `revision`. */
 export function rangeOfKey(
   reader: KeyReader,
   revision: number,
@@ -98,7 +97,7 @@ export function rangeOfKey(
   return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
 }
 
-/** Where which keys are answered, or their order, depends on what they hold. */
+/** Executes a range that has revision filters or a sort target other than the key. */
 function* chosenRange(
   reader: KeyReader,
   revision: number,
@@ -121,7 +120,7 @@ function* chosenRange(
   return { keyValues, more, count }
 }
 
-/** The keys without their values. The index knows all that is asked of their newest versions. */
+/** Reads keys without values. Latest versions are served from the index alone. */
 function* readNames(
   reader: KeyReader,
   span: KeySpan,
@@ -154,7 +153,7 @@ export function checkedRevision(asked: number, readable: Readable): number {
   return revision
 }
 
-/** Whether the answer comes in the order in which keys are stored. */
+/** Whether results are in ascending key order. */
 export function isInKeyOrder({ sortTarget, sortOrder }: RangeRequest): boolean {
   return sortTarget === SortTarget.KEY && sortOrder !== SortOrder.DESCEND
 }
@@ -169,8 +168,8 @@ function isFiltered(request: RangeRequest): boolean {
 }
 
 /**
- * etcd takes only limit + 1 keys in key order before it sorts when no order is named, so the answer
- * is not the smallest of all; clients see that and so it is kept.
+ * With a sort target but no sort order, etcd sorts only the first limit + 1 keys. Clients can
+ * observe this, so we match it.
  */
 function takeForUnorderedSort(request: RangeRequest): number | undefined {
   const unordered = request.sortOrder === SortOrder.NONE && request.sortTarget !== SortTarget.KEY
@@ -206,7 +205,7 @@ function compareBy(target: number): (left: KeyValue, right: KeyValue) => number 
   }
 }
 
-/** etcd reads keys without values from its index, which knows no lease, unless values were sorted. */
+/** etcd serves keys-only ranges from its index, so leases are omitted unless sorting by value. */
 function keysOnly(request: RangeRequest): (keyValue: KeyValue) => KeyValue {
   return request.sortTarget === SortTarget.VALUE
     ? (keyValue) => keyValue.withoutValue()
@@ -220,10 +219,12 @@ function withoutValueAndLease(fields: Omit<KeyValueFields, 'value' | 'lease'>): 
 
 type Compare = (left: KeyValue, right: KeyValue) => number
 
-/** So many keys are sorted or merged in about a millisecond. */
+/** About a millisecond of sorting or merging. */
 const keysPerTurn = 1024
 
-/** Sorts, and lets other work run after every few keys, because a million keys take seconds. The sort is stable. */
+/**
+ * A stable merge sort that yields periodically so that large ranges do not block the event loop.
+ */
 export function* sortInTurns(
   keyValues: readonly KeyValue[],
   compare: Compare,
@@ -266,23 +267,23 @@ function* merge(
   return merged
 }
 
-/** How much one piece of a range may hold. */
+/** Size limits for one chunk of a range. */
 export interface PieceSize {
   readonly maxKeys: number
-  /** One key and value may be larger. */
+  /** A single key-value pair may exceed this. */
   readonly maxBytes: number
 }
 
-/** Some keys of a range, and with the last of them what is said of the whole. */
+/** One chunk of a range. */
 export interface RangePiece {
   readonly keyValues: readonly KeyValue[]
-  /** undefined: more pieces follow. */
+  /** Set only on the last chunk. */
   readonly end: { readonly more: boolean; readonly count: number } | undefined
 }
 
 /**
- * A range in pieces that all show the same revision. In key order they are read one by one, so that one
- * is held at a time however many keys there are. In any other order the whole range is held.
+ * Streams a range in chunks at a single revision. In key order, only one chunk is in memory at a
+ * time. Any other order buffers the whole range.
  */
 export class RangePieces {
   readonly #reader: CommittedReader
@@ -290,14 +291,14 @@ export class RangePieces {
   readonly #request: RangeRequest
   readonly #size: PieceSize
   readonly #revision: number
-  /** What is not read yet of a range that is read piece by piece; undefined: it is read as a whole. */
+  /** The unread remainder. Undefined if the whole range is buffered. */
   #rest: KeySpan | undefined
   #whole: RangeResult | undefined
   #taken = 0
   #done = false
 
   /**
-   * Takes the reader over, also when it throws.
+   * Takes ownership of `reader`, even if it throws.
    * @throws MetastoreError `future-revision`, `compacted`
    */
   constructor(reader: CommittedReader, readable: Readable, request: RangeRequest, size: PieceSize) {
@@ -312,12 +313,12 @@ export class RangePieces {
     if (!isWhole) this.#rest = spanOf(key, rangeEnd)
   }
 
-  /** The revision of the state that is read from. */
+  /** The store revision when the read started. */
   get revision(): number {
     return this.#readable.revision
   }
 
-  /** The next piece; undefined after the last one. One call at a time. */
+  /** Returns the next chunk, or undefined after the last. Do not call concurrently. */
   async next(): Promise<RangePiece | undefined> {
     if (this.#done) return undefined
     const rest = this.#rest

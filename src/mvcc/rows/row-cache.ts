@@ -1,31 +1,31 @@
 import { invariant } from '../../base/errors.js'
 
-/** Memory is taken in such pieces. A row never lies in two of them. */
+/** Allocation unit. A row never spans chunks. */
 const mostChunkBytes = 1024 * 1024
 const leastChunks = 4
-/** The length of a row stands before it. */
+/** Size of each row's length prefix. */
 const lengthBytes = 4
 
 /**
- * The rows that were written or read last, in memory outside V8's heap. A new row takes the place of the oldest one. Rows
- * never change, so none is ever out of date. A row is known by its place; 0 is none.
+ * An off-heap FIFO cache of recently written or read rows. Rows are immutable, so entries never go
+ * stale. A row is identified by its position; 0 means none.
  */
 export class RowCache {
   readonly #chunkBytes: number
   readonly #maxChunks: number
   readonly #chunks: Buffer[] = []
-  /** The chunk that is being filled; they are counted without end. */
+  /** Sequence number of the current chunk. It never wraps. */
   #chunk = 0
-  /** Where the next row goes. Place 0 stays free. */
+  /** Write offset in the current chunk. Position 0 is reserved. */
   #offset = 1
 
-  /** 0 bytes: nothing is kept. */
+  /** A `maxBytes` of 0 disables the cache. */
   constructor(maxBytes: number) {
     this.#chunkBytes = Math.min(mostChunkBytes, Math.ceil(maxBytes / leastChunks))
     this.#maxChunks = maxBytes === 0 ? 0 : Math.floor(maxBytes / this.#chunkBytes)
   }
 
-  /** Copies the row, and answers its place; 0: it is too large to be kept. */
+  /** Copies the row and returns its position, or 0 if it is too large to cache. */
   add(row: Buffer): number {
     const bytes = lengthBytes + row.length
     if (bytes > this.#chunkBytes / leastChunks) return 0
@@ -43,23 +43,23 @@ export class RowCache {
     return place
   }
 
-  /** Whether the row that was put there is still there. */
+  /** Whether the row at this position is still cached. */
   has(place: number): boolean {
     return place > 0 && Math.floor(place / this.#chunkBytes) > this.#chunk - this.#maxChunks
   }
 
-  /** The length of a row that is there. */
+  /** The row must be cached. */
   lengthOf(place: number): number {
     return this.#chunkOf(place).readUInt32LE(place % this.#chunkBytes)
   }
 
-  /** Copies a row that is there. */
+  /** The row must be cached. */
   copyTo(target: Buffer, at: number, place: number): void {
     const start = (place % this.#chunkBytes) + lengthBytes
     this.#chunkOf(place).copy(target, at, start, start + this.lengthOf(place))
   }
 
-  /** A copy of a row that is there. */
+  /** Returns a copy of the row, which must be cached. */
   get(place: number): Buffer {
     const row = Buffer.allocUnsafe(this.lengthOf(place))
     this.copyTo(row, 0, place)

@@ -3,8 +3,8 @@ import type { EngineView, Row, RowRange, RowScan } from '../../engine/engine.js'
 import { rowsWithPrefix } from './rows.js'
 
 /**
- * Rows that are read at once. 256 take the process half a millisecond. With fewer, work in the background would have to
- * wait more often for its turn.
+ * Rows per read, by priority. 256 rows take about 0.5 ms; smaller chunks would make background
+ * scans queue more often.
  */
 const chunkRows = { start: 1024, read: 64, background: 256 }
 
@@ -27,7 +27,9 @@ export async function* readRows(
   }
 }
 
-/** Reads all rows that start with `prefix`. For what is kept in memory anyway, such as leases and users. */
+/**
+ * Reads all rows with `prefix`. Meant for tables that are kept in memory, such as leases and users.
+ */
 export async function readTable<Item>(
   view: EngineView,
   prefix: string,
@@ -40,7 +42,7 @@ export async function readTable<Item>(
 
 function readAhead(scan: RowScan, limit: number): Row[] | Promise<Row[]> {
   const ahead = scan.next(limit)
-  // Nobody may wait for it any more when it fails.
+  // Avoid an unhandled rejection if the caller has stopped iterating.
   if (isPromise(ahead)) ahead.catch(() => {})
   return ahead
 }

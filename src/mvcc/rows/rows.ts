@@ -13,24 +13,24 @@ import { currentFormat } from '../../base/formats.js'
 import { KeyValue } from '../../wire/index.js'
 
 /**
- * Names of the rows that an engine holds for the key-value state:
+ * Row keys of the key-value state:
  *
- *     a<kind8><member8>  an alarm that stands
- *     d                  the earlier level of etcd's API that the cluster is to go down to
- *     e                  whether users and roles count, and how often they have changed
- *     g<lease8>          a granted lease: its seconds, and those left at a checkpoint
- *     h<main8><sub8>     a change of a key: the KeyValue that was put, or one with the key alone, which was deleted
- *     i                  the file with the saved index of keys; absent: there is none
+ *     a<kind8><member8>  an active alarm
+ *     d                  the downgrade target version
+ *     e                  whether auth is enabled, and the auth revision
+ *     g<lease8>          a lease: its TTL, checkpointed remaining TTL and grant index
+ *     h<main8><sub8>     a key change: the KeyValue, or only the key for a deletion
+ *     i                  describes the saved key index file, if any
  *     m                  applied index, term, revisions
- *     n<member8>         what a member told the cluster about itself
- *     o                  where a state that was received as a whole came from
+ *     n<member8>         a member's published attributes
+ *     o                  metadata of the installed snapshot
  *     p                  who owns the keys under `__metastore/`; see `prefix-reservation.ts`
- *     r                  the oldest version of metastore that understands the state; absent: all do
- *     s                  the storage quota; absent: there is none
+ *     r                  the minimum metastore version that can read the state, if any
+ *     s                  the storage quota, if any
  *     t<name>            a role
  *     u<name>            a user
  *     v                  the cluster's version
- *     x<member8>         a member that was removed, whose id never comes back
+ *     x<member8>         a removed member, whose ID is never reused
  */
 export const alarmPrefix = 'a'
 const changePrefix = 'h'
@@ -50,8 +50,9 @@ export const rolePrefix = 't'
 export const userPrefix = 'u'
 
 /**
- * Change number `sub` of the request that made revision `main`: the prefix, and both as {@link orderedNumber}. The name is
- * made in one piece, because V8 has to copy a joined string before it can compare it.
+ * The row key for revision `main`, sub-revision `sub`: the prefix followed by two
+ * {@link orderedNumber}s. Built in one call because V8 must flatten a concatenated string before
+ * comparing it.
  */
 export function changeRow(main: number, sub: number): ByteString {
   const high = Math.floor(main / 0x1_0000_0000)
@@ -65,7 +66,7 @@ export function changeRow(main: number, sub: number): ByteString {
   )
 }
 
-/** The changes of the revisions from `from` on, before `end`. */
+/** The row range for revisions in [from, end). */
 export function changeRows(from: number, end: number): { gte: ByteString; lt: ByteString } {
   return { gte: changeRow(Math.max(from, 0), 0), lt: changeRow(Math.max(end, 0), 0) }
 }
@@ -119,7 +120,7 @@ export function rowsWithPrefix(prefix: ByteString): {
   return { gte: prefix, lt: prefixEnd(prefix) }
 }
 
-/** The row of a deletion holds the key alone. */
+/** A tombstone contains only the key. */
 export function tombstoneOf(key: Buffer): KeyValue {
   return KeyValue.of({
     key,
@@ -138,14 +139,14 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
 /** The layout of rows that this code reads and writes. */
 const rowsFormatVersion = currentFormat('rows')
 
-/** What the state is at: written in the same commit as the rows it speaks of. */
+/** The state's position, committed atomically with the rows it describes. */
 export interface Meta {
   /** The last log entry whose effect is in the rows. */
   readonly appliedIndex: number
   readonly appliedTerm: number
   /** The current revision; a fresh store is at 1. */
   readonly revision: number
-  /** Revisions below are gone; -1: nothing was ever compacted. */
+  /** The oldest readable revision, or -1 if never compacted. */
   readonly compactedRevision: number
 }
 

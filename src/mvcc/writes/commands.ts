@@ -80,7 +80,7 @@ export interface CommandContext {
   readonly index: number
   readonly write: WriteTransaction
   readonly readable: Readable
-  /** 0 bytes: there is no limit. */
+  /** A size of 0 means no limit. */
   readonly quota: SetQuota
   /** The oldest version that understands the state, this command included. The same on all members. */
   readonly requiredVersion: string
@@ -104,7 +104,7 @@ export function mayWait({ txn, deleteRange, leaseRevoke }: Command): boolean {
 
 /**
  * Applies one command.
- * @throws Refusal nothing is changed then, except for what a transaction has staged
+ * @throws Refusal, leaving everything unchanged except what a transaction has staged
  */
 export function* applyCommand(context: CommandContext, command: Command): Steps<CommandResult> {
   if (command.txn !== undefined) {
@@ -216,7 +216,7 @@ function checkpoint(
   return LeaseCheckpointResponse.create({ header: header(context) })
 }
 
-/** Deletes the lease and, in the order of keys and in one revision, its keys. */
+/** Deletes the lease and its keys, in key order and in one revision. */
 function* revoke(
   context: CommandContext,
   request: LeaseRevokeRequest,
@@ -247,7 +247,7 @@ function setClusterVersion(
   return SetClusterVersionResponse.create({ header: header(context) })
 }
 
-/** Responds with the alarm of the request, if it is or was active. */
+/** The response lists the alarm if it was activated or deactivated. */
 function changeAlarm(context: CommandContext, request: AlarmRequest): AlarmResponse {
   const { stage, alarms } = context
   const { memberId, alarm: kind } = request
@@ -265,13 +265,13 @@ function setQuota(context: CommandContext, quota: SetQuota): CommandResult {
   return { response: SetQuotaResponse.create({ header: header(context) }), quota }
 }
 
-/** Ends alarms that the quota raised, where there is the room that they wait for. */
+/** Clears quota alarms once enough space is free. */
 function noteRoom(context: CommandContext): void {
   const { alarms, stage } = context
   if (alarms.all.length > 0) alarms.endAwaiting(stage, freeBytes(context))
 }
 
-/** What may still be added. */
+/** Remaining quota. */
 function freeBytes({ quota, write, leases, readable }: CommandContext): number {
   if (quota.bytes === 0) return Number.POSITIVE_INFINITY
   return quota.bytes - storedBytes(write.index, leases, readable.compactedRevision)
@@ -313,13 +313,13 @@ function compact(context: CommandContext, request: CompactionRequest): CommandRe
 }
 
 /**
- * An alarm waits until there is room for the write that activated it, but for no more than this part of the quota.
+ * An alarm clears once the rejected write would fit, or once this fraction of the quota is free.
  */
 const mostAwaited = 0.1
 
 /**
- * Decides whether a command is refused. With a CORRUPT alarm, nothing may change. With a NOSPACE alarm, nothing
- * may be added. A command that would exceed the quota activates a NOSPACE alarm and is refused.
+ * Checks a command against alarms and the quota. CORRUPT blocks all changes, and NOSPACE blocks
+ * growth. A command that would exceed the quota raises NOSPACE and is rejected.
  */
 export function refusalOf(context: CommandContext, command: Command): Refusal | undefined {
   const { alarms, quota, stage } = context
@@ -345,16 +345,15 @@ function changesData(command: Command): boolean {
   return request !== undefined
 }
 
-/** A compaction that an entry has made. */
 export interface Compaction {
   readonly revision: number
-  /** The revision that was compacted before; -1: none. */
+  /** The previous compacted revision, or -1. */
   readonly previousRevision: number
 }
 
 /** The effect of one entry. */
 export interface ApplyOutcome {
-  /** An error is a {@link Refusal}, or `response-too-large` for a write that was done. */
+  /** An error is a {@link Refusal}, or `response-too-large` for a write that was still applied. */
   readonly response: CommandResponse | MetastoreError
   /** The current revision after the entry. */
   readonly revision: number
@@ -362,10 +361,7 @@ export interface ApplyOutcome {
   readonly eventCount: number
   /** The keys of all events, and maybe others. Much faster to get than the events of a large deletion. */
   readonly affectedKeys: KeySet
-  /**
-   * They are made when they are first used. To be used in the turn of the commit, while the rows for them still
-   * exist.
-   */
+  /** Built lazily. Read it in the same tick as the commit, while the rows still exist. */
   readonly events: readonly Event[]
   readonly compaction?: Compaction | undefined
 }

@@ -2,7 +2,7 @@ import type { ByteString } from '../../base/bytes.js'
 import type { Engine } from '../../engine/engine.js'
 import { isChangeRow } from '../rows/rows.js'
 
-/** Rows that are written and not yet committed to the engine. Who applies the log reads them as if they were. */
+/** Uncommitted writes. Reads through the stage see them on top of the engine's rows. */
 export class Stage {
   readonly #engine: Engine
   #changes = new Map<ByteString, Buffer | undefined>()
@@ -38,8 +38,8 @@ export class Stage {
   }
 
   /**
-   * Gives the rows of changes to the engine before their entry ends, so that the end of a large one takes no longer than
-   * that of a small one. Nobody reads them yet, because their revision is still to come. `position`: as it is.
+   * Writes change rows to the engine early, so that the final commit of a large entry stays fast.
+   * They are invisible until their revision is committed. `position` is the last committed index.
    */
   handOverChanges(position: number): void {
     const changes = this.#changes
@@ -52,7 +52,7 @@ export class Stage {
     this.#engine.commit(changes, position)
   }
 
-  /** Makes all rows visible at once. `position`: the log entry that they stand for. */
+  /** Commits all rows atomically at log index `position`. */
   commit(position: number): void {
     const changes = this.#changes
     this.#changes = new Map()

@@ -31,7 +31,7 @@ import { Refusal } from '../refusal.js'
 import type { Steps } from '../steps.js'
 import type { WriteTransaction } from './write-transaction.js'
 
-/** What a transaction works on. `write` is undefined for one that only reads. */
+/** `write` is undefined for a read-only transaction. */
 export interface TxnParts {
   readonly reader: KeyReader
   readonly readable: Readable
@@ -39,7 +39,7 @@ export interface TxnParts {
 }
 
 interface TxnContext extends TxnParts {
-  /** The keys of compares and operations since the last pause. */
+  /** Keys processed since the last pause. */
   keysInTurn: number
 }
 
@@ -57,9 +57,8 @@ interface Decision {
 }
 
 /**
- * Runs a transaction: evaluates all compares, checks all operations of the branches taken, and only then runs them
- * in order.
- * @throws Refusal of the first operation that cannot be done. Nothing is changed then.
+ * Evaluates all compares, validates the chosen branches, then executes their operations in order.
+ * @throws Refusal for the first invalid operation, before anything is changed
  */
 export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
   const { reader, readable, write } = parts
@@ -160,7 +159,7 @@ function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeRespo
   })
 }
 
-/** Counts one more compare or operation, and answers whether other work should go on before it. */
+/** Counts a compare or operation and returns whether to yield before running it. */
 function isTurnOver(context: TxnContext, rangeEnd: Buffer = emptyBuffer): boolean {
   context.keysInTurn += rangeEnd.length > 0 ? keysPerRange : 1
   if (context.keysInTurn < context.reader.keysPerTurn) return false
@@ -172,14 +171,14 @@ function revisionOf(context: TxnContext): number {
   return context.write?.revision ?? context.readable.revision
 }
 
-/** What a compare may look at, but for the value. */
+/** The compare targets other than the value. */
 type Facts = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>
 
 const missing: Facts = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
 
 /**
- * Whether the compare holds at `revision` for every key it names. A missing key compares as zeros; by value it
- * never holds.
+ * Whether the compare succeeds for every key in its range at `revision`. A missing key has zero
+ * fields and fails any value compare.
  */
 function* compareHolds(reader: KeyReader, compare: Compare, revision: number): Steps<boolean> {
   const { key, rangeEnd } = compare
@@ -211,7 +210,7 @@ function* holdsForAll(
   return count === 0 ? holdsForMissing(compare) : holdsSoFar
 }
 
-/** Reads the values part by part, because all of them may not fit into memory. */
+/** Reads values in chunks to bound memory use. */
 function* allHaveValue(
   reader: KeyReader,
   compare: Compare,
@@ -228,7 +227,7 @@ function* allHaveValue(
   }
 }
 
-/** Of the newest version the index knows all of it. */
+/** The latest version is served from the index alone. */
 function factsOf(reader: KeyReader, record: number, version: number): Facts {
   if (version > 0) return readVersion(reader, record, version)
   const { records } = reader.index
@@ -248,12 +247,12 @@ function hasValue(compare: Compare, value: Buffer): boolean {
   return isResult(compare.result, value.compare(compare.value ?? emptyBuffer))
 }
 
-/** A value that does not fit the target is zero. */
+/** An operand that does not match the compare target is treated as zero. */
 function holds(compare: Compare, facts: Facts): boolean {
   return isResult(compare.result, orderOf(compare, facts))
 }
 
-/** An unknown result holds. */
+/** An unknown operator evaluates to true. */
 function isResult(result: number, order: number): boolean {
   switch (result) {
     case CompareResult.EQUAL:

@@ -26,7 +26,7 @@ import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
 import type { Stage } from './stage.js'
 
-/** The most bytes of keys and values in the response to one write. */
+/** Maximum size of the keys and values in a write's response. */
 const maxResponseBytes = 256 * 1024 * 1024
 
 export interface WriteParts {
@@ -34,7 +34,7 @@ export interface WriteParts {
   readonly cache: RowCache
   readonly stage: Stage
   readonly leases: LeaseTable
-  /** Lets other work go on amid many deletions. */
+  /** Yields to the event loop during large deletions. */
   readonly pause: Pause | undefined
   readonly keysPerTurn: number
   /** See {@link Stage.handOverChanges}. */
@@ -42,18 +42,21 @@ export interface WriteParts {
 }
 
 /**
- * All changes of one request: they share one revision, the one after `base`, and are ordered by
- * sub-revisions. A request that changes nothing does not move the revision. It reads what it has written; others read as
- * of the revisions that are committed, and so see none of it.
+ * The changes of one request. They share revision `base + 1` and are ordered by sub-revision. A
+ * request that changes nothing does not advance the revision. The transaction reads its own writes;
+ * other readers see them only after the commit.
  */
 export class WriteTransaction implements KeyReader {
-  /** Set only in {@link forResponse}. Other reads decide what is written, and so must not be refused. */
+  /**
+   * Set only in {@link forResponse}. Other reads determine the writes, so they must never be
+   * rejected.
+   */
   share: ByteShare | undefined
   readonly #isAwaited: boolean
   #responseBytes = 0
   readonly #parts: WriteParts
   readonly #base: number
-  /** The changes, as they stand in their rows. */
+  /** Indexed by sub-revision. */
   readonly #changes: KeyValue[] = []
   /** Maps the first sub-revision of a deletion of several keys to its last. The keys of a deletion are in order. */
   #deletionEnds: Map<number, number> | undefined
@@ -89,15 +92,18 @@ export class WriteTransaction implements KeyReader {
     return this.#parts.stage.getMany(rows)
   }
 
-  /** There is nothing to do: a compaction goes through the log too, so it cannot come in between. */
+  /** No-op: compactions are applied from the log too, so none can run concurrently. */
   hold(): void {}
 
-  /** The revision as this request sees it: moved as soon as it has written. */
+  /** The revision seen by this request, which advances on its first write. */
   get revision(): number {
     return this.#changes.length === 0 ? this.#base : this.#base + 1
   }
 
-  /** Runs a read that only the response needs. Answers undefined if nobody waits for that, or it is too large. */
+  /**
+   * Runs a read needed only for the response. Returns undefined if no caller is waiting or the
+   * response is too large.
+   */
   *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
     if (!this.#responds) return undefined
     const share = new ByteBudget(maxResponseBytes - this.#responseBytes).share()
@@ -114,7 +120,7 @@ export class WriteTransaction implements KeyReader {
     }
   }
 
-  /** Whether keys are missing from the response. The changes are made all the same. */
+  /** Whether keys were omitted from the response. The changes are still applied. */
   get isResponseTooLarge(): boolean {
     return this.#responseBytes > maxResponseBytes
   }
@@ -131,7 +137,7 @@ export class WriteTransaction implements KeyReader {
   }
 
   /**
-   * Puts one key. Answers what was there, if the request asks for it.
+   * Puts one key. Returns the previous value if requested.
    * @throws Refusal `lease-not-found`, `key-not-found`, before anything is changed
    */
   put(request: PutRequest): KeyValue | undefined {
@@ -165,7 +171,9 @@ export class WriteTransaction implements KeyReader {
     if (!this.index.has(key) || deleted?.has(toByteString(key))) throw new Refusal('key-not-found')
   }
 
-  /** Deletes the keys of the range in order, with pauses. What they held is read where the request asks for it. */
+  /**
+   * Deletes the range in key order, yielding periodically. Returns previous values if requested.
+   */
   *deleteRange(
     request: DeleteRangeRequest,
   ): Steps<{ deleted: number; prevKvs: readonly KeyValue[] }> {
@@ -198,7 +206,7 @@ export class WriteTransaction implements KeyReader {
     }
   }
 
-  /** Deletes those of the keys that are there, with pauses. They must be in order. */
+  /** Deletes the given sorted keys, skipping missing ones and yielding periodically. */
   *deleteKeys(keys: readonly Buffer[]): Steps<void> {
     const before = this.#changes.length
     for (const [at, key] of keys.entries()) {
@@ -208,7 +216,7 @@ export class WriteTransaction implements KeyReader {
     this.#endDeletion(before)
   }
 
-  /** Answers how many keys were deleted from sub-revision `first` on. */
+  /** Returns the number of keys deleted since sub-revision `first`. */
   #endDeletion(first: number): number {
     const count = this.#changes.length - first
     if (count > 1) {
@@ -223,7 +231,7 @@ export class WriteTransaction implements KeyReader {
     yield* otherWork(this)
   }
 
-  /** False: it is not there. */
+  /** Returns false if the key does not exist. */
   #deleteKey(key: Uint8Array): boolean {
     const record = this.index.delete(key, this.#base + 1, this.#changes.length)
     if (record === 0) return false
@@ -248,7 +256,7 @@ export class WriteTransaction implements KeyReader {
     return new KeySet(ranges.sort((left, right) => (left.start < right.start ? -1 : 1)))
   }
 
-  /** Their previous values are looked up when somebody asks for them, which is often nobody. */
+  /** Previous values are loaded lazily because they are rarely needed. */
   events(): Event[] {
     const main = this.#base + 1
     return this.#changes.map((change) => {
@@ -269,7 +277,7 @@ export class WriteTransaction implements KeyReader {
     this.#changes.push(change)
   }
 
-  /** What the key held before the request; undefined also after a compaction has removed it. */
+  /** The key's value before this request. Undefined if it did not exist or has been compacted. */
   #before({ key }: KeyValue): KeyValue | undefined {
     const record = this.index.find(key)
     const version = this.index.versionAt(record, this.#base)
