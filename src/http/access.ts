@@ -20,7 +20,7 @@ export interface AccessRules {
  *
  * Returns true if it has rejected the request.
  */
-export function refuses(exchange: Exchange, { origins, hosts }: AccessRules): boolean {
+export function rejectIfForbidden(exchange: Exchange, { origins, hosts }: AccessRules): boolean {
   const host = nameOf(exchange.header('host'))
   const { isSecure } = exchange.peer
   if (!isSecure && !hosts.has('*') && !hosts.has(host)) {

@@ -304,7 +304,7 @@ class GatewayCall implements CallTransport {
           if (message === undefined) this.#call?.onHalfClose()
           else this.#call?.onMessage(message)
         },
-        (error) => this.#call?.onRefused(statusOf(error)),
+        (error) => this.#call?.onRejected(statusOf(error)),
       )
       .catch((thrown: unknown) => this.#exchange.fail(thrown))
   }

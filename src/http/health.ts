@@ -9,7 +9,7 @@ import type { WorkCounts } from './work-counts.js'
 type Check = () => Promise<void>
 
 /** Health endpoints for load balancers and supervisors. */
-export class HealthPages {
+export class HealthEndpoints {
   readonly #store: Store
   readonly #work: WorkCounts
   readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>

@@ -51,7 +51,7 @@ const codeNames: ReadonlyMap<number, string> = new Map([
  * Serves `/metrics` with etcd's names, types and labels. A scrape reads the member's existing state
  * and counters.
  */
-export class MetricsPage {
+export class MetricsEndpoint {
   readonly #registry = new Registry()
   readonly #sources: MetricsSources
 

@@ -2,11 +2,11 @@ import { statusNumbers } from '../api/index.js'
 import type { Logger } from '../base/logger.js'
 import type { CallStarter } from '../rpc/host.js'
 import type { ReplicatedStore } from '../store/index.js'
-import { type AccessRules, refuses } from './access.js'
+import { type AccessRules, rejectIfForbidden } from './access.js'
 import type { Exchange } from './exchange.js'
 import type { Gateway } from './gateway.js'
-import { HealthPages } from './health.js'
-import type { MetricsPage } from './metrics.js'
+import { HealthEndpoints } from './health.js'
+import type { MetricsEndpoint } from './metrics.js'
 import type { PageFiles } from './page-files.js'
 import type { WorkCounts } from './work-counts.js'
 
@@ -30,15 +30,15 @@ export interface SiteOptions {
 export class Site {
   readonly #options: SiteOptions
   readonly #calls: CallStarter
-  readonly #health: HealthPages
+  readonly #health: HealthEndpoints
   #gateway: Promise<Gateway> | undefined
-  #metrics: Promise<MetricsPage> | undefined
+  #metrics: Promise<MetricsEndpoint> | undefined
   #page: Promise<PageFiles> | undefined
 
   constructor(options: SiteOptions, calls: CallStarter) {
     this.#options = options
     this.#calls = calls
-    this.#health = new HealthPages(options.store, options.work)
+    this.#health = new HealthEndpoints(options.store, options.work)
   }
 
   /** Never rejects. An error affects only this exchange. */
@@ -60,7 +60,7 @@ export class Site {
   }
 
   async #serve(exchange: Exchange): Promise<void> {
-    if (refuses(exchange, this.#options.access)) return
+    if (rejectIfForbidden(exchange, this.#options.access)) return
     if (exchange.method === 'OPTIONS') {
       exchange.respond(200, {}, '')
       return
@@ -130,9 +130,9 @@ export class Site {
     })
   }
 
-  #loadMetrics(): Promise<MetricsPage> {
+  #loadMetrics(): Promise<MetricsEndpoint> {
     this.#metrics ??= import('./metrics.js')
-      .then(({ MetricsPage }) => new MetricsPage({ ...this.#options, calls: this.#calls }))
+      .then(({ MetricsEndpoint }) => new MetricsEndpoint({ ...this.#options, calls: this.#calls }))
       .catch((error: unknown) => {
         // Retry on the next scrape. The cause may be temporary, such as running out of file
         // descriptors.

@@ -1,6 +1,6 @@
 import type { FrameListener } from './frame-parser.js'
 import type { FrameWriter } from './frame-writer.js'
-import { findMistake, HeaderDecoder, type RequestHeaders } from './headers.js'
+import { findHeaderError, HeaderDecoder, type RequestHeaders } from './headers.js'
 import {
   ConnectionError,
   defaultWindowBytes,
@@ -146,7 +146,7 @@ export class FrameHandler implements FrameListener {
     if (stream.remoteEnded) {
       throw new StreamError(stream.id, errorCodes.streamClosed, 'HEADERS after END_STREAM')
     }
-    if (tooLarge || !endStream || findMistake(fields) !== undefined) {
+    if (tooLarge || !endStream || findHeaderError(fields) !== undefined) {
       throw new StreamError(stream.id, errorCodes.protocolError, 'malformed trailers')
     }
     stream.checkLength(0, true)

@@ -318,9 +318,9 @@ export class FrameDecoder implements FrameSink {
   #ping(frameFlags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
     expectNoStream(streamId, 'PING')
     expectLength(end - start, 8, 'PING')
-    const isAnswer = (frameFlags & flags.acknowledge) !== 0
-    this.#limits.count(isAnswer ? 'empty' : 'ping')
-    if (isAnswer) return
+    const isAck = (frameFlags & flags.acknowledge) !== 0
+    this.#limits.count(isAck ? 'empty' : 'ping')
+    if (isAck) return
     this.#listener.ping(bytes.subarray(start, end))
   }
 

@@ -170,7 +170,7 @@ export class RequestHeaders {
       if (!pseudo.get(name)) return `missing ${name}`
     }
     const fields = list.slice(at)
-    const mistake = findMistake(fields)
+    const mistake = findHeaderError(fields)
     if (mistake !== undefined) return mistake
     const headers = new RequestHeaders(pseudo, fields)
     const { contentLength } = headers
@@ -196,7 +196,7 @@ const connectionFields: ReadonlySet<string> = new Set([
 ])
 
 /** Validates regular headers or trailers. Returns an error message if they are malformed. */
-export function findMistake(fields: readonly HeaderField[]): string | undefined {
+export function findHeaderError(fields: readonly HeaderField[]): string | undefined {
   for (const { name, value } of fields) {
     if (!isFieldName(name)) return `invalid header name ${quote(name)}`
     if (hasForbiddenByte(value)) return `invalid character in ${excerpt(name)}`

@@ -236,12 +236,12 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
 
   #onTransportStatus(code: number, details = ''): void {
     if (code === status.DEADLINE_EXCEEDED) this.#call?.onDeadline()
-    else this.#call?.onRefused(statusOfRefusal(code, details))
+    else this.#call?.onRejected(rejectionStatus(code, details))
   }
 }
 
 /** Rewrites the oversized-message error to match grpc-go, because clients compare the text. */
-function statusOfRefusal(code: number, details: string): CallStatus {
+function rejectionStatus(code: number, details: string): CallStatus {
   const sizes = /^Received message larger than max \((\d+) vs\.? (\d+)\)$/.exec(details)
   if (sizes === null) return { code, message: abridge(details, maxQuotedBytes) }
   return {

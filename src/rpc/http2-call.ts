@@ -190,7 +190,7 @@ export class Http2Call implements CallTransport, StreamListener {
       return reader.next()
     } catch (thrown) {
       if (!(thrown instanceof MessageError)) throw thrown
-      this.#refuse(thrown)
+      this.#reject(thrown)
       return undefined
     }
   }
@@ -201,13 +201,13 @@ export class Http2Call implements CallTransport, StreamListener {
       this.#call?.onHalfClose()
     } else if (this.#pendingReads > 0) {
       // The client ended the stream in the middle of a message.
-      this.#refuse(new MessageError('internal', 'unexpected EOF'))
+      this.#reject(new MessageError('internal', 'unexpected EOF'))
     }
   }
 
-  #refuse({ status }: { readonly status: CallStatus }): void {
+  #reject({ status }: { readonly status: CallStatus }): void {
     this.#endReading()
-    this.#call?.onRefused(status)
+    this.#call?.onRejected(status)
   }
 
   #endReading(): void {
@@ -219,7 +219,7 @@ export class Http2Call implements CallTransport, StreamListener {
   #evict(): void {
     // These bytes follow a unary request whose write may be in progress, so leave its status alone.
     if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
-    else this.#refuse({ status: evictedStatus })
+    else this.#reject({ status: evictedStatus })
   }
 
   /** Charges the reader's buffered bytes to the shared budget. */
@@ -257,7 +257,7 @@ export interface CallHeaders {
 }
 
 /** A request rejected because of its headers. */
-export interface RefusedRequest {
+export interface RejectedRequest {
   readonly route: undefined
   readonly isGrpc: boolean
   /** The headers-only response. */
@@ -268,30 +268,30 @@ export interface RefusedRequest {
 export function readCallHeaders(
   request: RequestHeaders,
   routes: RouteTable,
-): CallHeaders | RefusedRequest {
+): CallHeaders | RejectedRequest {
   const isPost = request.method === 'POST'
   if (!isGrpc(request.get('content-type'))) return notGrpc(httpStatusOnly(isPost ? 415 : 405))
-  if (!isPost) return refused(httpStatusOnly(405))
+  if (!isPost) return rejected(httpStatusOnly(405))
   const encoding = request.get('grpc-encoding')
   if (encoding !== undefined && !supportedEncodings.includes(encoding)) {
-    return refused(unsupportedEncoding(encoding))
+    return rejected(unsupportedEncoding(encoding))
   }
   const timeout = request.get('grpc-timeout')
   const timeoutMs = timeout === undefined ? undefined : parseTimeoutMs(timeout)
   if (Number.isNaN(timeoutMs)) {
     const message = `malformed grpc-timeout: ${quote(timeout ?? '')}`
-    return refused(trailersOnly({ code: statusCodes.internal, message }))
+    return rejected(trailersOnly({ code: statusCodes.internal, message }))
   }
   const route = routes.get(request.path)
-  if (route === undefined) return refused(trailersOnly(routes.statusOfUnknown(request.path)))
+  if (route === undefined) return rejected(trailersOnly(routes.statusOfUnknown(request.path)))
   return { request, route, timeoutMs, encoding }
 }
 
-function refused(response: readonly OutgoingField[]): RefusedRequest {
+function rejected(response: readonly OutgoingField[]): RejectedRequest {
   return { route: undefined, isGrpc: true, response }
 }
 
-function notGrpc(response: readonly OutgoingField[]): RefusedRequest {
+function notGrpc(response: readonly OutgoingField[]): RejectedRequest {
   return { route: undefined, isGrpc: false, response }
 }
 

@@ -19,7 +19,7 @@ import {
   Http2Call,
   type Http2CallSettings,
   messagePrefixBytes,
-  type RefusedRequest,
+  type RejectedRequest,
   readCallHeaders,
 } from './http2-call.js'
 
@@ -101,7 +101,7 @@ export class Http2Host extends BaseHost {
 }
 
 /** Request handlers shared by all connections. */
-interface Answerers {
+interface RequestHandlers {
   readonly routes: RouteTable
   readonly calls: RunningCalls
   readonly web: WebHandler | undefined
@@ -119,9 +119,13 @@ class ConnectionCalls {
    * supplies the same headers object.
    */
   #lastRequest: RequestHeaders | undefined
-  #lastResult: CallHeaders | RefusedRequest | undefined
+  #lastResult: CallHeaders | RejectedRequest | undefined
 
-  constructor(socket: Socket, { routes, calls, web }: Answerers, settings: Http2CallSettings) {
+  constructor(
+    socket: Socket,
+    { routes, calls, web }: RequestHandlers,
+    settings: Http2CallSettings,
+  ) {
     this.#peer = new SocketPeer(socket)
     this.#routes = routes
     this.#calls = calls
@@ -144,7 +148,7 @@ class ConnectionCalls {
     call.start(this.#calls.add(headers.route, call))
   }
 
-  #readHeaders(request: RequestHeaders): CallHeaders | RefusedRequest {
+  #readHeaders(request: RequestHeaders): CallHeaders | RejectedRequest {
     if (request === this.#lastRequest && this.#lastResult !== undefined) return this.#lastResult
     const result = readCallHeaders(request, this.#routes)
     this.#lastRequest = request

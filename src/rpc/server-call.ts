@@ -48,7 +48,7 @@ export interface CallListener {
   /** The client has cancelled the call, or its connection is lost. */
   onCancel(): void
   /** The transport rejected a message, for example because it is too large. */
-  onRefused(status: CallStatus): void
+  onRejected(status: CallStatus): void
   /** Called when message bytes have been written to the connection. */
   onSent(bytes: number): void
 }
@@ -133,7 +133,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.abort(new MetastoreError('deadline-exceeded'))
   }
 
-  onRefused(status: CallStatus): void {
+  onRejected(status: CallStatus): void {
     this.sendStatus(status)
     this.abort(new MetastoreError('context-canceled', status.message))
   }
@@ -152,7 +152,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected rejectsSender(limits: RequestLimits | undefined, bytes: number): boolean {
     if (limits === undefined || bytes <= limits.anonymousBytes) return false
     const status = this.senderRejection(limits)
-    if (status !== undefined) this.onRefused(status)
+    if (status !== undefined) this.onRejected(status)
     return status !== undefined
   }
 

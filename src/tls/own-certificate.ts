@@ -25,8 +25,8 @@ export async function provideOwnCertificate(wanted: OwnCertificate): Promise<voi
   notAfter.setFullYear(notAfter.getFullYear() + validityYears)
   const { cert, key } = issueCertificate({ commonName, hosts, notBefore, notAfter })
   await mkdir(dirname(keyPath), { recursive: true })
-  await writeAnew(keyPath, key, 0o600)
-  await writeAnew(certificatePath, cert, 0o644)
+  await writeAtomically(keyPath, key, 0o600)
+  await writeAtomically(certificatePath, cert, 0o644)
 }
 
 async function isUsable(wanted: OwnCertificate): Promise<boolean> {
@@ -45,7 +45,7 @@ async function isUsable(wanted: OwnCertificate): Promise<boolean> {
 }
 
 /** Writes the file atomically, setting its mode before any data is written. */
-async function writeAnew(path: string, text: string, mode: number): Promise<void> {
+async function writeAtomically(path: string, text: string, mode: number): Promise<void> {
   const aside = `${path}.new`
   await platformFiles.remove(aside)
   await writeFile(aside, text, { mode, flag: 'wx', flush: true })

@@ -1,19 +1,19 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
 import type { Exchange } from '../../src/http/exchange.js'
-import { HealthPages } from '../../src/http/health.js'
+import { HealthEndpoints } from '../../src/http/health.js'
 import { WorkCounts } from '../../src/http/index.js'
 import { FakeStore } from '../api/fake-store.js'
 
 let store: FakeStore
-let pages: HealthPages
+let pages: HealthEndpoints
 
 beforeEach(() => {
   store = new FakeStore()
-  pages = new HealthPages(store, new WorkCounts())
+  pages = new HealthEndpoints(store, new WorkCounts())
 })
 
-/** What `/health` answers. */
+/** Returns the `/health` response. */
 async function health(query = ''): Promise<unknown> {
   let text = ''
   const respond = (...[, , body]: Parameters<Exchange['respond']>) => {
@@ -28,12 +28,12 @@ async function health(query = ''): Promise<unknown> {
 }
 
 describe('/health', () => {
-  test('is well when a write commits', async () => {
+  test('is healthy when a write commits', async () => {
     expect(await health()).toEqual({ health: 'true', reason: '' })
     expect(store.calls.map(({ method }) => method)).toEqual(['range', 'alarm'])
   })
 
-  test('is not when reads go on and writes do not commit', async () => {
+  test('is unhealthy when reads work but writes do not commit', async () => {
     store.alarm = () => Promise.reject(new MetastoreError('request-timed-out'))
     expect(await health()).toEqual({
       health: 'false',
@@ -42,18 +42,18 @@ describe('/health', () => {
     expect(await health('serializable=true')).toEqual({ health: 'true', reason: '' })
   })
 
-  test('is well when writes are refused because there are so many', async () => {
+  test('is healthy when writes are rejected by backpressure', async () => {
     store.alarm = () => Promise.reject(new MetastoreError('too-many-requests'))
     expect(await health()).toMatchObject({ health: 'true' })
   })
 
-  test('needs a leader, unless it is asked for this member alone', async () => {
+  test('requires a leader unless the check is serializable', async () => {
     store.raft = { ...store.raft, leaderId: 0n, state: 'follower' }
     expect(await health()).toEqual({ health: 'false', reason: 'RAFT NO LEADER' })
     expect(await health('serializable=true')).toMatchObject({ health: 'true' })
   })
 
-  test('tries one write for all who ask at once', async () => {
+  test('shares one probe write between concurrent checks', async () => {
     await Promise.all([health(), health(), health()])
     expect(store.calls.filter(({ method }) => method === 'alarm')).toHaveLength(1)
   })

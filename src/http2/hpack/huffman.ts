@@ -54,21 +54,21 @@ export function huffmanBytes(text: string): number {
 export function writeHuffman(text: string, out: Buffer, start: number): number {
   let position = start
   let partial = 0
-  let room = 8
+  let freeBits = 8
   for (let at = 0; at < text.length; at++) {
     const symbol = text.charCodeAt(at)
     const code = codes[symbol] as number
     let bits = codeBits[symbol] as number
-    while (bits >= room) {
-      bits -= room
-      out[position++] = (partial << room) | (code >>> bits)
+    while (bits >= freeBits) {
+      bits -= freeBits
+      out[position++] = (partial << freeBits) | (code >>> bits)
       partial = 0
-      room = 8
+      freeBits = 8
     }
     partial = (partial << bits) | (code & ((1 << bits) - 1))
-    room -= bits
+    freeBits -= bits
   }
-  if (room < 8) out[position++] = (partial << room) | ((1 << room) - 1)
+  if (freeBits < 8) out[position++] = (partial << freeBits) | ((1 << freeBits) - 1)
   return position
 }
 
