@@ -21,7 +21,7 @@ describe('by default', () => {
     server = await serve()
   })
 
-  test('a program may call the server by any name', async () => {
+  test('non-browser clients can use any host name', async () => {
     expect((await server.post('/v3/kv/put', put, { host: 'db.example' })).status).toBe(200)
   })
 
@@ -30,7 +30,7 @@ describe('by default', () => {
     ['a page whose name was made to point here', 'http://site.example:2379', 'site.example:2379'],
     ['a page without an origin', 'null', 'localhost:2379'],
     ['a page of another server on this machine', 'http://localhost:3000', 'localhost:2379'],
-  ])('%s may not write', async (_who, origin, host) => {
+  ])('%s cannot write', async (_who, origin, host) => {
     const { revision } = server.member.store.header()
     const answer = await server.post('/v3/kv/put', put, {
       origin,
@@ -43,7 +43,7 @@ describe('by default', () => {
   })
 
   test.each(['localhost:2379', '127.0.0.1:2379', '[::1]:2379'])(
-    'a page that the server itself has served at %s may write',
+    'a same-origin page at %s can write',
     async (host) => {
       const answer = await server.post('/v3/kv/put', put, { origin: `http://${host}`, host })
       expect(answer.status).toBe(200)
@@ -51,7 +51,7 @@ describe('by default', () => {
   )
 })
 
-test('--cors lets the pages of a site in', async () => {
+test('--cors allows an origin', async () => {
   const server = await serve('--cors', 'https://site.example,https://other.example')
   const headers = { origin: 'https://site.example' }
   const answer = await server.post('/v3/kv/put', put, headers)
@@ -63,7 +63,7 @@ test('--cors lets the pages of a site in', async () => {
   expect(refused.status).toBe(403)
 })
 
-test('--host-whitelist names by what the server may be called', async () => {
+test('--host-whitelist restricts host names', async () => {
   const server = await serve('--host-whitelist', 'db.example,localhost')
   const statusFor = async (host: string, origin?: string) => {
     const headers = origin === undefined ? { host } : { host, origin }

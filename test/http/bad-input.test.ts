@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => server[Symbol.asyncDispose]())
 
-/** Whatever came before, others are served. */
+/** Checks that the server still serves other clients. */
 async function expectServed(): Promise<void> {
   const { status } = await server.post('/v3/kv/put', { key })
   expect(status).toBe(200)
@@ -28,26 +28,26 @@ describe('a body', () => {
     ['with a list', '[{"key":"YQ=="}]', 3, /invalid character '\['/],
     ['with a number for bytes', '{"key":5}', 3, /RangeRequest\.key/],
     ['that is too long', JSON.stringify({ key: 'a'.repeat(5_000_000) }), 8, /exceeds \d+ bytes/],
-  ])('%s is refused', async (_what, body, code, message) => {
+  ])('%s is rejected', async (_what, body, code, message) => {
     const answer = await server.post('/v3/kv/range', body)
     expect(JSON.parse(answer.text)).toEqual({ code, message: expect.stringMatching(message) })
     expect(answer.status).toBe(code === 8 ? 429 : 400)
     await expectServed()
   })
 
-  test('with transactions in transactions without end is refused', async () => {
+  test('with too deeply nested transactions is rejected', async () => {
     const depth = 20_000
     const body = `${'{"success":[{"request_txn":'.repeat(depth)}{}${'}]}'.repeat(depth)}`
     expect((await server.post('/v3/kv/txn', body)).status).toBe(400)
     await expectServed()
   })
 
-  test('with unknown fields is read without them', async () => {
+  test('has its unknown fields ignored', async () => {
     const answer = await server.post('/v3/kv/put', '{"key":"YQ==","x":1,"__proto__":{}}')
     expect(answer.status).toBe(200)
   })
 
-  test('without end is read up to the limit, and the connection closed', async () => {
+  test('that never ends is read up to the limit, then disconnected', async () => {
     const socket = await server.open()
     const answer = readAll(socket)
     socket.write('POST /v3/kv/put HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n')
@@ -63,7 +63,7 @@ describe('a body', () => {
 })
 
 describe('a client', () => {
-  test('that floods with header fields is refused', async () => {
+  test('that sends too many headers is rejected', async () => {
     const socket = await server.open()
     const answer = readAll(socket)
     const fields = Array.from({ length: 5000 }, (_, at) => `x-${at}: ${'y'.repeat(20)}\r\n`)
@@ -72,7 +72,7 @@ describe('a client', () => {
     await expectServed()
   })
 
-  test('that sends many requests at once gets all answers in order', async () => {
+  test('that pipelines requests gets the responses in order', async () => {
     const socket = await server.open()
     const answer = readAll(socket)
     const request = (path: string, more = '') =>
@@ -100,7 +100,7 @@ describe('a client', () => {
     await expectServed()
   })
 
-  test('that leaves before its answer cancels the call', async () => {
+  test('that disconnects before the response cancels the call', async () => {
     const socket = await server.open()
     const body = JSON.stringify({ create_request: { key } })
     const length = Buffer.byteLength(body)
@@ -120,7 +120,7 @@ test.each([
   '//etc/passwd',
   '/livez/__proto__',
   '/v3/constructor',
-])('%s is nowhere', async (path) => {
+])('%s is not found', async (path) => {
   const answer = await server.get(path)
   expect(answer.status).toBe(404)
   expect(answer.text).not.toContain('root:')

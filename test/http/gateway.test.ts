@@ -22,7 +22,7 @@ test('?utf8=1 lets keys and values be plain text', async () => {
   expect(JSON.parse(usual.text).kvs).toMatchObject([{ value: base64('1,80 m "nett"') }])
 })
 
-test('with ?utf8=1, what is no text comes and goes as base64', async () => {
+test('?utf8=1 uses base64 for binary data', async () => {
   const value = { base64: Buffer.of(0xff, 0, 1).toString('base64') }
   const put = { request_put: { key: 'bytes', value } }
   const txn = { success: [put, { requestRange: { key: 'bytes' } }] }
@@ -31,7 +31,7 @@ test('with ?utf8=1, what is no text comes and goes as base64', async () => {
   expect(range.kvs).toMatchObject([{ key: 'bytes', value }])
 })
 
-test('a watch sends each response as a line while it goes on', async () => {
+test('a watch streams one line per response', async () => {
   const options = { host: '127.0.0.1', port: server.port, method: 'POST', path: '/v3/watch?utf8=1' }
   const sent = request(options)
   sent.write('{"create_request":{"key":"a"}}')
@@ -47,7 +47,7 @@ test('a watch sends each response as a line while it goes on', async () => {
   await waitFor('both watches end', () => server.member.store.watchStatus().watchers === 0)
 })
 
-test('a watcher that reads slowly does not make the member keep its events', async () => {
+test('events are not buffered for a slow watcher', async () => {
   const socket = await server.open()
   const body = '{"create_request":{"key":"AA==","range_end":"AA=="}}'
   const length = `content-length: ${body.length}`
@@ -63,13 +63,13 @@ test('a watcher that reads slowly does not make the member keep its events', asy
   socket.destroy()
 })
 
-test('--enable-grpc-gateway=false leaves the calls away, and nothing else', async () => {
+test('--enable-grpc-gateway=false disables only the gateway', async () => {
   await using without = await serveHttp('--enable-grpc-gateway=false')
   expect((await without.post('/v3/kv/range', { key: 'YQ==' })).status).toBe(404)
   expect((await without.get('/version')).status).toBe(200)
 })
 
-test('--listen-metrics-urls serves health, and no calls', async () => {
+test('--listen-metrics-urls serves health checks but not the API', async () => {
   await using both = await serveHttp('--listen-metrics-urls', 'http://127.0.0.1:0')
   const [url = ''] = both.member.metricsUrls
   expect((await fetch(`${url}/health`)).status).toBe(200)

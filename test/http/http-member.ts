@@ -9,13 +9,13 @@ export interface Answer {
   readonly text: string
 }
 
-/** A member in this process, and what HTTP clients do to it. */
+/** An in-process member with HTTP client helpers. */
 export interface HttpMember extends ServedMember {
   readonly port: number
   get(path: string, headers?: RequestOptions['headers']): Promise<Answer>
-  /** A text is sent as it is, anything else as JSON. */
+  /** Strings are sent unchanged, and other values as JSON. */
   post(path: string, body: unknown, headers?: RequestOptions['headers']): Promise<Answer>
-  /** A connection on which the test says what it likes. */
+  /** Opens a raw connection. */
   open(): Promise<Socket>
 }
 
@@ -40,7 +40,7 @@ export async function serveHttp(...flags: readonly string[]): Promise<HttpMember
   }
 }
 
-/** Sends one request on a connection of its own, and reads the whole answer. */
+/** Sends one request on a new connection and reads the full response. */
 export async function ask(port: number, options: RequestOptions, body: string): Promise<Answer> {
   const sent = request({ host: '127.0.0.1', port, agent: false, ...options })
   sent.end(body)
@@ -51,7 +51,7 @@ export async function ask(port: number, options: RequestOptions, body: string): 
   return { status: response.statusCode ?? 0, headers: response.headers, text }
 }
 
-/** All that comes on a connection until the server closes it. */
+/** Reads until the server closes the connection. */
 export async function readAll(socket: Socket): Promise<string> {
   let text = ''
   socket.setEncoding('latin1').on('data', (part: string) => {

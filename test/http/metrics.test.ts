@@ -6,12 +6,12 @@ import { type TemporaryFolder, temporaryFolder } from '../support/temporary-fold
 import { waitFor } from '../support/wait-for.js'
 import { type HttpMember, serveHttp } from './http-member.js'
 
-/** Name, type and labels of the metrics that an etcd 3.7.1 with `--metrics extensive` has when it is alone. */
+/** Metric names, types and labels of a single-member etcd 3.7.1 with `--metrics extensive`. */
 const etcdMetrics: readonly string[] = JSON.parse(
   readFileSync(join(import.meta.dirname, 'etcd-metrics.json'), 'utf8'),
 )
 
-/** etcd has these too, as soon as there are other members. */
+/** Metrics that etcd adds in a multi-member cluster. */
 const amongMembers = [
   'etcd_network_peer_round_trip_time_seconds histogram {To,le}',
   'etcd_network_peer_sent_failures_total counter {To}',
@@ -19,7 +19,10 @@ const amongMembers = [
   'etcd_network_peer_received_bytes_total counter {From}',
 ]
 
-/** What the alerts and the dashboard ask for that the etcd project publishes (contrib/mixin in its repository, Apache 2.0). */
+/**
+ * Series used by etcd's published alerts and dashboard (contrib/mixin in its repository, Apache
+ * 2.0).
+ */
 const publishedSeries = [
   'etcd_disk_backend_commit_duration_seconds_bucket',
   'etcd_disk_wal_fsync_duration_seconds_bucket',
@@ -81,7 +84,7 @@ async function scrape(server: HttpMember): Promise<Map<string, number>> {
   )
 }
 
-test('every metric with a name of etcd has its type and labels', async () => {
+test("metrics with etcd names have etcd's types and labels", async () => {
   await alone.post('/v3/kv/put', { key: 'YQ==' })
   const pages = await Promise.all([ofTwo, alone].map((member) => member.get('/metrics')))
   const text = pages.map((page) => page.text).join('\n')
@@ -97,19 +100,19 @@ test('every metric with a name of etcd has its type and labels', async () => {
   expect(described.length).toBeGreaterThan(25)
 })
 
-test("etcd's alerts and dashboard find every series that they ask for", async () => {
+test("exports every series used by etcd's alerts and dashboard", async () => {
   const names = new Set([...(await scrape(ofTwo)).keys()].map((name) => name.replace(/\{.*/, '')))
   expect(publishedSeries.filter((name) => !names.has(name))).toEqual([])
 })
 
-test('a member without a leader says so, and one with a leader too', async () => {
+test('reports whether the member has a leader', async () => {
   expect((await scrape(ofTwo)).get('etcd_server_has_leader')).toBe(0)
   const samples = await scrape(alone)
   expect(samples.get('etcd_server_has_leader')).toBe(1)
   expect(samples.get('etcd_server_leader_changes_seen_total')).toBe(1)
 })
 
-test('a member that makes backups says how old the last one is', async () => {
+test('reports the age of the latest backup', async () => {
   const age = async () => (await scrape(alone)).get('metastore_backup_age_seconds')
   await waitFor('the first backup', async () => (await age()) !== undefined)
   expect(await age()).toBeLessThan(600)
@@ -120,7 +123,7 @@ test('dropped log lines are counted', async () => {
   expect((await scrape(alone)).get('metastore_log_lines_dropped_total')).toBe(0)
 })
 
-test('leases are counted as long as they last', async () => {
+test('counts active leases', async () => {
   const leases = async () => (await scrape(alone)).get('metastore_leases')
   expect(await leases()).toBe(0)
   await alone.post('/v3/lease/grant', { ID: '7', TTL: '600' })
@@ -129,7 +132,7 @@ test('leases are counted as long as they last', async () => {
   expect(await leases()).toBe(0)
 })
 
-test('keys, the last compaction and what was done with leases are counted', async () => {
+test('reports keys, compaction and lease operations', async () => {
   await using member = await serveHttp()
   for (const key of ['YQ==', 'YQ==', 'Yg==']) await member.post('/v3/kv/put', { key })
   await member.post('/v3/kv/compaction', { revision: '3' })
@@ -145,13 +148,13 @@ test('keys, the last compaction and what was done with leases are counted', asyn
   })
 })
 
-test('the event loop and the heap of the process are there too', async () => {
+test('exports event loop and heap metrics', async () => {
   const samples = await scrape(alone)
   expect(samples.get('nodejs_heap_size_used_bytes')).toBeGreaterThan(0)
   expect(samples.get('nodejs_eventloop_lag_seconds')).toBeGreaterThanOrEqual(0)
 })
 
-test('calls are counted by method and status, however they come', async () => {
+test('counts calls by method and status on all transports', async () => {
   const labels = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"'
   const handled = (code: string) => `grpc_server_handled_total{grpc_code="${code}",${labels}}`
   const before = await scrape(alone)
@@ -186,7 +189,7 @@ test.each([
     { range: 2, txn: 1 },
     'Txn',
   ],
-])('%s of %j counts by its operations', async (name, request, operations, op) => {
+])('%s of %j is counted per operation', async (name, request, operations, op) => {
   const applied = (name: string | undefined) =>
     `etcd_server_apply_duration_seconds_count{version="v3",op="${name}",success="true"}`
   const kinds = ['put', 'delete', 'range', 'txn'].map((kind) => `etcd_mvcc_${kind}_total`)
@@ -203,7 +206,7 @@ test.each([
   expect(Object.fromEntries(growth)).toEqual(Object.fromEntries(expected))
 })
 
-test('a refused write is applied without success, and is no put', async () => {
+test('a rejected write counts as a failed apply, not as a put', async () => {
   const refused = 'etcd_server_apply_duration_seconds_count{version="v3",op="Put",success="false"}'
   const before = await scrape(alone)
   await alone.post('/v3/kv/put', { ...put, lease: '404' })
@@ -212,7 +215,7 @@ test('a refused write is applied without success, and is no put', async () => {
   expect(after.get('etcd_mvcc_put_total')).toBe(before.get('etcd_mvcc_put_total'))
 })
 
-test('calls are counted by the version that clients name, within bounds', async () => {
+test('counts requests by client version, with bounded cardinality', async () => {
   const labels = (version: string) => `{type="unary",client_api_version="${version}"}`
   const name = 'etcd_server_client_requests_total'
   for (let at = 0; at < 20; at++) {
@@ -225,7 +228,7 @@ test('calls are counted by the version that clients name, within bounds', async 
   expect(samples.get(name + labels('unknown'))).toBeGreaterThan(4)
 })
 
-test('what members send each other is counted by the member', async () => {
+test('counts peer traffic per member', async () => {
   const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
   const members = await Promise.all(
     urls.map((url, at) =>
@@ -249,7 +252,7 @@ test('what members send each other is counted by the member', async () => {
 test.each([
   'etcd_disk_wal_fsync_duration_seconds_count',
   'etcd_disk_backend_commit_duration_seconds_count',
-])('a write is among the times in %s', async (name) => {
+])('a write is recorded in %s', async (name) => {
   const count = async () => (await scrape(alone)).get(name) ?? 0
   const before = await count()
   await alone.post('/v3/kv/put', { key: 'YQ==' })

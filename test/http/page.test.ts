@@ -9,7 +9,7 @@ beforeAll(async () => {
 
 afterAll(() => server[Symbol.asyncDispose]())
 
-test('the page runs its own scripts alone, and nobody frames it', async () => {
+test('the web UI allows only its own scripts and cannot be framed', async () => {
   const { status, headers } = await server.get('/')
   expect([status, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8'])
   const policy = String(headers['content-security-policy']).split('; ')
@@ -20,14 +20,14 @@ test('the page runs its own scripts alone, and nobody frames it', async () => {
   expect(policy.join()).not.toMatch(/unsafe|https?:|\*/)
 })
 
-test('the ways to all pages stand in the HTML, to be painted before any script has come', async () => {
+test('the HTML contains the navigation, so it renders before scripts load', async () => {
   const { text } = await server.get('/')
   const links = text.matchAll(/<a href="#\/(\w*)">/g)
   const pages = ['', 'keys', 'changes', 'leases', 'topics', 'users']
   expect([...links].map(([, name]) => name)).toEqual(pages)
 })
 
-test('all that the page names is there, and kept by browsers', async () => {
+test('all referenced assets exist and are cacheable', async () => {
   const { text } = await server.get('/')
   const names = [...text.matchAll(/(?:src|href)="\.([^"]+)"/g)].map(([, name = '']) => name)
   expect(names.length).toBeGreaterThan(2)
@@ -39,14 +39,14 @@ test('all that the page names is there, and kept by browsers', async () => {
   }
 })
 
-test('a page that has not changed is not sent again', async () => {
+test('an unchanged file is not sent again', async () => {
   const { headers } = await server.get('/')
   expect(headers['cache-control']).toBe('no-cache')
   const again = await server.get('/', { 'if-none-match': String(headers.etag) })
   expect([again.status, again.text]).toEqual([304, ''])
 })
 
-test('the first view is less than 100 KB on the way', async () => {
+test('the first view transfers less than 100 KB', async () => {
   const zipped = { 'accept-encoding': 'gzip' }
   const page = await server.get('/')
   const names = [...page.text.matchAll(/(?:src|href)="\.([^"]+)"/g)].map(([, name = '']) => name)
@@ -56,18 +56,15 @@ test('the first view is less than 100 KB on the way', async () => {
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(100_000)
 })
 
-test('nothing but the files of the page is served', async () => {
+test('only web UI files are served', async () => {
   for (const path of ['/ui/', '/ui/../../package.json', '/ui/%2e%2e/main.js', '/licenses.md']) {
     expect((await server.get(path)).status).toBe(404)
   }
   expect((await server.post('/', {})).status).toBe(405)
 })
 
-test.each(['--ui=false', '--enable-grpc-gateway=false'])(
-  '%s leaves the page away',
-  async (flag) => {
-    await using without = await serveHttp(flag)
-    expect((await without.get('/')).status).toBe(404)
-    expect((await without.get('/health')).status).toBe(200)
-  },
-)
+test.each(['--ui=false', '--enable-grpc-gateway=false'])('%s disables the web UI', async (flag) => {
+  await using without = await serveHttp(flag)
+  expect((await without.get('/')).status).toBe(404)
+  expect((await without.get('/health')).status).toBe(200)
+})

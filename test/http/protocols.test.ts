@@ -35,7 +35,7 @@ afterAll(async () => {
   await folder.remove()
 })
 
-/** The status and body of a request over HTTP/2 that is no gRPC call. */
+/** Returns the status and body of a non-gRPC HTTP/2 request. */
 async function askHttp2(session: ClientHttp2Session, path: string, body?: unknown) {
   const method = body === undefined ? 'GET' : 'POST'
   const stream = session.request({ ':path': path, ':method': method })
@@ -46,10 +46,10 @@ async function askHttp2(session: ClientHttp2Session, path: string, body?: unknow
   return { status: headers[':status'], text }
 }
 
-/** What a request over HTTP/2 gets that is no call: grpc-js refuses it by itself. */
+/** The expected response to a non-gRPC HTTP/2 request, which grpc-js rejects itself. */
 const web = hostDifferences.webOverHttp2[testHost]
 
-test('one port speaks gRPC, HTTP/1.1 and HTTP/2', async () => {
+test('one port serves gRPC, HTTP/1.1 and HTTP/2', async () => {
   await using client = connect(`127.0.0.1:${plain.port}`)
   await client.put('greeting', 'hello')
   const key = Buffer.from('greeting').toString('base64')
@@ -62,14 +62,14 @@ test('one port speaks gRPC, HTTP/1.1 and HTTP/2', async () => {
   if (web === 200) expect(JSON.parse(overHttp2.text)).toEqual(JSON.parse(answer.text))
 })
 
-test('the protocol is told from the first bytes, however few come at a time', async () => {
+test('the protocol is detected even if bytes arrive one at a time', async () => {
   const http1 = await plain.open()
   const answer = readAll(http1)
   const request = 'PUT /version HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n'
   http1.setNoDelay()
   for (const byte of request.slice(0, 5)) {
     http1.write(byte)
-    // An answer on another connection comes after the server has read the byte.
+    // A round trip on another connection ensures that the server has read the byte.
     await plain.get('/livez')
   }
   http1.write(request.slice(5))

@@ -4,7 +4,7 @@ import { WorkCounts } from '../../src/http/index.js'
 import { Site, type SiteOptions } from '../../src/http/site.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
 
-test('an error after the response has begun ends that exchange alone, and is logged', async () => {
+test('an error after the response has started is logged and aborts only that exchange', async () => {
   const lines: Line[] = []
   const options = {
     access: { origins: new Set(), hosts: new Set(['*']) },

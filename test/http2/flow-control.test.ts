@@ -24,7 +24,7 @@ beforeEach(async () => {
 
 afterEach(() => server[Symbol.asyncDispose]())
 
-/** Opens streams whose answers are then asked for one by one. */
+/** Opens streams and returns a function that triggers their responses one at a time. */
 async function held(...streamIds: readonly number[]): Promise<(body: Buffer | string) => void> {
   for (const id of streamIds) client.send(headers(id))
   await client.settled()
@@ -91,7 +91,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
     expect(bytesOn(1)).toEqual([])
   })
 
-  test('takes turns with those of other streams that wait for the connection', async () => {
+  test('is interleaved with other streams blocked on the connection window', async () => {
     client.send(settings([4, largest]))
     const answer = await held(1, 3, 5)
     for (let count = 0; count < 3; count++) answer(Buffer.alloc(200_000))
@@ -126,7 +126,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
 })
 
 describe('RFC 9113, 6.9.2: a change of the initial window', () => {
-  test('lets waiting bodies go on if it grows', async () => {
+  test('unblocks pending bodies if it grows', async () => {
     client.send(settings([4, 0]))
     const answer = await held(1)
     answer('abc')
@@ -237,7 +237,7 @@ describe('RFC 9113, 5.2: the body of a request', () => {
     expect(request?.wasReset).toBe(true)
   })
 
-  test('may have padding, which counts against the window and is given back at once', async () => {
+  test('may have padding, which counts against the window and is returned immediately', async () => {
     client.send(headers(1))
     for (let count = 0; count < 300; count++) client.send(paddedData(1, 'x', 255))
     await client.settled()
@@ -260,7 +260,7 @@ describe('RFC 9113, 5.2: the body of a request', () => {
     expect(client.unread(frameTypes.windowUpdate, 1)).toEqual([])
   })
 
-  test('is given back to the window of the connection before it is consumed', async () => {
+  test('is returned to the connection window before it is consumed', async () => {
     const first = await client.next(frameTypes.windowUpdate, 0)
     expect(first.payload.readUInt32BE(0)).toBe(4 * 1024 * 1024 - 65_535)
     for (let id = 1; id < 300; id += 2) {
@@ -285,7 +285,7 @@ describe('back-pressure of the socket', () => {
     expect((await client.response(1)).body.length).toBe(50_000_000)
   })
 
-  test('a client that does not read is not read either', async () => {
+  test('reading pauses for a client that does not read', async () => {
     client.send(settings([4, largest]), windowUpdate(0, largest - 65_535))
     const answer = await held(1)
     client.socket.pause()

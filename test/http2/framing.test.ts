@@ -112,7 +112,7 @@ describe('RFC 9113, 4.2: the frame size', () => {
     await client.expectConnectionError(errorCodes.frameSizeError)
   })
 
-  test('a frame that is too large is refused as soon as its header has come in', async () => {
+  test('an oversized frame is rejected as soon as its header arrives', async () => {
     client.send(frame(frameTypes.data, 0, 1, Buffer.alloc(16_385)).subarray(0, 9))
     await client.expectConnectionError(errorCodes.frameSizeError)
   })
@@ -168,7 +168,7 @@ describe('RFC 9113, 4.3: header blocks', () => {
     await client.expectConnectionError(errorCodes.compressionError)
   })
 
-  test('the header block of a refused request still changes the dynamic table', async () => {
+  test('the header block of a rejected request still updates the dynamic table', async () => {
     const insertPath = Buffer.from('838644 06 2f6e65787431'.replaceAll(' ', ''), 'hex')
     const usePath = Buffer.from('8386be', 'hex')
     const malformed = Buffer.concat([insertPath, Buffer.from('0001410131', 'hex')])

@@ -38,7 +38,7 @@ const field: fc.Arbitrary<Field> = fc.tuple(
 const fields = fc.array(field, { maxLength: 3 }).map((more): readonly Field[] => [...post, ...more])
 const setting = fc.tuple(fc.nat(7), size)
 
-/** A frame, which in most cases follows the rules. */
+/** A frame that is usually valid. */
 const anyFrame: fc.Arbitrary<Buffer> = fc.oneof(
   fc.tuple(streamId).map(([id]) => get(id)),
   fc
@@ -66,7 +66,7 @@ const anyFrame: fc.Arbitrary<Buffer> = fc.oneof(
     .map(([type, bits, id, payload]) => frame(type, bits, id, Buffer.from(payload))),
 )
 
-/** The bytes of a client: frames in any order, some of them with wrong bytes. */
+/** Client input: frames in random order, some of them corrupted. */
 const clientBytes: fc.Arbitrary<Buffer> = fc
   .tuple(fc.array(anyFrame, { maxLength: 25 }), fc.array(mutation, { maxLength: 2 }))
   .map(([frames, mutations]) =>
@@ -74,8 +74,8 @@ const clientBytes: fc.Arbitrary<Buffer> = fc
   )
 
 /**
- * The last frame of a client may be incomplete, and takes some of these as its payload, but never all. Where it ends in the
- * middle of one, what follows breaks the rules, because of the bytes in them.
+ * The client's last frame may be incomplete and swallow some of these pings, but never all. If it
+ * ends in the middle of one, the remaining bytes form an invalid frame.
  */
 const manyPings = Buffer.concat(Array(1100).fill(ping('\xff'.repeat(8))))
 
@@ -109,7 +109,7 @@ describe('random bytes', () => {
 
     afterEach(() => server[Symbol.asyncDispose]())
 
-    test('make it answer or close, and other connections are served', async () => {
+    test('cause a response or a close, without affecting other connections', async () => {
       let streamId = 1
       await fc.assert(
         fc.asyncProperty(clientBytes, packetBytes, async (bytes, sizes) => {
@@ -147,7 +147,7 @@ function splitIntoPackets(bytes: Buffer, sizes: readonly number[]): Buffer[] {
   return packets
 }
 
-/** Each frame as a text, and the error that ended the connection, if there was one. */
+/** Describes each frame, followed by the connection error, if any. */
 function framesOf(bytes: Buffer, sizes: readonly number[]): string[] {
   const seen: string[] = []
   const parser = new FrameParser({

@@ -108,7 +108,7 @@ describe('RFC 9113, 6.8: GOAWAY from the server', () => {
     await waitFor('the connection is gone', () => server.closedConnections === 1)
   })
 
-  test('is the last frame after an error, whatever else comes in', async () => {
+  test('is the last frame after an error, regardless of further input', async () => {
     client.send(frame(frameTypes.data, 0, 0), get(1), ping(), settings())
     await client.expectConnectionError(errorCodes.protocolError)
     expect(client.unread(frameTypes.ping)).toEqual([])
@@ -151,7 +151,7 @@ describe('RFC 9113, 5.4: a connection that is lost', () => {
     expect(server.requests.map(({ wasReset }) => wasReset)).toEqual([true, true, false])
   })
 
-  test('is one whose client has closed its side', async () => {
+  test('includes one that the client has half-closed', async () => {
     client.send(headers(1))
     await client.settled()
     client.socket.end()
@@ -159,7 +159,7 @@ describe('RFC 9113, 5.4: a connection that is lost', () => {
     expect(server.requests[0]?.wasReset).toBe(true)
   })
 
-  test('is released also when it is lost during a connection error', async () => {
+  test('is released even during a connection error', async () => {
     client.send(frame(frameTypes.data, 0, 0))
     client.close()
     await waitFor('the connection is gone', () => server.closedConnections === 1)

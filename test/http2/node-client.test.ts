@@ -60,7 +60,7 @@ describe('node:http2 as the client', () => {
     for (const back of await Promise.all(calls)) expect(back.equals(body)).toBe(true)
   })
 
-  test('gets an answer to its ping', async () => {
+  test('gets a reply to its ping', async () => {
     const payload = Buffer.from('8 bytes!')
     const answer = await new Promise((resolve) =>
       session.ping(payload, (_error, _duration, bytes) => resolve(bytes)),

@@ -90,7 +90,7 @@ describe('header blocks (CVE-2024-27316)', () => {
     await client.expectConnectionError(errorCodes.enhanceYourCalm)
   })
 
-  test('with larger fields than the limit: the request is refused, and the connection goes on', async () => {
+  test('with oversized fields: the request is rejected and the connection stays open', async () => {
     client.send(get(1, [...post, ['x', 'y'.repeat(7000)], ['x', 'y'.repeat(7000)]]))
     await client.response(1)
     client.send(get(3, [...post, ...Array.from({ length: 600 }, () => ['x', 'y'] as const)]))
@@ -99,7 +99,7 @@ describe('header blocks (CVE-2024-27316)', () => {
     await client.response(5)
   })
 
-  test('that decode to far more than their bytes: the request is refused', async () => {
+  test('that decode to a far larger size: the request is rejected', async () => {
     const insert = Buffer.concat([Buffer.from('4001617fe11d', 'hex'), Buffer.alloc(3936, 'a')])
     const bomb = Buffer.concat([insert, Buffer.alloc(12_000, 0xbe)])
     client.send(frame(frameTypes.headers, flags.endHeaders | flags.endStream, 1, bomb))
@@ -108,7 +108,7 @@ describe('header blocks (CVE-2024-27316)', () => {
 })
 
 describe('rapid reset (CVE-2023-44487)', () => {
-  test('resets requests, and each of them hears of it', async () => {
+  test('resets the requests and notifies each listener', async () => {
     client.send(times(500, (n) => Buffer.concat([headers(2 * n + 1), resetStream(2 * n + 1)])))
     await client.settled()
     expect(server.requests.every(({ wasReset }) => wasReset)).toBe(true)

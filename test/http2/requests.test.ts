@@ -60,7 +60,7 @@ describe('RFC 9113, 8.1: a request', () => {
     expect(server.requests[0]?.wasReset).toBe(true)
   })
 
-  test('may be answered before its end, and the rest of it is refused with NO_ERROR', async () => {
+  test('may get an early response, after which it is reset with NO_ERROR', async () => {
     client.send(headers(1))
     await client.settled()
     server.requests[0]?.answer(Buffer.from('early'))
@@ -113,7 +113,7 @@ describe('RFC 9113, 8.1.1 and 8.2: malformed requests', () => {
     ['a line feed in :path', [...without(':path'), [':path', '/a\nb']]],
     ['content-length with a sign', [...post, ['content-length', '+1']]],
     ['two different content-lengths', [...post, ['content-length', '0'], ['content-length', '1']]],
-  ])('%s: PROTOCOL_ERROR of the stream, and no handler hears of it', async (_name, fields) => {
+  ])('%s: stream PROTOCOL_ERROR without reaching a handler', async (_name, fields) => {
     client.send(get(1, fields))
     await client.expectStreamError(1, errorCodes.protocolError)
     expect(server.requests).toEqual([])
@@ -214,7 +214,7 @@ describe('RFC 9113, 6.2 and 6.10: HEADERS and CONTINUATION', () => {
     await client.response(1)
   })
 
-  test('a frame may have an empty header block behind its priority, which is malformed', async () => {
+  test('an empty header block after a priority is malformed', async () => {
     const all = flags.padded | flags.priority | flags.endHeaders | flags.endStream
     client.send(frame(frameTypes.headers, all, 1, Buffer.from([1, 0, 0, 0, 7, 15, 0])))
     await client.expectStreamError(1, errorCodes.protocolError)

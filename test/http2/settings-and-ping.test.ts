@@ -64,7 +64,7 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
       errorCodes.protocolError,
     ],
     ['a bad one behind a good one', settings([5, 20_000], [5, 1]), errorCodes.protocolError],
-  ])('%s: an error of the connection', async (_name, bytes, code) => {
+  ])('%s: connection error', async (_name, bytes, code) => {
     client.send(bytes)
     await client.expectConnectionError(code)
   })
@@ -87,12 +87,12 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
     await client.settled()
     server.requests[1]?.stream.respond(entry, true)
     const { payload } = await client.next(frameTypes.headers, 3)
-    // Emptied, taken into use again, and no entry of before.
+    // The table is emptied and re-enabled, and no earlier entry is used.
     expect(payload.subarray(0, 4).toString('hex')).toBe('203fe107')
     expect(payload.length).toBeGreaterThan(10)
   })
 
-  test('MAX_FRAME_SIZE is how long frames may be, and they are as long as that', async () => {
+  test('frames are filled up to MAX_FRAME_SIZE', async () => {
     client.send(settings([settingIds.maxFrameSize, 30_000]), headers(1))
     await client.settled()
     server.requests[0]?.answer(Buffer.alloc(50_000))

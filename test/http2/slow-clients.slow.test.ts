@@ -19,7 +19,7 @@ const largestWindow = 0x7fff_ffff
 const kilobyte = 1024
 const megabyte = 1024 * 1024
 const emptyBuffer = Buffer.alloc(0)
-/** For so many ticks a client may read nothing. */
+/** Ticks for which a client may stall. */
 const allowedTicks = 6
 const responseHeaders = new PreparedHeaders([{ name: ':status', value: '200' }])
 
@@ -43,7 +43,7 @@ describe('a client that does not read', () => {
 
   afterEach(() => server[Symbol.asyncDispose]())
 
-  /** Begins requests, none of which is answered before all have begun. */
+  /** Opens all requests before any gets a response. */
   async function begin(count: number): Promise<void> {
     client.send(times(count, (index) => headers(idOf(index))))
     await client.settled()
@@ -90,7 +90,7 @@ describe('a client that does not read', () => {
       expect((await client.response(idOf(254))).body.length).toBe(megabyte)
     })
 
-    test('may begin no more requests with 33,000 short responses pending', async () => {
+    test('cannot open streams with 33,000 short responses pending', async () => {
       await begin(33_000)
       for (const request of server.requests) request.answer(Buffer.from('short'))
       client.send(headers(idOf(33_000)))
@@ -103,7 +103,7 @@ describe('a client that does not read', () => {
       expect(server.requests).toHaveLength(33_001)
     })
 
-    test('may begin more requests after pending responses have been sent', async () => {
+    test('can open streams again once pending responses are sent', async () => {
       for (const first of [0, 20_000]) {
         client.send(
           settings([4, 0]),
@@ -164,7 +164,7 @@ describe('a client that does not read', () => {
   })
 
   describe('from its socket', () => {
-    test('is not read either, until it reads again', async () => {
+    test('is not read from until it resumes reading', async () => {
       await stopReading(1)
       const update = windowUpdate(1, 1)
       const updates = Buffer.alloc(200_000 * update.length, update)
@@ -192,7 +192,7 @@ describe('a client that does not read', () => {
       expect(socket?.writableLength).toBeLessThan(64 * megabyte)
     })
 
-    test('loses its connection after some ticks, also if responses are written meanwhile', async () => {
+    test('is disconnected after several ticks, even while responses are being written', async () => {
       await stopReading(20)
       const [socket] = server.sockets
       for (let round = 1; round <= allowedTicks; round++) {
@@ -222,7 +222,7 @@ describe('a client with large windows', () => {
 
   afterEach(() => server[Symbol.asyncDispose]())
 
-  test('may begin no more requests with more than 64 MiB of responses pending', async () => {
+  test('cannot open streams with more than 64 MiB of responses pending', async () => {
     const body = Buffer.alloc(megabyte)
     client.send(settings([4, 0]))
     for (let id = 1; id < 200; id += 2) {
@@ -251,7 +251,7 @@ describe('a client with large windows', () => {
     expect((await client.response(3)).body.length).toBe(2000)
   })
 
-  test('may send a body that nobody consumes up to the window of its stream', async () => {
+  test('can fill its stream window with an unconsumed body', async () => {
     client.send(headers(1))
     await client.settled()
     for (const request of server.requests) request.consumes = false
@@ -259,7 +259,7 @@ describe('a client with large windows', () => {
     await client.expectStreamError(1, errorCodes.flowControlError)
   })
 
-  test('may send 64 MiB of bodies that nobody consumes: beyond that, requests are reset', async () => {
+  test('can send 64 MiB of unconsumed bodies before requests are reset', async () => {
     for (let id = 1; id < 60; id += 2) {
       client.send(headers(id))
       await client.settled()
@@ -297,7 +297,7 @@ describe.each([
   { protocol: 'TCP', overTls: false },
   { protocol: 'TLS', overTls: true },
 ])('small writes over $protocol', ({ overTls }) => {
-  /** The write buffer is used again when the socket has sent all, and must not be used again before. */
+  /** The write buffer must be reused only after the socket has drained. */
   test('arrive unchanged while the client reads, stops reading, and reads again', async () => {
     await using server = await TestServer.start({ overTls })
     const client = await server.client()

@@ -17,7 +17,7 @@ async function untilTrue(condition: () => boolean): Promise<void> {
   while (!condition()) await nextTurn()
 }
 
-/** Leaves the socket no room, so that bytes of the answer wait for it. */
+/** Fills the socket so that response data is buffered. */
 function fill({ stream }: Request): void {
   stream.respond(responseFields, false)
   while (stream.pendingBytes === 0) stream.send(nothing, Buffer.alloc(16_000))
@@ -74,7 +74,7 @@ describe('a stream listener', () => {
     expect(server.internalErrors.splice(0)).toEqual([new Error('mistake')])
   })
 
-  test('that throws in onReset does not keep the other listeners from hearing of a lost connection', async () => {
+  test('that throws in onReset does not stop other listeners from being notified', async () => {
     await using server = await TestServer.start()
     const client = await server.client()
     client.send(headers(1), data(1, 'a'), headers(3))

@@ -132,7 +132,7 @@ describe('RFC 9113, 5.1: a stream that the client has reset', () => {
 })
 
 describe('RFC 9113, 5.1: a stream that the server has reset', () => {
-  test('frames that the client may have sent before it knew are ignored', async () => {
+  test('frames already in flight are ignored', async () => {
     client.send(headers(1))
     await client.settled()
     server.requests[0]?.stream.reset(errorCodes.cancel)
@@ -161,7 +161,7 @@ describe('RFC 9113, 5.1.1: stream ids', () => {
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('one below the last: an error of the connection', async () => {
+  test('one below the last: connection error', async () => {
     client.send(get(5), get(3))
     await client.expectConnectionError(errorCodes.streamClosed)
     expect(server.requests).toHaveLength(1)
@@ -176,7 +176,7 @@ describe('RFC 9113, 5.1.1: stream ids', () => {
 })
 
 describe('RFC 9113, 5.1.2: concurrency', () => {
-  test('one stream too many: REFUSED_STREAM, and the others go on', async () => {
+  test('one stream too many: REFUSED_STREAM, and the others continue', async () => {
     for (let index = 0; index <= streams; index++) client.send(headers(2 * index + 1))
     await client.expectStreamError(2 * streams + 1, errorCodes.refusedStream)
     client.send(data(1, 'one', true))

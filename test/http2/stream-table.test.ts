@@ -2,17 +2,17 @@ import { describe, expect, test } from 'vitest'
 import type { ServerStream } from '../../src/http2/stream.js'
 import { StreamTable } from '../../src/http2/streams.js'
 
-/** The table minds nothing of a stream but its id. */
+/** The table uses only the stream's ID. */
 function streamOf(id: number): ServerStream {
   return { id } as ServerStream
 }
 
-describe('the table of streams', () => {
+describe('StreamTable', () => {
   test('finds a stream that stays open while thousands of others open and close', () => {
     const table = new StreamTable()
     const watch = streamOf(1)
     table.add(watch)
-    // Compared here, because a call of `expect` takes longer than the table.
+    // Compared inline, because `expect` is slower than the lookup.
     const wrong: number[] = []
     for (let id = 3; id < 20_000; id += 2) {
       const stream = streamOf(id)

@@ -34,7 +34,7 @@ export class Request implements StreamListener {
   ended = false
   wasReset = false
   sentBytes = 0
-  /** False: the body is not reported as consumed. */
+  /** If false, the body is not reported as consumed. */
   consumes = true
   onComplete: () => void = () => this.echo()
 
@@ -76,7 +76,7 @@ export class Request implements StreamListener {
   }
 }
 
-/** An HTTP/2 server on a port of 127.0.0.1, with all that it has received. */
+/** A loopback HTTP/2 server that records what it receives. */
 export class TestServer implements AsyncDisposable {
   readonly port: number
   readonly requests: Request[] = []

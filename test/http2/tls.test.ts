@@ -20,7 +20,7 @@ describe('a connection over TLS', () => {
 
   afterEach(() => server[Symbol.asyncDispose]())
 
-  /** A large answer that the client does not read. */
+  /** Sends a large response that the client does not read. */
   async function answerUnread(body: Buffer): Promise<void> {
     client.socket.pause()
     server.requests[0]?.answer(body)
@@ -36,7 +36,7 @@ describe('a connection over TLS', () => {
     expect((await client.response(1)).body.equals(body)).toBe(true)
   })
 
-  test('is not read while its client does not read, and then goes on', async () => {
+  test('pauses while its client does not read, then resumes', async () => {
     await answerUnread(Buffer.alloc(30 * megabyte))
     const [socket] = server.sockets
     const isPaused = () => {

@@ -30,7 +30,7 @@ test('unauthenticated holders go first, and never evict an authenticated one', (
   expect(evicted).toEqual(['stranger', 'second stranger'])
 })
 
-test('released bytes are free again, once', () => {
+test('release frees the bytes only once', () => {
   const { budget, holder } = setUp()
   const done = holder('done', true)
   budget.hold(done, 100)

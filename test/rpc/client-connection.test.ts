@@ -66,7 +66,7 @@ test('a connection is destroyed as soon as a call ends, as by a member that was 
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const address = server.address()
   const port = typeof address === 'object' && address !== null ? address.port : 0
-  // Memory that Node uses after it was freed ends the process, though not each time.
+  // A use-after-free crashes Node only intermittently.
   for (let round = 0; round < 100; round++) {
     const connection = connectTo(port)
     const ended = Array.from({ length: 4 }, () => {
@@ -118,7 +118,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     }
   })
 
-  test('streams in both directions, and hears the end after the last message', async () => {
+  test('streams in both directions and reports the end after the last message', async () => {
     running = await serve(kind, [
       stream(textMethod('Echo', 'bidi-stream'), async (requests, sink) => {
         for await (const request of requests) sink.send(request)
@@ -134,7 +134,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     expect(recorder.messages).toEqual(texts)
   })
 
-  test('cancels a call, and hears nothing more of it', async () => {
+  test('cancels a call and emits no further events', async () => {
     let cancelled = false
     running = await serve(kind, [
       stream(textMethod('Wait', 'bidi-stream'), async (_requests, sink, context) => {
@@ -153,7 +153,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     expect(recorder.ends).toEqual([])
   })
 
-  test('ends a call with a message that is too large, and no other call', async () => {
+  test('fails only the call with an oversized message', async () => {
     running = await serve(kind, [
       unary(textMethod('Large', 'unary'), (request) => 'x'.repeat(Number(request))),
     ])
@@ -173,7 +173,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     expect(losses).toEqual([])
   })
 
-  test('reads nothing while a call is paused, and then goes on', async () => {
+  test('pauses and resumes reading', async () => {
     let room = true
     let sent = 0
     running = await serve(kind, [
@@ -256,8 +256,8 @@ describe('a client connection', () => {
   })
 })
 
-describe('a client connection whose server refuses calls', () => {
-  test('hears of GOAWAY, and lets open calls finish', async () => {
+describe('a client connection to a server that refuses streams', () => {
+  test('reports GOAWAY and lets open calls finish', async () => {
     const server = createHttp2Server()
     const answers: ServerHttp2Stream[] = []
     server.on('stream', (answer) => answers.push(answer))
@@ -278,7 +278,7 @@ describe('a client connection whose server refuses calls', () => {
     server.close()
   })
 
-  test('tells which calls the server has not processed', async () => {
+  test('reports which calls the server has not processed', async () => {
     const server = createHttp2Server()
     server.on('stream', (answer) => {
       answer.on('error', () => {})

@@ -15,7 +15,7 @@ export function callFields(path: string, changes: Readonly<Record<string, string
   return Object.entries({ ...usual, ...changes })
 }
 
-/** How a call ended, whether its headers or its trailers tell it. */
+/** The outcome of a call, from its headers or trailers. */
 export interface Ending {
   readonly httpStatus: string | undefined
   readonly code: number
@@ -26,7 +26,7 @@ export interface Ending {
   readonly messages: readonly string[]
 }
 
-/** Makes gRPC calls frame by frame, so that a test decides on every byte. */
+/** Makes gRPC calls frame by frame, so that tests control every byte. */
 export class FrameCaller {
   readonly client: FrameClient
   #nextId = 1
@@ -39,7 +39,7 @@ export class FrameCaller {
     return new FrameCaller(await FrameClient.open(port))
   }
 
-  /** Begins a call and answers its stream's id. */
+  /** Starts a call and returns its stream ID. */
   begin(path: string, changes?: Readonly<Record<string, string>>): number {
     const id = this.#nextId
     this.#nextId += 2
@@ -81,7 +81,7 @@ function endingOf({ fields, trailers, body }: Response): Ending {
   }
 }
 
-/** A message with a given first byte, which tells whether it is compressed. */
+/** A message with the given compression flag. */
 export function flagged(flag: number, bytes: Buffer): Buffer {
   const head = Buffer.alloc(5)
   head[0] = flag

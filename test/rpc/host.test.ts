@@ -39,7 +39,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('whose path is not that of a method is UNIMPLEMENTED', async () => {
+    test('with a malformed path is UNIMPLEMENTED', async () => {
       running = await serve(kind, [ask])
       const session = connectHttp2(`http://127.0.0.1:${running.port}`)
       const call = openRaw(session, '/nothing')
@@ -49,7 +49,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       session.close()
     })
 
-    test('is not even made on a connection that does not speak HTTP/2, which is closed', async () => {
+    test('is never started on a non-HTTP/2 connection, which is closed', async () => {
       running = await serve(kind, [ask])
       const socket = connect(running.port, '127.0.0.1')
       socket.on('error', () => {})
@@ -88,7 +88,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('is refused after the host has closed', async () => {
+    test('is rejected after the host has closed', async () => {
       running = await serve(kind, [ask])
       await running.host.close({ graceMs: 0 })
       await expect(running.host.bind('127.0.0.1', 0)).rejects.toMatchObject({
@@ -96,7 +96,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('two routes for one method are refused', () => {
+    test('duplicate routes are rejected', () => {
       expect(() => makeHost(kind, [ask, ask])).toThrow('duplicate route for /test.Text/Ask')
     })
   })
@@ -129,7 +129,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 
   describe('closing', () => {
-    test('lets a unary call finish, and takes no new connection', async () => {
+    test('lets a unary call finish and accepts no new connections', async () => {
       const started = deferred()
       const release = deferred<string>()
       running = await serve(kind, [
@@ -219,7 +219,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await closed
     })
 
-    test('has no further effect the second time', async () => {
+    test('is idempotent', async () => {
       running = await serve(kind, [ask])
       expect(await running.client.unary('/test.Text/Ask', 'a')).toBe('a')
       const first = running.host.close({ graceMs: 20_000 })
@@ -233,7 +233,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
 /** The status code that the test service gives to errors without a number. */
 const unknownStatus = 2
 
-test('our own host does not wait for clients that keep their side of the connection open', async () => {
+test('the built-in host does not wait for half-open clients', async () => {
   const started = deferred()
   const running = await serve('own', [
     stream(textMethod('Talk', 'bidi-stream'), async (requests) => {

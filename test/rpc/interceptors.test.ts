@@ -93,7 +93,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     ])
   })
 
-  test('can refuse a call before its handler runs', async () => {
+  test('can reject a call before its handler runs', async () => {
     const refuse = () => {
       throw new Error('7 not you')
     }
@@ -110,7 +110,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     ])
   })
 
-  test('can refuse a request, which ends the call', async () => {
+  test('can reject a request, which fails the call', async () => {
     const onRequest = (request: unknown) => {
       if (request === 'bad') throw new Error('3 bad request')
     }
@@ -140,7 +140,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     expect(await collected).toMatchObject({ message: 'etcdserver: no leader' })
   })
 
-  test('hear the end of a call that its client cancels', async () => {
+  test('observe a call that the client cancels', async () => {
     await serveWith(logging('only'))
     const call = running.client.stream(talkPath)
     call.write('a')
@@ -149,7 +149,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     await waitFor('the call ends', () => log.at(-1)?.startsWith('only: ended') === true)
   })
 
-  test('are asked once for each method, and do not run where they answer undefined', async () => {
+  test('are created once per method and skipped if undefined', async () => {
     const asked: string[] = []
     await serveWith((method) => {
       asked.push(method.path)

@@ -17,7 +17,7 @@ describe('MessageReader', () => {
     expect(reader.bufferedBytes).toBe(0)
   })
 
-  test('reads the same messages however their bytes are split and whenever it is asked', () => {
+  test('reads the same messages regardless of chunking and read timing', () => {
     const steps = fc.array(fc.record({ bytes: fc.integer({ min: 1, max: 90 }), asks: fc.nat(3) }), {
       minLength: 1,
     })

@@ -64,7 +64,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
 
     test('any messages may be split into any frames', async () => {
-      // Characters of one to four bytes; fast-check needs seconds to prepare those that it knows.
+      // One- to four-byte characters. fast-check's built-in set takes seconds to prepare.
       const unit = fc.constantFrom('a', '\0', 'ü', '漢', '\u{1f600}')
       const texts = fc.array(fc.string({ maxLength: 300, unit }), { maxLength: 20 })
       const cuts = fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 })
@@ -86,7 +86,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       )
     })
 
-    test('a message that is too large is refused as soon as its prefix has come in', async () => {
+    test('an oversized message is rejected as soon as its prefix arrives', async () => {
       const id = caller.begin(ask)
       caller.client.send(data(id, Buffer.from('00ffffffff78', 'hex')))
       expect(await caller.ending(id)).toMatchObject({ code: 8 })
@@ -188,7 +188,7 @@ describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
     expect(ending).toMatchObject(hostDifferences.compressedByNothing[kind])
   })
 
-  test('are told which encodings the host reads', async () => {
+  test('get the list of supported encodings', async () => {
     const told = async (encoding: string, flag: number): Promise<string | undefined> => {
       const id = caller.begin(ask, { 'grpc-encoding': encoding })
       caller.client.send(data(id, flagged(flag, Buffer.from('x')), true))
@@ -210,7 +210,7 @@ describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
     expect(ending).toMatchObject(hostDifferences.largeSecondMessage[kind])
   })
 
-  test('10,000 messages that nobody reads are not consumed, and can be read later', async () => {
+  test('10,000 unread messages are not consumed and can be read later', async () => {
     // grpc-js reads one stream buffer ahead. From Node 22 on, the default one holds all these messages.
     const bufferBytes = getDefaultHighWaterMark(false)
     setDefaultHighWaterMark(false, 16 * 1024)

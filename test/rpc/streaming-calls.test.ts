@@ -120,7 +120,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(running.host.runningCalls).toBe(0)
     })
 
-    test('ends with an error if a response cannot be encoded, and nothing is thrown at the sender', async () => {
+    test('fails if a response cannot be encoded, without throwing to the sender', async () => {
       const sent = deferred<boolean>()
       await talking(async (requests, sink) => {
         sent.resolve(sink.send('not encodable'))
@@ -218,7 +218,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 
   describe('back-pressure', () => {
-    test('a slow client makes `send` answer false, and the handler hears when it may go on', async () => {
+    test('`send` returns false for a slow client, and the handler is notified on drain', async () => {
       const heldBack = deferred<number>()
       const total = 3000
       await talking((_requests, sink) => sendNumbered(sink, total, heldBack.resolve))
@@ -267,7 +267,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
   })
 
-  /** Waits until a number has been above zero and the same for a while. */
+  /** Waits until the value is positive and stable. */
   async function settled(value: () => number): Promise<void> {
     let before = 0
     await expect

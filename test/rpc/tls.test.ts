@@ -94,13 +94,13 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     return session
   }
 
-  test('answers unary calls, many at once', async () => {
+  test('serves many concurrent unary calls', async () => {
     const requests = Array.from({ length: 300 }, (_, index) => `${index}`)
     const answers = await Promise.all(requests.map((request) => client.unary(askPath, request)))
     expect(answers).toEqual(requests)
   })
 
-  test('tells a handler the client’s certificate if the server trusts it', async () => {
+  test('exposes a trusted client certificate to the handler', async () => {
     const names: unknown[] = []
     answer = (request, { peer }) => {
       names.push(peer.certificate?.subject.CN)

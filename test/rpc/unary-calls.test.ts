@@ -27,12 +27,12 @@ describe.each(hostKinds)('the %s host', (kind) => {
   }
 
   describe('a unary call', () => {
-    test('answers with what the handler returns', async () => {
+    test("responds with the handler's return value", async () => {
       await answering((request) => `you said ${request}`)
       expect(await running.client.unary(path, 'hello')).toBe('you said hello')
     })
 
-    test('answers with what the handler resolves to', async () => {
+    test("responds with the handler's resolved value", async () => {
       await answering(async (request) => `later ${request}`)
       expect(await running.client.unary(path, '')).toBe('later ')
     })
@@ -111,7 +111,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 
   describe('the context of a call', () => {
-    test('tells metadata, deadline and the client’s address', async () => {
+    test('exposes metadata, deadline and client address', async () => {
       const seen: unknown[] = []
       await answering((_request, context) => {
         seen.push(context.metadata('token'), context.metadata('some-bin'), context.metadata('none'))
@@ -147,7 +147,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await aborted.promise).toMatchObject({ code: 'context-canceled' })
     })
 
-    test('answers an aborted signal if it is first asked for after the cancellation', async () => {
+    test('returns an aborted signal if first accessed after cancellation', async () => {
       const started = deferred<CallContext>()
       const looked = deferred<unknown>()
       await answering(async (_request, context) => {
@@ -200,7 +200,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await waitFor('no call runs', () => running.host.runningCalls === 0)
     })
 
-    test('is not made for a call that is cancelled before its request has come', async () => {
+    test('is not created for a call cancelled before its request arrives', async () => {
       await answering(() => 'never')
       const session = connect(`http://127.0.0.1:${running.port}`)
       const call = openRaw(session, path)

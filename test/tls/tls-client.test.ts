@@ -37,7 +37,7 @@ afterEach(async () => {
 
 afterAll(() => folder.remove())
 
-/** Connects to the server, and answers why that failed. */
+/** Connects to the server and returns the failure reason. */
 async function failure(listening: Server): Promise<string> {
   server = listening
   await once(listening.listen(0, '127.0.0.1'), 'listening')
@@ -76,11 +76,11 @@ test.each<readonly [string, TlsOptions, string]>([
     authority.issue({ commonName: 'other' }),
     `${ofServer} has a common name that is not allowed`,
   ],
-])('a server whose certificate %s is refused with that reason', async (_, identity, reason) => {
+])('a server whose certificate %s is rejected with that reason', async (_, identity, reason) => {
   expect(await failure(secure(identity))).toBe(reason)
 })
 
-test('a server that speaks plain text is named as such', async () => {
+test('a plaintext server is reported as such', async () => {
   const plain = createPlainServer((socket) =>
     socket
       .on('error', () => {})
@@ -92,7 +92,7 @@ test('a server that speaks plain text is named as such', async () => {
   )
 })
 
-test('a server that refuses this side closes, and the reason says where to look', async () => {
+test('the error points to the server log when the server rejects the client', async () => {
   expect(await failure(secure(authority.issue()))).toBe(
     'the remote side closed the connection; if it rejected the local certificate, see its log for the reason',
   )

@@ -58,7 +58,7 @@ test('a client that stops in the middle of its handshake is disconnected', async
   expect(await connectTls(port, { ca: identity.cert })).toBe('served')
 })
 
-test('a client that does not trust the certificate is told of in the log', async () => {
+test('a client that does not trust the certificate is logged', async () => {
   expect(await connectTls(port, {})).toBe('closed')
   await expect
     .poll(warnings)
@@ -67,7 +67,7 @@ test('a client that does not trust the certificate is told of in the log', async
     ])
 })
 
-test('who only looks whether somebody listens is not worth a line', async () => {
+test('a TCP probe is not logged', async () => {
   const probe = connect(port, '127.0.0.1')
   await once(probe, 'connect')
   probe.destroy()

@@ -16,7 +16,7 @@ const runs = { numRuns: cases(60) }
 describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name', ({ type }) => {
   const codec = codecOf(type)
 
-  test('encodes to the bytes protobufjs makes of it without defaults', () => {
+  test('encodes like protobufjs, omitting defaults', () => {
     fc.assert(
       fc.property(messages(type), (message) => {
         const expected = Buffer.from(type.encode(toProtobufjs(type, message)).finish())
@@ -36,7 +36,7 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('passes over fields it does not know', () => {
+  test('skips unknown fields', () => {
     fc.assert(
       fc.property(messages(type), unknownFields, unknownFields, (message, before, after) => {
         const bytes = codec.encode(toOurs(type, message))
@@ -47,13 +47,13 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('passes over a known field of the wrong wire type', () => {
+  test('skips a known field with the wrong wire type', () => {
     const wrong = type.fieldsArray.map(({ id }) => field(id, 5, [1, 2, 3, 4]))
     expect(codec.encode(codec.decode(Buffer.concat(wrong))).length).toBeLessThan(3)
   })
 })
 
-/** Rows and events by their encodings: what they have parsed and cached says nothing. */
+/** Reduces rows and events to their encodings, ignoring cached state. */
 function comparable(message: unknown): unknown {
   if (Buffer.isBuffer(message)) return message
   if (Array.isArray(message)) return message.map(comparable)

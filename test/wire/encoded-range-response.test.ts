@@ -48,7 +48,7 @@ function encodedOf(keyValue: KeyValue | undefined): Buffer {
   return keyValue?.encoded ?? Buffer.alloc(0)
 }
 
-test('a response of keys one by one is what it always is', () => {
+test('a response with individual keys encodes as usual', () => {
   fc.assert(
     fc.property(rows, fc.nat(), fc.boolean(), (sizes, count, more) => {
       const response = RangeResponse.create({ header, kvs: inOrder(sizes), more, count })
@@ -60,7 +60,7 @@ test('a response of keys one by one is what it always is', () => {
 })
 
 describe('a response whose keys are encoded', () => {
-  test('is, byte for byte, what it would be of the keys one by one', () => {
+  test('is byte-identical to one with individual keys', () => {
     fc.assert(
       fc.property(rows, fc.nat(), fc.boolean(), (sizes, one, more) => {
         const kvs = inOrder(sizes)
@@ -77,7 +77,7 @@ describe('a response whose keys are encoded', () => {
     )
   })
 
-  test('is not laid together where it is long, and in parts is the same', () => {
+  test('is sent in equivalent parts when large', () => {
     const keyValues = Array.from({ length: 40 }, (_, at) => keyValueOf(`key-${at + 10}`, 20_000))
     const parts = [0, 10, 20, 30].map((from) => fieldsOf(keyValues.slice(from, from + 10)))
     const response = new EncodedRangeResponse(header, new EncodedKeyValues(parts, 40), true, 50)
@@ -89,7 +89,7 @@ describe('a response whose keys are encoded', () => {
     expect(EncodingRangeResponse.encodeParts?.(short)).toBe(undefined)
   })
 
-  test('gives its keys to who looks in memory of their own', () => {
+  test('decodes its keys into a private copy', () => {
     const fields = [fieldsOf([keyValueOf('a', 10), keyValueOf('b', 10)])]
     const response = () =>
       new EncodedRangeResponse(header, new EncodedKeyValues(fields, 2), false, 2)
@@ -97,7 +97,7 @@ describe('a response whose keys are encoded', () => {
     expect(response().kvs[0]?.value.toString()).toBe('v'.repeat(10))
   })
 
-  test('is like any other to who copies or compares it', () => {
+  test('can be copied and compared like any other', () => {
     const keyValue = keyValueOf('a', 10)
     const encoded = new EncodedKeyValues([fieldsOf([keyValue])], 1)
     const response = new EncodedRangeResponse(header, encoded, true, 5)

@@ -23,7 +23,7 @@ import { bytesField, field, varint, varintField } from '../support/wire-bytes.js
 const text = (value: string): Buffer => Buffer.from(value)
 
 describe('names', () => {
-  test('fields are camel case, with short forms as words', () => {
+  test('fields are camel case, with acronyms treated as words', () => {
     const names = [
       ...Object.keys(LeaseGrantRequest.create()),
       ...Object.keys(AlarmRequest.create()),
@@ -35,7 +35,7 @@ describe('names', () => {
     }
   })
 
-  test('a codec knows its full name', () => {
+  test('a codec has its full name', () => {
     expect(TxnRequest.name).toBe('etcdserverpb.TxnRequest')
   })
 })
@@ -62,7 +62,7 @@ describe('canonical encoding', () => {
     expect(RangeRequest.encode(RangeRequest.create({ limit: -0 }))).toHaveLength(0)
   })
 
-  test('fields stand in order of their numbers', () => {
+  test('fields are ordered by number', () => {
     const request = PutRequest.create({ ignoreLease: true, value: text('v'), key: text('k') })
     expect(PutRequest.encode(request).toString('hex')).toBe('0a016b1201763001')
   })
@@ -72,7 +72,7 @@ describe('canonical encoding', () => {
     expect(Compare.encode(Compare.create({ value: Buffer.alloc(0) }))).toEqual(field(7, 2, [0]))
   })
 
-  test('a message that is there is written even when it is empty', () => {
+  test('a present message is written even when empty', () => {
     const request = WatchRequest.create({ progressRequest: {} })
     expect(WatchRequest.encode(request)).toEqual(field(3, 2, [0]))
   })
@@ -115,7 +115,7 @@ describe('decoding', () => {
     expect(RangeRequest.decode(Buffer.concat([varintField(3, 1), varintField(3, 2)])).limit).toBe(2)
   })
 
-  test.each(oneofPairs())('%s: %s gives way to a later %s', (_type, first, last, type) => {
+  test.each(oneofPairs())('%s: %s is replaced by a later %s', (_type, first, last, type) => {
     const parts = [first, last].map((name) => {
       const { id } = type.get(name) as protobuf.Field
       return isLengthDelimited(type, name) ? bytesField(id, text('')) : varintField(id, 0)
@@ -124,7 +124,7 @@ describe('decoding', () => {
     expect(codecOf(type).encode(message)).toEqual(parts[1])
   })
 
-  test('repeated enums come packed, one by one, and both', () => {
+  test('repeated enums can be packed, unpacked or mixed', () => {
     const bytes = Buffer.concat([
       varintField(5, 1),
       bytesField(5, Buffer.from([0, 1])),
@@ -152,7 +152,7 @@ describe('decoding', () => {
     expect(AlarmRequest.decode(varintField(2, 2n ** 64n - 1n)).memberId).toBe(2n ** 64n - 1n)
   })
 
-  test('bytes are views of the input, also of an input that is no Buffer', () => {
+  test('bytes are views of the input, even if it is not a Buffer', () => {
     const input = new Uint8Array(bytesField(1, text('key')))
     const { key } = PutRequest.decode(input)
     expect(Buffer.isBuffer(key)).toBe(true)
@@ -161,7 +161,7 @@ describe('decoding', () => {
   })
 })
 
-/** Every two members of every oneof, both ways round. */
+/** Every ordered pair of members of every oneof. */
 function oneofPairs(): [type: string, first: string, last: string, protobuf.Type][] {
   return messageTypes.flatMap((type) =>
     type.oneofsArray.flatMap(({ oneof: names }) =>

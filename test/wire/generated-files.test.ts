@@ -11,11 +11,11 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 describe('generated files', () => {
   const files = generate(protoDirectory)
 
-  test.each([...files.keys()])('%s is what `npm run generate` makes of proto/', (path) => {
+  test.each([...files.keys()])('%s matches the output of `npm run generate`', (path) => {
     expect(readFileSync(`${root}/${path}`, 'utf8')).toBe(files.get(path))
   })
 
-  test('no other files stand beside them', () => {
+  test('there are no stray files', () => {
     const found = generatedDirectories.flatMap((directory) =>
       readdirSync(`${root}/${directory}`).map((name) => `${directory}/${name}`),
     )
@@ -23,7 +23,7 @@ describe('generated files', () => {
   })
 })
 
-describe('tables of services', () => {
+describe('service tables', () => {
   const methods = Object.values({ ...apiTables, ...peerTables }).flatMap((table) =>
     Object.values(table),
   )

@@ -17,24 +17,24 @@ function fieldsOf(row: KeyValue): KeyValueFields {
 }
 
 describe('KeyValue', () => {
-  test('gives back what it was made of', () => {
+  test('returns its fields', () => {
     expect(fieldsOf(KeyValue.of(fields))).toEqual(fields)
     expect(fieldsOf(KeyValue.fromEncoded(KeyValue.of(fields).encoded))).toEqual(fields)
   })
 
-  test('keeps nothing of the buffers it was made of', () => {
+  test('does not retain its input buffers', () => {
     const key = Buffer.from('before')
     const row = KeyValue.of({ ...fields, key })
     key.fill(0)
     expect(row.key.toString()).toBe('before')
   })
 
-  test('its encoding is the one it was read from', () => {
+  test('keeps its original encoding', () => {
     const { encoded } = KeyValue.of(fields)
     expect(KeyValue.fromEncoded(encoded).encoded).toBe(encoded)
   })
 
-  test('one read from a stranger is made canonical', () => {
+  test('canonicalizes untrusted input', () => {
     const strange = Buffer.concat([
       varintField(4, 1),
       bytesField(99, Buffer.from('unknown')),
@@ -55,7 +55,7 @@ describe('KeyValue', () => {
     })
   })
 
-  test('byteKey holds the key, one unit a byte', () => {
+  test('byteKey has one code unit per byte', () => {
     expect(KeyValue.of(fields).byteKey).toBe('\u0000a\u00ff')
   })
 
@@ -82,7 +82,7 @@ describe('Event', () => {
     )
   })
 
-  test('is made once more, without the previous value, for all who did not ask for it', () => {
+  test('shares one copy without the previous value', () => {
     const event = new Event(EventType.PUT, row, previous)
     const bare = event.withoutPrevious()
     expect(bare).toBe(event.withoutPrevious())
@@ -91,7 +91,7 @@ describe('Event', () => {
     expect(bare.kv).toBe(row)
   })
 
-  test('comes back from its encoding', () => {
+  test('round-trips through its encoding', () => {
     const event = Event.decode(new Event(EventType.DELETE, row, previous).encoded)
     expect([event.type, event.kv.encoded, event.prevKv?.encoded]).toEqual([
       EventType.DELETE,

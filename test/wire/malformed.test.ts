@@ -18,14 +18,14 @@ const malformed = expect.objectContaining({ code: 'malformed-message', status: '
 describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name', ({ type }) => {
   const codec = codecOf(type)
 
-  test('garbage decodes or is refused as malformed', () => {
+  test('garbage decodes or is rejected as malformed', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => decodesOrRefuses(codec, bytes)),
       { numRuns: cases(100) },
     )
   })
 
-  test('a message cut short anywhere decodes or is refused as malformed', () => {
+  test('a truncated message decodes or is rejected as malformed', () => {
     fc.assert(
       fc.property(messages(type, 2), (message) => {
         const bytes = codec.encode(toOurs(type, message))
@@ -37,7 +37,7 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('a message with one byte changed decodes or is refused as malformed', () => {
+  test('a message with one byte changed decodes or is rejected as malformed', () => {
     fc.assert(
       fc.property(messages(type, 2), fc.nat(), fc.nat({ max: 255 }), (message, place, byte) => {
         const bytes = Buffer.from(codec.encode(toOurs(type, message)))
@@ -49,7 +49,7 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
   })
 })
 
-describe('refused as malformed', () => {
+describe('rejected as malformed', () => {
   test.each([
     ['a length beyond the end', Buffer.from([10, 5, 1, 2])],
     ['a length of four gigabytes', field(1, 2, varint(0xffff_ffff))],
@@ -73,13 +73,13 @@ describe('refused as malformed', () => {
     expect(() => PutRequest.decode(bytes)).toThrow(malformed)
   })
 
-  test('a message inside that claims more than the message around it has', () => {
+  test('a nested message longer than its parent', () => {
     const inner = Buffer.from([...field(1, 2, varint(40))])
     const bytes = Buffer.concat([bytesField(1, inner), bytesField(1, Buffer.alloc(60))])
     expect(() => TxnRequest.decode(bytes)).toThrow(malformed)
   })
 
-  test('a second message in a field for one, which would have to be merged', () => {
+  test('a duplicate singular message field', () => {
     const put = bytesField(2, bytesField(1, Buffer.from('a')))
     expect(RequestOp.decode(put).requestPut?.key).toEqual(Buffer.from('a'))
     expect(() => RequestOp.decode(Buffer.concat([put, put]))).toThrow(malformed)
@@ -95,18 +95,18 @@ describe('refused as malformed', () => {
     expect(AuthUserGetRequest.decode(replacement)).toEqual({ name: '\ufffd' })
   })
 
-  test('a damaged row, when a field is asked for', () => {
+  test('a corrupt row, on field access', () => {
     const row = KeyValue.fromEncoded(Buffer.from([10, 5, 1]))
     expect(() => row.key).toThrow(malformed)
     expect(() => KeyValue.decode(Buffer.from([10, 5, 1]))).toThrow(malformed)
   })
 
-  test('transactions in transactions beyond a hundred messages deep', () => {
+  test('transactions nested more than 100 messages deep', () => {
     expect(TxnRequest.decode(nested(51)).success).toHaveLength(1)
     expect(() => TxnRequest.decode(nested(52))).toThrow(malformed)
   })
 
-  test('depth is what counts, not how many messages and groups stand side by side', () => {
+  test('the depth limit ignores sibling messages and groups', () => {
     const siblings = Buffer.concat([...Array(300).fill(bytesField(1, nothing)), groups(100)])
     expect(TxnRequest.decode(Buffer.concat([siblings, groups(100)])).compare).toHaveLength(300)
   })

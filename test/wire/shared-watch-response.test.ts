@@ -25,7 +25,7 @@ function put(valueBytes: number): Event {
 }
 
 describe('a response that is shared', () => {
-  test('is, byte for byte, what each watch would have been sent alone', () => {
+  test('is byte-identical to an unshared response', () => {
     const ids = fc.array(fc.bigInt({ min: -1n, max: 2n ** 63n - 1n }), { minLength: 1 })
     const sizes = fc.array(fc.constantFrom(0, 10, 5000, 20_000), { maxLength: 4 })
     fc.assert(
@@ -41,7 +41,7 @@ describe('a response that is shared', () => {
     )
   })
 
-  test('takes memory once for all watches with the same id', () => {
+  test('uses one buffer for all watches with the same ID', () => {
     const shared = new SharedEvents(header, [put(100)], false)
     const [first, second] = [0, 1].map(() =>
       SharingWatchResponse.encode(new SharedWatchResponse(shared, 5n)),

@@ -7,7 +7,7 @@ import { bytesField } from '../support/wire-bytes.js'
 const chunkBytes = 256
 
 describe('Writer', () => {
-  test('never touches bytes it has handed out, whatever is written later', () => {
+  test('never modifies bytes that it has returned', () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 3 * chunkBytes }), { maxLength: 60 }), (sizes) => {
         const writer = new Writer(chunkBytes)
@@ -51,7 +51,7 @@ describe('Writer', () => {
     expect(writer.finish().buffer).toBe(first?.buffer)
   })
 
-  test('a large message whose size is known stays where it was written, and may be larger all the same', () => {
+  test('a large message with a size hint is written in place and can exceed the hint', () => {
     const value = Buffer.alloc(10 * chunkBytes, 7)
     for (const mostBytes of [11 * chunkBytes, 5 * chunkBytes]) {
       const writer = new Writer(chunkBytes)

@@ -68,11 +68,11 @@ describe('RFC 7541, appendix C, decoded', () => {
   })
 })
 
-/** Each of these counts 40 bytes. */
+/** Each entry is 40 bytes. */
 const [a, b, c] = [inserted('name', 'aaaa'), inserted('name', 'bbbb'), inserted('name', 'cccc')]
 
 describe('the dynamic table', () => {
-  test('evicts the oldest field when a new one does not fit beside it', () => {
+  test('evicts the oldest field when a new one does not fit', () => {
     const decoder = newDecoder({ maxTableBytes: 80 })
     decoder.decode(Buffer.concat([a, b]))
     expect(dynamicTable(decoder)).toEqual(fields('name: bbbb', 'name: aaaa'))
@@ -112,7 +112,7 @@ describe('the dynamic table', () => {
 })
 
 describe('a table size update', () => {
-  test('evicts what does not fit into the new size, which holds from then on', () => {
+  test('evicts entries to fit the new size and keeps that size', () => {
     const decoder = newDecoder({ maxTableBytes: 4096 })
     decoder.decode(Buffer.concat([a, b, c]))
     expect(decoder.decode(hex('3f 31')).fields).toEqual([])
@@ -201,7 +201,7 @@ describe('the limit of a header list', () => {
     expect(block.listBytes).toBe(10_001 * (4000 + 1 + 32))
   })
 
-  test('does not hide a mistake in the rest of the block', () => {
+  test('does not hide an error in the rest of the block', () => {
     const decoder = newDecoder({ maxListBytes: 0 })
     expect(() => decoder.decode(hex('82 80'))).toThrow('invalid table index')
   })
@@ -258,19 +258,19 @@ const malformed = [
 ]
 
 describe('a malformed block', () => {
-  test.each(malformed)('is refused: $what', ({ block, message }) => {
+  test.each(malformed)('is rejected: $what', ({ block, message }) => {
     const decode = () => newDecoder().decode(hex(block))
     expect(decode).toThrow(HpackError)
     expect(decode).toThrow(message)
   })
 
-  test('is not a block with an integer of five further bytes', () => {
+  test('does not include an integer with five continuation bytes', () => {
     expect(() => newDecoder().decode(hex('ff 80ffffff0f'))).toThrow('invalid table index')
     expect(newDecoder().decode(hex('3f e19f808000')).fields).toEqual([])
   })
 })
 
-test('random bytes are decoded, or refused with an HpackError', () => {
+test('random bytes are decoded or rejected with an HpackError', () => {
   let refused = 0
   let decoded = 0
   fc.assert(

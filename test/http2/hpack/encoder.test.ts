@@ -50,7 +50,7 @@ describe('a field', () => {
     expect(encoder.encode([{ name: ':status', value: '200', indexing: 'none' }])).toEqual(hex('88'))
   })
 
-  test('without indexing is sent in full each time, but for its name', () => {
+  test('without indexing repeats its value but not its name', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 4096 })
     const plain = { name: ':path', value: '!', indexing: 'none' } as const
     expect(encoder.encode([plain, plain])).toEqual(hex('04 01 21 04 01 21'))
@@ -97,7 +97,7 @@ describe('a field', () => {
     expect(encoder.encode([three ?? short])).toEqual(hex('bf'))
   })
 
-  test('with a character above 255 is refused, which leaves the encoder as it was', () => {
+  test('with a character above 255 is rejected without changing the encoder', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 4096 })
     const decoder = new HpackDecoder({ maxTableBytes: 4096, maxListBytes: 4096 })
     // Its lower byte is a carriage return, which would begin another line in HTTP/1.1.
@@ -133,7 +133,7 @@ describe('a size update', () => {
     expect(encoder.encode([])).toEqual(hex('3fe11f'))
   })
 
-  test('announces 0 if the peer has set that in between, which has emptied its table', () => {
+  test("announces an intermediate size of 0, which emptied the peer's table", () => {
     const encoder = peer()
     const decoder = new HpackDecoder({ maxTableBytes: 4096, maxListBytes: 4096 })
     decoder.decode(encoder.encode([short]))

@@ -3,12 +3,12 @@ import { type HeaderField, HpackError } from '../../../src/http2/hpack/tables.js
 
 export const firstDynamicIndex = 62
 
-/** Bytes from hexadecimal digits; spaces may stand between them. */
+/** Parses hex digits, ignoring spaces. */
 export function hex(text: string): Buffer {
   return Buffer.from(text.replaceAll(/\s/g, ''), 'hex')
 }
 
-/** Fields from lines as `name: value`. */
+/** Parses `name: value` lines. */
 export function fields(...lines: readonly string[]): HeaderField[] {
   return lines.map((line) => {
     const split = line.indexOf(': ')
@@ -16,13 +16,13 @@ export function fields(...lines: readonly string[]): HeaderField[] {
   })
 }
 
-/** A string literal as it is, without Huffman. */
+/** A string literal without Huffman coding. */
 export function raw(text: string): Buffer {
   if (text.length > 126) throw new RangeError('too long for a length of one byte')
   return Buffer.concat([Buffer.from([text.length]), Buffer.from(text, 'latin1')])
 }
 
-/** A literal with incremental indexing and a name of its own. */
+/** A literal with incremental indexing and a new name. */
 export function inserted(name: string, value: string): Buffer {
   return Buffer.concat([hex('40'), raw(name), raw(value)])
 }
@@ -33,7 +33,7 @@ export function indexed(index: number): Buffer {
   return Buffer.from([0x80 | index])
 }
 
-/** The dynamic table, newest first, found out by asking for one entry after another. */
+/** Reads the dynamic table, newest first, by probing each index. */
 export function dynamicTable(decoder: HpackDecoder): HeaderField[] {
   const entries: HeaderField[] = []
   try {
@@ -52,7 +52,7 @@ export interface Step {
   readonly title: string
   readonly block: string
   readonly fields: readonly HeaderField[]
-  /** The dynamic table behind it, newest first. */
+  /** The resulting dynamic table, newest first. */
   readonly table: readonly HeaderField[]
   readonly tableBytes: number
 }

@@ -38,7 +38,7 @@ const rows = [
 ]
 
 describe('the Huffman code', () => {
-  test.each(rows)('of symbol $symbol is that of the RFC', ({ symbol, code, bits }) => {
+  test.each(rows)('of symbol $symbol matches the RFC', ({ symbol, code, bits }) => {
     expect([codes[symbol], codeBits[symbol]]).toEqual([code, bits])
   })
 
@@ -59,7 +59,7 @@ describe('the Huffman code', () => {
     expect(decode(encode(all))).toBe(all)
   })
 
-  test('encodes and decodes any string, in as many bytes as huffmanBytes tells', () => {
+  test('round-trips any string at the length that huffmanBytes returns', () => {
     fc.assert(
       fc.property(latin1, (text) => {
         const bytes = encode(text)
@@ -74,7 +74,7 @@ describe('the Huffman code', () => {
     expect(decode(encode(text))).toBe(text)
   })
 
-  test('decodes only what lies between start and end', () => {
+  test('decodes only the bytes between start and end', () => {
     const block = Buffer.concat([hex('ff'), encode('no-cache'), hex('00')])
     expect(new HuffmanDecoder().decode(block, 1, block.length - 1)).toBe('no-cache')
   })

@@ -15,7 +15,7 @@ const latin1 = (maxLength: number) =>
     maxLength,
   })
 
-/** Few names and values, so that tables are hit, beside any others. */
+/** Mixes arbitrary fields with a few common ones, to get table hits. */
 const field: fc.Arbitrary<OutgoingField> = fc.record({
   name: fc.oneof(fc.constantFrom(':path', ':status', 'content-type', 'a', 'b', 'c'), latin1(50)),
   value: fc.oneof(fc.constantFrom('/', '200', 'application/grpc', '', 'x'), latin1(300)),
@@ -97,7 +97,7 @@ test('node:http2 decodes what we encode, and we decode what it encodes', async (
       value,
     ]),
   )
-  // The second time round both sides find nearly all in their tables.
+  // In the second round, nearly all fields are table hits.
   for (let round = 0; round < 2; round++) {
     const request = client.request({ ':path': '/path', ...question })
     const [headers] = (await once(request, 'response')) as [IncomingHttpHeaders]
@@ -111,7 +111,7 @@ test('node:http2 decodes what we encode, and we decode what it encodes', async (
   }
 })
 
-/** The names of the static table that any request and any answer may carry. */
+/** Static table names that are valid in any request or response. */
 function fieldsOfEveryName(value: (name: string) => string): HeaderField[] {
   const reserved = /^(?::.*|host|content-length|transfer-encoding|age|cookie)$/
   return staticTable
@@ -119,7 +119,7 @@ function fieldsOfEveryName(value: (name: string) => string): HeaderField[] {
     .map(({ name }) => ({ name, value: value(name) }))
 }
 
-/** A server that knows two frames: it answers every HEADERS frame with what `answer` makes of it. */
+/** A minimal server that responds to each HEADERS frame with the result of `answer`. */
 async function serve(answer: (block: Buffer) => Buffer): Promise<number> {
   const server = createServer((socket) => {
     closers.push(() => socket.destroy())
