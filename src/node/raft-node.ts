@@ -345,7 +345,7 @@ export interface RaftStatus {
 
 /**
  * Calls `onTick` at a regular interval. The next tick is scheduled only when the last one is due.
- * So a process that was suspended gets one late tick, and not many immediately, which would look like a
+ * So a process that was suspended gets one late tick, and not a burst, which would look like a
  * missing leader.
  */
 export class Ticker {

@@ -6,7 +6,7 @@ import { FakeClock } from '../support/fake-clock.js'
 import { RaftGroup } from './raft-group.js'
 import { recording } from './transports.js'
 
-/** Whether it only tells a new commit index. */
+/** Whether the message carries only a new commit index. */
 function isCommitUpdate(message: PeerMessage): boolean {
   return message.type === 'append-request' && message.entries.length === 0
 }
@@ -23,7 +23,7 @@ async function startCounting(): Promise<{ group: RaftGroup; updates: () => numbe
   return { group, updates: () => sent.filter(isCommitUpdate).length }
 }
 
-test('followers hear of the commit of a single write at once', async () => {
+test("followers learn of a single write's commit immediately", async () => {
   const { group } = await startCounting()
   const { node } = await group.leader()
   for (let write = 0; write < 3; write++) {
@@ -46,7 +46,7 @@ test('the commit of a write is sent with the next one when writes follow each ot
   for (let write = 0; write < 50; write++) {
     await group.clock.complete(node.propose(envelopeOf(Buffer.from(`${write}`)), undefined))
   }
-  // Heartbeats repeat what has no response yet.
+  // Heartbeats trigger resends of unacknowledged appends.
   expect(updates() - before).toBeLessThan(10)
   const answeredMs = group.clock.nowMs()
   await group.settled()
@@ -54,7 +54,7 @@ test('the commit of a write is sent with the next one when writes follow each ot
   await group.close()
 })
 
-test('a write that a follower forwards is applied there at once', async () => {
+test('a write that a follower forwards is applied there immediately', async () => {
   const { group } = await startCounting()
   const { node } = await group.leader()
   const [follower] = group.followers()

@@ -46,7 +46,7 @@ test('the attachment of a proposal is seen only by the member that proposed it',
   await group.close()
 })
 
-test('proposals larger than one message are forwarded in several, and an error of the state machine comes back', async () => {
+test('oversized batches are split across messages, and state machine errors reach the proposer', async () => {
   const group = await RaftGroup.start()
   await group.leader()
   const [follower] = group.followers()
@@ -98,7 +98,7 @@ test('a proposal for one term is not forwarded', async () => {
   await group.close()
 })
 
-test('a proposal that the leader refuses is refused where it was proposed', async () => {
+test("a leader's rejection reaches the proposer", async () => {
   const group = await RaftGroup.start({ proposalLimits: { count: 1000, bytes: 1_000_000 } })
   const { id } = await group.leader()
   const [follower] = group.followers()
@@ -207,7 +207,7 @@ test('a proposal that may be part of a snapshot does not go to the next leader',
   await group.close()
 })
 
-test('under random faults no proposal takes effect twice, and none that was refused for certain', async () => {
+test('under random faults, no proposal is applied twice or after a definite rejection', async () => {
   const certain = ['no-leader', 'too-many-requests', 'not-leader']
   const counts = new Map<unknown, number>()
   for (let seed = 1; seed <= 25; seed++) {

@@ -39,7 +39,7 @@ test('a request goes to the next leader when the first one is lost', async () =>
   await group.close()
 })
 
-test('a request ends with the error of the handler, at its deadline, when it is canceled, and without a leader', async () => {
+test('a request fails on a handler error, timeout, cancellation or missing leader', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   const [follower] = group.followers()

@@ -41,7 +41,7 @@ test('in a new group without that voter, the others elect a leader within an ele
   await slow.close()
 })
 
-test('after a restart of all members a leader is elected soon, and a single restarted member disturbs no leader', async () => {
+test('a full restart elects a leader quickly, and a single restart does not disrupt the leader', async () => {
   const group = await RaftGroup.start()
   await group.leader()
   for (const id of [1n, 2n, 3n]) await group.kill(id)
@@ -93,7 +93,7 @@ test('leadership is transferred to the given member, and proposals continue ther
   await group.close()
 })
 
-test('a transfer to a member that cannot lead is refused, and one that makes no progress times out', async () => {
+test('a transfer to an ineligible member is rejected, and a stalled one times out', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   const [target, other] = group.followers()
@@ -135,7 +135,7 @@ test('a leader that closes transfers its leadership first, so that no election t
   await group.close()
 })
 
-test('a leader that closes passes over a follower that is down, though that has all entries', async () => {
+test('a closing leader skips a caught-up follower that is down', async () => {
   for (const down of [2n, 3n, 4n, 5n]) {
     const group = await RaftGroup.start({}, 1, 5)
     const { id, node } = await group.leader()

@@ -43,7 +43,7 @@ describe('the retained part of the applied log', () => {
     expect(keptFrom(new LogRetention(10_000), 9000, 100, false)).toBe(0)
   })
 
-  test('begins where a snapshot ends that is being sent, up to a limit', () => {
+  test('starts after a snapshot in flight, up to a limit', () => {
     const retention = new LogRetention(10_000)
     let begin = 0
     for (let index = 1; index <= 1000; index++) {
@@ -155,7 +155,7 @@ describe.each(['on-disk', 'in-memory'] as const)(
   },
 )
 
-test('the log on the disk does not grow over restarts', async () => {
+test('the log on disk does not grow over restarts', async () => {
   const { group } = groupOf('on-disk', 50)
   await group.start()
   const counts: number[] = []

@@ -16,7 +16,7 @@ afterEach(async () => {
   expect(group.fatal).toEqual([])
 })
 
-/** Lets the leader change the members, with a payload for the state machine. */
+/** Proposes a membership change on the leader, with a state machine payload. */
 async function change(payload: string, ...changes: readonly MemberChange[]): Promise<unknown> {
   const { node } = await group.leader()
   return group.clock.complete(
@@ -30,13 +30,13 @@ function propose(text: string, id: bigint): Promise<unknown> {
   )
 }
 
-test('the state machine gets its part of a change with the same entry', async () => {
+test("the state machine receives a change's payload in the same entry", async () => {
   expect(await change('add 4', { kind: 'add-learner', id: 4n })).toBe('add 4')
   expect(await group.settled()).toEqual(['add 4'])
   for (const { node } of group.members.values()) expect(node.configuration.learners).toEqual([4n])
 })
 
-test('a new member replays the log from the founders on, takes part, and is promoted', async () => {
+test('a new member replays the log from the start, replicates and is promoted', async () => {
   await propose('before', 2n)
   await change('add 4', { kind: 'add-learner', id: 4n })
   const { node } = await group.open(4n)
@@ -49,7 +49,7 @@ test('a new member replays the log from the founders on, takes part, and is prom
   expect(node.status().state).toBe('follower')
 })
 
-test('a member takes the place of another in one step', async () => {
+test('a member replaces another in one step', async () => {
   const lost = group.followers()[0]?.id ?? 0n
   await group.kill(lost)
   await change('add 4', { kind: 'add-learner', id: 4n })
@@ -66,7 +66,7 @@ test('a member takes the place of another in one step', async () => {
   expect(group.member(4n).node.configuration.voters.toSorted()).toEqual(voters)
 })
 
-test('a second change waits for nothing: it is refused until the first is applied', async () => {
+test('a second change is rejected until the first is applied', async () => {
   const { node } = await group.leader()
   const add = (id: bigint) =>
     node.changeMembers(
@@ -80,7 +80,7 @@ test('a second change waits for nothing: it is refused until the first is applie
   expect(await group.clock.complete(add(5n))).toBe('add 5')
 })
 
-test('only a leader changes the members, and only in the term that was asked for', async () => {
+test('only the leader changes membership, and only in the requested term', async () => {
   const changes = [{ kind: 'add-learner', id: 4n }] as const
   const { node } = await group.leader()
   const followers = group.followers().map((follower) => follower.node)
@@ -93,7 +93,7 @@ test('only a leader changes the members, and only in the term that was asked for
   await expect(late).rejects.toMatchObject({ code: 'not-leader' })
 })
 
-test('one of two voters learns of its removal only when the other one cannot forget it', async () => {
+test('one of two voters learns of its removal only once the commit is durable', async () => {
   const [first = 0n, second = 0n] = group.followers().map(({ id }) => id)
   await change('remove the first', { kind: 'remove', id: first })
   await group.kill(first)

@@ -107,7 +107,7 @@ test('a membership change is durable before the state machine applies its entry'
   await clock.complete(node.close())
 })
 
-test('a removed member reports it, refuses pending proposals, and stops', async () => {
+test('a removed member reports it, rejects pending proposals, and stops', async () => {
   const { node, clock, append, removed, transport } = await startFollower()
   append({ index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) })
   await clock.until(() => node.status().applied === 1, 500)
@@ -124,7 +124,7 @@ test('a removed member reports it, refuses pending proposals, and stops', async 
   expect(removed).toEqual([true])
 })
 
-test('a removed member that starts anew with a state from before its removal stops again', async () => {
+test('a removed member restarted from an older state stops again', async () => {
   const { node, clock, append, removed, options } = await startFollower()
   append({ index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) }, change(2, 'remove', 7n))
   await clock.until(() => removed.length > 0, 500)

@@ -6,7 +6,7 @@ interface MemoryFile {
   bytes: Buffer
 }
 
-/** Files in memory, for tests that open a log thousands of times. All operations finish at once. */
+/** Files in memory, for tests that open a log thousands of times. All operations finish immediately. */
 export class MemoryFiles implements FileSystem {
   /** All operations in order, such as `write /log/a.log 4096 120`. */
   readonly trace: string[] = []

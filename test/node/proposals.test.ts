@@ -22,7 +22,7 @@ test('a proposal resolves with the response of the state machine', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('an applied proposal, which the log keeps, lets go of the signal of its call', async () => {
+test('an applied proposal retained in the log releases its abort signal', async () => {
   const { node, clock, machine } = await startLeader()
   const signal = new CancelSource()
   machine.onEntry = (entry) => entry.respond(entry)
@@ -39,7 +39,7 @@ test('a proposal rejects with the error of the state machine', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('a proposal resolves only after its entry is on the disk', async () => {
+test('a proposal resolves only after its entry is on disk', async () => {
   const { node, clock, disk } = await startLeader({}, true)
   await clock.advance(50)
   disk.trace.length = 0
@@ -74,7 +74,7 @@ test('a proposal waits for a leader that is elected in time', async () => {
   expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
-test('a proposal for one term is refused in every other term, and does not wait', async () => {
+test('a proposal for one term is rejected in every other term, and does not wait', async () => {
   const { node, clock } = await startLeader()
   const { term } = node.status()
   expect(
@@ -109,7 +109,7 @@ test('a proposal that is not applied fails within its timeout', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('aborting rejects a proposal at once, and leaves no listener on the signal', async () => {
+test('aborting rejects a proposal immediately, and leaves no listener on the signal', async () => {
   const { node, clock, machine } = await startLeader()
   const controller = new AbortController()
   const { signal } = controller
@@ -137,7 +137,7 @@ test('a proposal that is aborted before it was submitted never takes effect', as
   expect(machine.texts).toEqual([])
 })
 
-test('proposals above the limit for number or size are refused until there is room', async () => {
+test('proposals over the count or size limit are rejected until the backlog drains', async () => {
   const proposalLimits = { count: 3, bytes: 4000 }
   const { node, clock } = await startLeader({ proposalLimits })
   const small = [1, 2, 3].map(() => node.propose(envelopeOf(payload), undefined))
@@ -189,7 +189,7 @@ test('a proposal of a leader that loses its leadership fails within its timeout'
   expect(node.pendingCount).toBe(0)
 })
 
-test('with more than 5,000 committed entries to apply, new proposals are refused', async () => {
+test('with more than 5,000 committed entries to apply, new proposals are rejected', async () => {
   const { node, clock, machine } = await startLeader()
   let release = () => {}
   machine.held = new Promise((resolve) => {
@@ -234,7 +234,7 @@ test('a follower that cannot apply keeps a limited part of the log in memory, an
   await group.close()
 })
 
-test('a few large committed entries to apply are enough to refuse new proposals', async () => {
+test('a few large committed entries to apply are enough to reject new proposals', async () => {
   const proposalLimits = { count: 1000, bytes: 256 * 1024 }
   const { node, clock, machine } = await startLeader({ proposalLimits })
   let release = () => {}
@@ -248,7 +248,7 @@ test('a few large committed entries to apply are enough to refuse new proposals'
   release()
 })
 
-test('while the disk hangs, proposals count against the limit even if their callers have left', async () => {
+test('abandoned proposals count against the limit while the disk hangs', async () => {
   const proposalLimits = { count: 10, bytes: 1024 * 1024 }
   const { node, clock, disk } = await startLeader({ proposalLimits }, true)
   let release = () => {}
@@ -269,7 +269,7 @@ test('while the disk hangs, proposals count against the limit even if their call
   expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
-test('an aborted proposal leaves open whether it takes effect, and an aborted read says why it ended', async () => {
+test('an aborted proposal has an unknown outcome, and an aborted read reports the reason', async () => {
   const { node, clock, machine } = await startLeader()
   machine.held = never
   const { commit } = node.status()

@@ -8,7 +8,7 @@ import { RaftGroup } from './raft-group.js'
 const payload = Buffer.from('a payload')
 const unknown = { nodeId: 7n, term: 0, leaderId: 0n, state: 'unknown', applied: 0, commit: 0 }
 
-test('a single voter leads at once, and its status is exact at every moment', async () => {
+test('a single voter leads immediately, and its status is exact at every moment', async () => {
   const { node, clock } = await startNode({}, true)
   expect(node.status()).toMatchObject({ leaderId: 0n, state: 'candidate' })
   await clock.until(() => node.status().state === 'leader', 50)
@@ -25,7 +25,7 @@ test('a single voter leads at once, and its status is exact at every moment', as
   expect(node.status()).toEqual(unknown)
 })
 
-test('a role listener is called with the present role and every new one, until it is removed', async () => {
+test('a role listener is called with the current role and every new one, until it is removed', async () => {
   const transport = new TestTransport()
   const { node, clock } = await startLeader({ transport })
   const heard: string[] = []
@@ -54,7 +54,7 @@ test('a failed sync stops the node, is reported once, and is not retried', async
   expect(fatal.length).toBe(1)
 })
 
-test('on a full disk proposals are refused and reads go on, and nothing acknowledged is lost', async () => {
+test('a full disk rejects proposals, keeps serving reads and loses no acknowledged write', async () => {
   const { node, clock, disk, machine, fatal, options } = await startLeader({}, true)
   disk.capacityBytes = disk.usedBytes
   let refusal: unknown
@@ -211,7 +211,7 @@ test('a leader with a full disk transfers its leadership, and still serves reads
   for (let count = 0; count < 30 && answer === written; count++) {
     answer = await codeOf(group.clock, fill())
   }
-  // The followers have it, and it will take effect, so no error may say that it does not.
+  // The followers have the entry and will commit it, so the error must not claim that it failed.
   expect(answer).toBe('leader-failed')
   expect(await codeOf(group.clock, fill())).toBe('no-space')
   const others = [...group.members.keys()].filter((id) => id !== first.id)
@@ -295,7 +295,7 @@ test('a restarted member knows from its log which members have proposed', async 
   await group.settled()
   const [proposer, other] = group.followers()
   if (proposer === undefined || other === undefined) throw new Error('no followers')
-  // So nobody gets a majority. Forwarded proposals reach the leader, which cannot commit them.
+  // This prevents a quorum. Forwarded proposals reach the leader, which cannot commit them.
   group.network.isolate(other.id)
   group.network.cut(leader.id, proposer.id)
   const proposed = proposer.node

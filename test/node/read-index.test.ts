@@ -183,7 +183,7 @@ test('a read waits until the state machine has applied what was committed', asyn
   await clock.complete(Promise.all([proposal, reading]))
 })
 
-test('a read ends at its deadline, when it is aborted, and without a leader', async () => {
+test('a read fails on timeout, abort or missing leader', async () => {
   const { node, clock } = await startNode({ initialVoters: [7n, 8n] })
   const controller = new AbortController()
   const aborted = codeOf(clock, node.readIndex({ signal: controller.signal }))

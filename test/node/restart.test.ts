@@ -71,7 +71,7 @@ for (const persistence of ['on-disk', 'in-memory'] as const) {
   })
 }
 
-test('entries of an earlier run are not taken for proposals of this one', async () => {
+test('entries from an earlier run are not mistaken for current proposals', async () => {
   const stored = { rows: [], index: 0 }
   const first = await open('in-memory', stored)
   await first.node.propose(envelopeOf(Buffer.from('of the first')), undefined)

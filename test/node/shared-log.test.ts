@@ -18,7 +18,7 @@ function checkpoint(index: number, text: string, replacesLog = false) {
   return { snapshot, state: Buffer.from(text), replacesLog }
 }
 
-test('each group finds its own log again, after its last checkpoint', async () => {
+test('each group recovers its log from its last checkpoint', async () => {
   const files = new MemoryFiles()
   const { log } = await open(files)
   const hardState = { ...initialHardState, term: 3 }
@@ -44,7 +44,7 @@ test('each group finds its own log again, after its last checkpoint', async () =
   expect(removed).toEqual(new Set([3n]))
 })
 
-test('what needs no sync still waits for all that was appended before it', async () => {
+test('an unsynced append still waits for earlier appends', async () => {
   const files = new MemoryFiles()
   const { log } = await open(files)
   const done: string[] = []
@@ -69,7 +69,7 @@ test('groups that append at the same time share one write', async () => {
   expect(files.trace.filter(isWrite)).toHaveLength(1)
 })
 
-test('damage is named with its file and offset', async () => {
+test('corruption is reported with file and offset', async () => {
   const files = new MemoryFiles()
   const { log } = await open(files)
   await log.append(1n, write({ checkpoint: checkpoint(0, ''), entries: entries(1, 5) }))

@@ -121,7 +121,7 @@ export class SnapshotGroup {
     for (const id of this.disks.keys()) await this.open(id)
   }
 
-  /** Stops a member at once. Its disk loses what was not synced. */
+  /** Stops a member immediately. Its disk loses what was not synced. */
   async crash(id: bigint): Promise<void> {
     const { clock, transport } = this.member(id)
     this.members.delete(id)

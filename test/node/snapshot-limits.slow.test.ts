@@ -102,7 +102,7 @@ describe('a leader', () => {
     await group.close()
   })
 
-  test('waits a second after a refused snapshot', async () => {
+  test('waits a second after a rejected snapshot', async () => {
     const begunAtMs: number[] = []
     const { group } = await groupWithLate(3, 1, async (request, chunks, signal) => {
       begunAtMs.push(group.clock.nowMs())
@@ -170,7 +170,7 @@ describe('a follower', () => {
     const to = await group.follower()
     const snapshot = { index: 1000, term: 1, configuration: configurationOf([1n, 2n, 3n]) }
     const { term: present } = leader.node.status()
-    /** Starts to receive a snapshot. Its term is `later` terms after the present one. */
+    /** Starts to receive a snapshot. Its term is `later` terms after the current one. */
     const take = (later: number) => {
       const term = present + later
       const request: SnapshotRequest = {
@@ -186,7 +186,7 @@ describe('a follower', () => {
     return { group, to, take }
   }
 
-  test('receives one snapshot at a time: a newer one cancels it, an older one is refused', async () => {
+  test('receives one snapshot at a time: a newer one cancels it, an older one is rejected', async () => {
     const { group, take } = await started()
     const first = take(2)
     await group.clock.advance(tickMs)
@@ -313,7 +313,7 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
       await group.close()
     })
 
-    test('installs a complete snapshot when the leader changes meanwhile', async () => {
+    test('installs a complete snapshot across a leader change', async () => {
       const { group, work, requests } = await groupWithSlow(persistence)
       const before = await group.leader()
       group.network.isolate(before.id)
@@ -338,7 +338,7 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
       await group.close()
     })
 
-    test('catches up although more is written meanwhile than the leader retains', async () => {
+    test('catches up when writes during the transfer exceed log retention', async () => {
       const { group, work } = await groupWithSlow(persistence)
       while (work.done === 0) {
         await group.write(30)

@@ -109,7 +109,7 @@ test('a damaged snapshot is replaced by the next one', async () => {
   expect(reopened.compactIndex).toBe(5)
 })
 
-test('a snapshot that does not fit on the disk changes nothing', async () => {
+test('a snapshot that does not fit on disk changes nothing', async () => {
   const files = new MemoryFiles()
   const store = await openStore(files)
   await save(store, 5)
@@ -119,7 +119,7 @@ test('a snapshot that does not fit on the disk changes nothing', async () => {
   expect(files.paths).toEqual(['/snapshots/0000000000000005.snapshot'])
 })
 
-test('a snapshot that belongs to another member is refused', async () => {
+test('a snapshot that belongs to another member is rejected', async () => {
   const files = new MemoryFiles()
   await save(await openStore(files), 5)
   const directory = '/snapshots'

@@ -64,7 +64,7 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
     await group.close()
   })
 
-  test('installs a snapshot while writes go on', async () => {
+  test('installs a snapshot during ongoing writes', async () => {
     const group = new SnapshotGroup(persistence)
     const { seen } = watched(group)
     await group.start()
@@ -237,7 +237,7 @@ describe.each(['on-disk', 'in-memory'] as const)(
   },
 )
 
-test('a snapshot stream can be cut anywhere by the connection, and damage to any byte is detected', async () => {
+test('a snapshot stream can be split at any byte, and any corrupt byte is detected', async () => {
   const metadata = { index: 7, term: 2, configuration: configurationOf([1n, 2n]) }
   async function* partsOf(bytes: Buffer, size: number): AsyncGenerator<Buffer> {
     for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
@@ -305,7 +305,7 @@ async function* heldBack(chunks: AsyncIterable<Buffer>, end: Promise<void>) {
   if (held !== undefined) yield held
 }
 
-test('after a snapshot, a follower gets all entries written meanwhile, and needs no second snapshot', async () => {
+test('a follower catches up after a snapshot without needing a second one', async () => {
   const group = new SnapshotGroup('on-disk')
   let snapshots = 0
   let release = () => {}

@@ -55,7 +55,7 @@ test('no acknowledged entry is lost silently when any one bit is damaged', async
   expect(problems).toEqual([])
 })
 
-test('a truncated segment is refused with its name and offset', async () => {
+test('a truncated segment is rejected with its name and offset', async () => {
   const files = await smallLog()
   for (const path of files.paths) {
     for (const length of places(files.bytes(path).length)) {
@@ -108,7 +108,7 @@ test('a torn write at the end is removed and reported, and the log continues the
   }
 })
 
-test('a write is recognized as torn, whichever of its sectors are on the disk', async () => {
+test('a write is recognized as torn, whichever of its sectors are on disk', async () => {
   const { before, path, start, written } = await withLastWrite()
   const first = Math.floor(start / sectorBytes)
   const last = Math.floor((start + written.length - 1) / sectorBytes)

@@ -5,7 +5,7 @@ import { directory, entries, entry, openLog, plain, segmentName, write } from '.
 
 const hardState = { term: 3, vote: 7n, commit: 2 }
 
-test('a log that is opened again returns what was appended after the applied index', async () => {
+test('a reopened log returns the entries after the applied index', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 3), hardState }))
@@ -22,7 +22,7 @@ test('a log that is opened again returns what was appended after the applied ind
   expect(recovered.tornTail).toBeUndefined()
 })
 
-test('an entry at an existing index replaces that one and all after it, also after a restart', async () => {
+test('an entry at an existing index replaces that entry and all after it, also after a restart', async () => {
   const files = new MemoryFiles()
   const first = await openLog(files)
   await first.log.append(write({ entries: entries(1, 5) }))
@@ -51,7 +51,7 @@ test('a snapshot replaces all entries before it', async () => {
   expect(recovered.configuration).toEqual({ ...configuration, index: 90 })
 })
 
-test('as many applied entries are returned as the limits for retention allow', async () => {
+test('applied entries are returned up to the retention limits', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: [...entries(1, 5), ...entries(6, 12, 2)] }))
@@ -188,7 +188,7 @@ test('a log can be opened when entries of a removed segment had been replaced', 
   )
 })
 
-test('a log with a gap in its indexes is refused', async () => {
+test('a log with a gap in its indexes is rejected', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 2) }))
@@ -199,7 +199,7 @@ test('a log with a gap in its indexes is refused', async () => {
   )
 })
 
-test('a log with a missing segment is refused', async () => {
+test('a log with a missing segment is rejected', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   for (let index = 1; index <= 30; index++) {
@@ -212,7 +212,7 @@ test('a log with a missing segment is refused', async () => {
   )
 })
 
-test('a log that ends before the applied index is refused', async () => {
+test('a log that ends before the applied index is rejected', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 2) }))
@@ -223,7 +223,7 @@ test('a log that ends before the applied index is refused', async () => {
   })
 })
 
-test('the log of another member or group is refused and not changed', async () => {
+test('the log of another member or group is rejected and not changed', async () => {
   const files = new MemoryFiles()
   await (await openLog(files)).log.close()
   files.trace.length = 0
@@ -241,7 +241,7 @@ function platformError(code: string): Error {
   return Object.assign(new Error(code), { code })
 }
 
-test('after a failed sync, all later appends are refused without another try', async () => {
+test('after a failed sync, all later appends are rejected without a retry', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 1) }))
@@ -267,7 +267,7 @@ test('a failed write is reported as a failed disk', async () => {
   await log.close()
 })
 
-test('if a new segment does not fit on the disk, the write fails and nothing before it is lost', async () => {
+test('if a new segment does not fit on disk, the write fails and nothing before it is lost', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   files.failure = (step) =>
@@ -287,14 +287,14 @@ test('if a new segment does not fit on the disk, the write fails and nothing bef
   expect(files.paths).toEqual([segmentName(1), segmentName(2)])
 })
 
-test('if the first segment does not fit on the disk, no file is left behind', async () => {
+test('if the first segment does not fit on disk, no file is left behind', async () => {
   const files = new MemoryFiles()
   files.failure = (step) => (step.startsWith('write') ? platformError('ENOSPC') : undefined)
   await expect(openLog(files)).rejects.toMatchObject({ code: 'no-space' })
   expect(await files.list(directory)).toEqual([])
 })
 
-test('a closed log refuses appends, and can be closed again', async () => {
+test('a closed log rejects appends, and can be closed again', async () => {
   const { log } = await openLog(new MemoryFiles())
   const last = log.append(write({ entries: entries(1, 1) }))
   await Promise.all([log.close(), log.close()])

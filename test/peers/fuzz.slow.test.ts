@@ -27,7 +27,7 @@ function damaged(name: string): fc.Arbitrary<Buffer> {
   return damagedMessage(root.lookupType(`metastore.v1.${name}`))
 }
 
-/** Lets pass what cannot be decoded, and what is harmless if it is obeyed. */
+/** Accepts input that is undecodable or harmless. */
 function harmless<T>(codec: Codec<T>, isHarmless: (message: T) => boolean) {
   return (message: Buffer): boolean => {
     try {
@@ -39,8 +39,9 @@ function harmless<T>(codec: Codec<T>, isHarmless: (message: T) => boolean) {
 }
 
 /**
- * Calls that are damaged as a whole, and calls that name the right group, so that what is in them reaches the leader.
- * Members trust each other, so none claims a later term or asks for a new voter: that would rightly be obeyed.
+ * Generates corrupt RPCs, and RPCs with a valid group ID whose contents reach the leader. Members
+ * trust each other, so none claims a later term or adds a voter, which the leader would correctly
+ * honor.
  */
 function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
   const inGroup = (id: bigint) => (inner: Buffer) =>
@@ -72,7 +73,7 @@ function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
   )
 }
 
-test('damaged and absurd calls of a peer end, and the leader goes on with the same data', async () => {
+test('corrupt and nonsensical peer RPCs terminate without affecting the leader or its data', async () => {
   const endpoint = `127.0.0.1:${await freePort()}`
   await using served = await serveMember(
     ...['--listen-client-urls', 'http://127.0.0.1:0', '--listen-peer-urls', `http://${endpoint}`],
@@ -99,7 +100,7 @@ test('damaged and absurd calls of a peer end, and the leader goes on with the sa
     if (stream.ended?.code === 'OK') answered.add(method)
     expect(store.getRaftStatus()).toMatchObject({ state: 'leader', term: raftTerm })
   })
-  // All cases go to one member, so a smaller case would meet what the failed one has left.
+  // All cases share one member, so shrinking would run against the state left by the failure.
   await fc
     .assert(property, { numRuns: cases(1000), endOnFailure: true })
     .finally(() => client.close())

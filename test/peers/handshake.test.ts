@@ -4,7 +4,7 @@ import { waitFor } from '../support/wait-for.js'
 import { groupId, heartbeat, TestPeer } from './test-peer.js'
 
 describe.each(hostKinds)('a %s host', (kind) => {
-  test('refuses a member of another cluster, and both log it once', async () => {
+  test('rejects a member of another cluster, and both log it once', async () => {
     await using ours = await TestPeer.start({ kind, id: 1n })
     await using foreign = await TestPeer.start({ kind, id: 2n, clusterId: 0xbadn })
     ours.network.setPeers(new Map([[2n, ['http://127.0.0.1:1']]]))
@@ -21,7 +21,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
     expect(foreign.network.isConnected(1n)).toBe(false)
   })
 
-  test('refuses a member that wants to reach another one', async () => {
+  test('rejects an RPC addressed to another member', async () => {
     await using here = await TestPeer.start({ kind, id: 1n })
     await using seeker = await TestPeer.start({ kind, id: 2n })
     here.network.setPeers(new Map([[2n, ['http://127.0.0.1:1']]]))
@@ -33,7 +33,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
     ])
   })
 
-  test('refuses a member that is not a peer, until it becomes one', async () => {
+  test('rejects a member that is not a peer, until it becomes one', async () => {
     await using here = await TestPeer.start({ kind, id: 1n })
     await using stranger = await TestPeer.start({ kind, id: 2n })
     stranger.network.setPeers(new Map([[1n, [here.url]]]))
@@ -64,7 +64,7 @@ test.each(['nonsense', 'ftp://127.0.0.1:1', 'http://'])('%s is not a peer URL', 
   expect(() => a.network.setPeers(new Map([[2n, [url]]]))).toThrow('invalid peer URL')
 })
 
-/** Waits until `peer` has refused a few calls. Returns what it logged. */
+/** Waits until `peer` has rejected a few calls. Returns what it logged. */
 async function refusedRepeatedly(peer: TestPeer, reason: string) {
   await waitFor('several calls are refused', () => peer.refusedCalls >= 3)
   const lines = peer.warnings(reason)

@@ -77,7 +77,7 @@ function received(wire: WireMessage): PeerMessage | undefined {
 }
 
 describe('a message', () => {
-  test.each(Object.values(samples).flat())('of type $type stays the same', (message) => {
+  test.each(Object.values(samples).flat())('of type $type round-trips', (message) => {
     expect(received(toWire(message))).toEqual(message)
   })
 
@@ -187,7 +187,7 @@ describe('the header of a snapshot', () => {
     )
   }
 
-  test('stays the same', () => {
+  test('round-trips', () => {
     expect(received(snapshotHeaderOf(request, 9n))).toEqual(request)
   })
 

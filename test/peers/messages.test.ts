@@ -107,7 +107,7 @@ describe.each(hostKinds)('messages to a %s host', (kind) => {
     expect(a.lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
   })
 
-  test('end their stream when they are malformed, which is logged, and later ones arrive', async () => {
+  test('close their stream and log a warning if malformed, and later ones still arrive', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     await using proxy = await FaultyProxy.to(b.port)
@@ -186,7 +186,7 @@ describe('messages', () => {
     expect(parts.flatMap((part) => part.payloads)).toEqual(payloads)
   })
 
-  test('above the size limit of the receiver are refused', async () => {
+  test('above the size limit of the receiver are rejected', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n, limits: { maxMessageBytes: 100_000 } })
     connectPeers(a, b)
@@ -264,7 +264,7 @@ describe('messages', () => {
 })
 
 describe('the connection to a peer', () => {
-  test('is made at once to a peer that has connected to this member', async () => {
+  test('is made immediately to a peer that has connected to this member', async () => {
     await using a = await TestPeer.start({
       id: 1n,
       limits: { minReconnectDelayMs: 60_000, maxReconnectDelayMs: 60_000 },
@@ -278,7 +278,7 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, again)
   })
 
-  test('is made to the next address when the first does not answer', async () => {
+  test('is made to the next address when the first does not respond', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
     const closed = await TestPeer.start({ id: 3n })

@@ -8,7 +8,7 @@ import { connectPeers, FaultyProxy, never, TestPeer, waitUntilConnected } from '
 const request = Buffer.from('who leads?')
 
 describe.each(hostKinds)('a request to a %s host', (kind) => {
-  test('is answered', async () => {
+  test('receives a response', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)
@@ -80,7 +80,7 @@ describe.each(hostKinds)('a request to a %s host', (kind) => {
 })
 
 describe('a request', () => {
-  test('is rejected with no-leader when the member is unknown, down or does not answer pings', async () => {
+  test('is rejected with no-leader when the member is unknown, down or does not respond to pings', async () => {
     await using a = await TestPeer.start({
       id: 1n,
       limits: { connectTimeoutMs: 100, pingIntervalMs: 50 },
@@ -118,7 +118,7 @@ describe('a request', () => {
     })
   })
 
-  test('is refused when too many are pending, or when it is too large', async () => {
+  test('is rejected when too many are pending, or when it is too large', async () => {
     await using a = await TestPeer.start({
       id: 1n,
       limits: { maxPendingRequests: 2, maxMessageBytes: 1000 },

@@ -22,7 +22,7 @@ describe.each(hostKinds)('three nodes over %s hosts', (kind) => {
     members.length = 0
   })
 
-  test('elect a leader, replicate, and go on when it is lost', async () => {
+  test('elect a leader, replicate and survive its loss', async () => {
     const ids = [1n, 2n, 3n]
     const processes = await Promise.all(ids.map((id) => TestPeer.start({ kind, id })))
     connectPeers(...processes)

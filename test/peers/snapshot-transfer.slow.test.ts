@@ -96,7 +96,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
     expect(heard).toBe(3)
   })
 
-  test('with a flipped bit is refused', async () => {
+  test('with a flipped bit is rejected', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     await using way = await FaultyProxy.to(b.port)
@@ -175,7 +175,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
 })
 
 describe('the sender of a snapshot', () => {
-  test('stops when the receiver refuses the snapshot, or does not need it', async () => {
+  test('stops when the receiver rejects the snapshot, or does not need it', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
     connectPeers(a, b)

@@ -15,7 +15,7 @@ export const clusterId = 0xc1n
 export const groupId = 0xf00dn
 export const never: CancelSignal = new CancelSource()
 
-/** Takes the place of a member's node: records what it receives, and answers as the test says. */
+/** A fake node that records what it receives and returns scripted responses. */
 export class RecordingReceiver implements PeerReceiver {
   readonly messages: PeerMessage[] = []
   readonly connectedTo: bigint[] = []
@@ -192,7 +192,7 @@ export class FaultyProxy {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  /** Passes nothing on any more, and keeps all connections open. */
+  /** Stops forwarding but keeps all connections open. */
   freeze(): void {
     for (const socket of this.#sockets) socket.removeAllListeners('data').pause()
   }
@@ -226,7 +226,7 @@ export class FaultyProxy {
   }
 }
 
-/** Passes bytes on, no faster than the other side takes them. */
+/** Forwards bytes with backpressure. */
 function pass(bytes: Buffer, from: Socket, to: Socket): void {
   if (to.write(bytes)) return
   from.pause()

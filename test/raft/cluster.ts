@@ -16,8 +16,8 @@ import {
 } from '../../src/raft/index.js'
 
 /**
- * Members and the messages between them. Messages arrive and writes become durable only when the test says so.
- * {@link SafetyChecks} looks at every step.
+ * A manually driven cluster: the test decides when messages arrive and writes become durable.
+ * {@link SafetyChecks} checks every step.
  */
 export class Cluster {
   readonly members = new Map<MemberId, TestMember>()
@@ -77,14 +77,14 @@ export class Cluster {
   }
 }
 
-/** What a member still has after a crash. */
+/** The state that survives a crash. */
 export interface Disk {
   previous: LogPosition
   entries: Entry[]
   hardState: HardState
 }
 
-/** What a Ready stores, and the messages that leave when that is durable. */
+/** A Ready's write, and the messages sent once it is durable. */
 export interface Write {
   readonly snapshot: SnapshotMetadata | undefined
   readonly entries: readonly Entry[]
@@ -123,7 +123,7 @@ export class TestMember {
   unapplied: Entry[] = []
   /** Committed entries are applied only when the test calls {@link apply}. */
   appliesByHand = false
-  /** The configurations since the last Ready, the present one last. */
+  /** The configurations since the last Ready, the current one last. */
   recentConfigurations: Configuration[] = []
 
   constructor(options: TestMemberOptions) {
@@ -215,7 +215,7 @@ export class TestMember {
     this.disk.entries = this.disk.entries.filter((entry) => entry.index > index)
   }
 
-  /** A snapshot of the state machine at `index`, which the log has to hold still. */
+  /** A snapshot of the state machine at `index`, which must still be in the log. */
   snapshot(index = this.applied): SnapshotMetadata {
     const term =
       index === this.previous.index

@@ -29,12 +29,12 @@ const three = configurationOf([1n, 2n, 3n])
 const leave = change([])
 
 describe('a change of one member', () => {
-  it('takes effect at once', () => {
+  it('takes effect immediately', () => {
     expect(changed(three, change([['add-voter', 4n]]))).toEqual(configurationOf([1n, 2n, 3n, 4n]))
     expect(changed(three, change([['remove', 2n]]))).toEqual(configurationOf([1n, 3n]))
   })
 
-  it('makes voters of learners and learners of voters', () => {
+  it('promotes learners and demotes voters', () => {
     const learns: Configuration = { ...configurationOf([1n, 2n]), learners: [3n] }
     expect(changed(three, change([['add-learner', 3n]]))).toEqual(learns)
     expect(changed(learns, change([['add-voter', 3n]]))).toEqual(three)
@@ -76,7 +76,7 @@ describe('joint consensus', () => {
     expect(changed(three, change(step, 'explicit'))?.autoLeave).toBe(false)
   })
 
-  it('makes a learner of an outgoing voter only when it ends', () => {
+  it('demotes an outgoing voter only on leaving', () => {
     const joint = changed(three, change([['add-learner', 3n]], 'explicit'))
     expect(joint).toMatchObject({ voters: [1n, 2n], learners: [], learnersNext: [3n] })
     expect(joint && changed(joint, leave)).toEqual({
@@ -103,7 +103,7 @@ describe('the encoding of a change', () => {
     context: fc.uint8Array({ maxLength: 20 }),
   })
 
-  it('gives back the change', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(anyChange, (written) => {
         const read = decodeChange(Buffer.from(encodeChange(written as ConfigurationChange)))
@@ -115,7 +115,7 @@ describe('the encoding of a change', () => {
     )
   })
 
-  it('is an error when it is damaged, never another change', () => {
+  it('throws on corrupt data instead of decoding another change', () => {
     const bytes = encodeChange(change([['add-voter', 4n]]))
     expect(() => decodeChange(bytes.subarray(0, 4))).toThrow('cannot be read')
     expect(() => decodeChange(bytes.subarray(0, bytes.length - 1))).toThrow('cannot be read')
@@ -184,7 +184,7 @@ describe('a proposed change', () => {
     expect(raft.applyConfigurationChange(last)).toEqual(configurationOf([1n]))
   })
 
-  it('makes room for the next one also when the application refuses it', () => {
+  it('unblocks the next change even if the application rejects it', () => {
     const raft = leader()
     raft.proposeConfigurationChange(addVoter(2n))
     commit(raft)
@@ -194,7 +194,7 @@ describe('a proposed change', () => {
     expect(raft.proposeConfigurationChange(addVoter(3n)).outcome).toBe('accepted')
   })
 
-  it('counts for the limit of uncommitted bytes', () => {
+  it('counts toward the uncommitted byte limit', () => {
     const raft = leader({ limits: { ...defaultRaftLimits, maxUncommittedBytes: 20 } })
     raft.propose([{ data: Buffer.alloc(10) }])
     const result = raft.proposeConfigurationChange(addVoter(2n))

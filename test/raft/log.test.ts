@@ -50,7 +50,7 @@ describe('EntryRing', () => {
     )
   })
 
-  it('refuses a gap, and indexes that it does not have', () => {
+  it('rejects a gap, and indexes that it does not have', () => {
     const ring = new EntryRing(5)
     expect(() => ring.push(entry(6))).toThrow(MetastoreError)
     ring.push(entry(5))

@@ -4,7 +4,7 @@ import { Progress } from '../../src/raft/progress.js'
 const limits = { maxAppendsInFlight: 10, maxBytesInFlight: 100 }
 
 describe('Progress', () => {
-  it('waits for an answer to each probe, and replicates without waiting', () => {
+  it('waits for a response to each probe, and replicates without waiting', () => {
     const progress = new Progress(5, limits)
     expect(progress.shouldSendAppend(9, 0)).toBe(true)
     progress.sent(10, 1, 0)
@@ -39,7 +39,7 @@ describe('Progress', () => {
     expect(progress).toMatchObject({ state: 'probe', match: 2, next: 3 })
   })
 
-  it('ignores late answers', () => {
+  it('ignores late responses', () => {
     const progress = new Progress(9, limits)
     progress.rejected(5, 1, 1)
     expect(progress.next).toBe(9)
@@ -50,7 +50,7 @@ describe('Progress', () => {
     expect(progress).toMatchObject({ state: 'replicate', next: 9 })
   })
 
-  it('sends another append after an answer to a heartbeat, unless the member has everything', () => {
+  it('sends another append after a response to a heartbeat, unless the member has everything', () => {
     const probing = new Progress(5, limits)
     probing.sent(10, 1, 0)
     probing.heartbeatAnswered(9)
@@ -94,7 +94,7 @@ describe('Progress', () => {
     expect(progress).toMatchObject({ state: 'probe', next: 1 })
   })
 
-  it('needs no snapshot when an answer shows that the next entry is not compacted', () => {
+  it('needs no snapshot when a response shows that the next entry is not compacted', () => {
     const progress = new Progress(20, limits)
     progress.rejected(19, 3, 7)
     progress.snapshotSent(15)

@@ -41,7 +41,7 @@ describe('an election', () => {
     expect(countVotes(three, votes([1n, true], [2n, false], [3n, false]))).toBe('lost')
   })
 
-  it('counts the answers of voters only', () => {
+  it('counts the responses of voters only', () => {
     expect(countVotes(three, votes([1n, true], [8n, true], [9n, true]))).toBe('pending')
   })
 

@@ -109,7 +109,7 @@ describe('the driver', () => {
   })
 })
 
-describe('a start', () => {
+describe('startup', () => {
   function start(changes: Partial<RaftOptions>): () => Raft {
     return () => new Raft(raftOptions(changes))
   }
@@ -133,18 +133,18 @@ describe('a start', () => {
     expect(work(raft)).toEqual([entry(5, 1)])
   })
 
-  it('refuses a log that ends before the commit index or the applied index', () => {
+  it('rejects a log that ends before the commit index or the applied index', () => {
     expect(start({ log, hardState: { ...hardState, commit: 7 }, applied: 4 })).toThrow(
       MetastoreError,
     )
     expect(start({ log, hardState, applied: 7 })).toThrow('ends before the commit index 7')
   })
 
-  it('refuses a log that begins after the applied index', () => {
+  it('rejects a log that begins after the applied index', () => {
     expect(start({ log, hardState, applied: 3 })).toThrow('starts after the applied index 3')
   })
 
-  it('refuses a log with a gap or with terms that go back', () => {
+  it('rejects a log with a gap or with terms that go back', () => {
     const gap = { ...log, entries: [entry(5, 1), entry(7, 2)] }
     expect(start({ log: gap, hardState, applied: 4 })).toThrow('has a gap before index 7')
     const late = { ...log, entries: [entry(6, 1)] }
@@ -159,7 +159,7 @@ describe('a start', () => {
     )
   })
 
-  it('may vote in the last term of its log when the hard state is older, for a vote would have been stored', () => {
+  it('can vote in the last term of its log if the hard state is older', () => {
     const raft = start({ log, hardState: { term: 1, vote: 1n, commit: 5 }, applied: 5 })()
     expect(raft.ready().hardState).toEqual({ term: 2, vote: 0n, commit: 5 })
   })
@@ -180,7 +180,7 @@ describe('election timeouts', () => {
     expect(timeoutOf(7)).toBe(timeoutOf(7))
   })
 
-  it('do not make a member without a vote campaign', () => {
+  it('do not make a non-voter campaign', () => {
     const configuration = { ...configurationOf([2n]), learners: [1n] }
     const raft = new Raft(raftOptions({ configuration }))
     for (let tick = 0; tick < 100; tick++) raft.tick()
@@ -203,7 +203,7 @@ describe('heartbeats', () => {
 })
 
 describe('reads', () => {
-  it('are refused when too many wait', () => {
+  it('are rejected when too many wait', () => {
     const raft = new Raft(raftOptions({ limits: { ...defaultRaftLimits, maxWaitingReads: 2 } }))
     raft.campaign()
     const { messagesAfterPersist } = raft.ready()

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { Raft } from '../../src/raft/index.js'
 import { leader, work } from '../support/single-raft-member.js'
 
-describe('the processor time', () => {
-  /** Microseconds of processor time to propose, store and apply one entry; the best of several rounds. */
+describe('CPU time', () => {
+  /** CPU microseconds to propose, store and apply one entry; the best of several rounds. */
   function costOfTurn(raft: Raft): number {
     const turns = 500
     let best = Number.POSITIVE_INFINITY

@@ -46,7 +46,7 @@ describe('a cluster with random faults', () => {
       }),
       { numRuns: runs },
     )
-    // A cluster in which nothing happens is safe, too.
+    // An idle cluster would pass the safety checks trivially.
     expect(seen.elections).toBeGreaterThan(100)
     expect(seen.replacedTails).toBeGreaterThan(10)
     expect(seen.reads).toBeGreaterThan(75)
@@ -73,14 +73,14 @@ const healingRounds = 400
 class RandomCluster {
   readonly #cluster = new Cluster()
   readonly #members: readonly TestMember[]
-  /** The member that is cut off from the others. Its messages, and those to it, have to wait. */
+  /** The member that is partitioned from the others. Its messages, and those to it, have to wait. */
   #isolated: MemberId = noMember
   /** The snapshots that are being sent, and by whom. */
   #snapshots: { readonly member: TestMember; readonly to: MemberId }[] = []
   readonly #changes: boolean
   #proposals = 0
   #reads = 0
-  /** Counts what has happened, so that the test can check that it tests something. */
+  /** Event counts, used to check that the test is not vacuous. */
   readonly seen = {
     elections: 0,
     replacedTails: 0,

@@ -30,7 +30,7 @@ describe('a leader with deferred commit updates', () => {
     return raft
   }
 
-  /** Proposes and commits an entry. Returns the appends that the commit brought about. */
+  /** Proposes and commits an entry. Returns the appends that the commit triggered. */
   function commitOne(raft: Raft): string[] {
     raft.propose([{ data: Buffer.from('x') }])
     work(raft)
@@ -38,7 +38,7 @@ describe('a leader with deferred commit updates', () => {
     return appends(raft)
   }
 
-  it('tells the commit index with the next entries', () => {
+  it('sends the commit index with the next entries', () => {
     const raft = leaderOfThree()
     expect(commitOne(raft)).toEqual([])
     expect(raft.status().commit).toBe(2)
@@ -48,7 +48,7 @@ describe('a leader with deferred commit updates', () => {
     expect(raft.commitUpdateDeferred).toBe(false)
   })
 
-  it('tells it when the driver asks for that, and defers the next update again', () => {
+  it('sends the commit index on request, and defers the next update', () => {
     const raft = leaderOfThree()
     commitOne(raft)
     raft.sendCommitUpdate()
@@ -57,7 +57,7 @@ describe('a leader with deferred commit updates', () => {
     expect(commitOne(raft)).toEqual([])
   })
 
-  it('tells it at once for forwarded proposals, also when only some of them are committed', () => {
+  it('sends the commit index immediately for forwarded proposals, even if partly committed', () => {
     const raft = leaderOfThree()
     for (let index = 2; index <= 4; index++) raft.propose([{ data: Buffer.from('x') }], true)
     work(raft)
@@ -71,7 +71,7 @@ describe('a leader with deferred commit updates', () => {
     expect(commitOne(raft)).toEqual([])
   })
 
-  it('tells it at once for a configuration change, so that a removed member learns of it', () => {
+  it('sends the commit index immediately for a configuration change', () => {
     const raft = leaderOfThree()
     const changes = [{ kind: 'remove', id: 3n }] as const
     raft.proposeConfigurationChange({ changes, transition: 'auto', context: Buffer.alloc(0) })

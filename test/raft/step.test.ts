@@ -69,7 +69,7 @@ describe('a valid message', () => {
   }
 })
 
-describe('a message that no working member sends is refused', () => {
+describe('an invalid message is rejected', () => {
   const nonsense: Record<string, Message> = {
     'addressed to another member': { ...append, to: 3n },
     'sender and recipient are the same member': { ...append, from: 1n },
@@ -103,7 +103,7 @@ describe('a message that no working member sends is refused', () => {
     it(`because ${problem}`, () => expect(follower().validate(message)).toBe(problem))
   }
 
-  it('when it answers something that the leader never sent', () => {
+  it('when it responds to a request that was never sent', () => {
     const raft = leader()
     const to = { ...address, term: 6 }
     const answer: Message = {
