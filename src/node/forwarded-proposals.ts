@@ -6,7 +6,7 @@ import type { StateMachine } from './state-machine.js'
 import type { NodeMessage, Transport } from './transport.js'
 
 type ProposalsMessage = Extract<NodeMessage, { type: 'proposals' }>
-type RefusalReason = Extract<NodeMessage, { type: 'proposals-refused' }>['reason']
+type RejectionReason = Extract<NodeMessage, { type: 'proposals-refused' }>['reason']
 
 interface ForwardedProposalsOptions {
   readonly memberId: MemberId
@@ -48,8 +48,8 @@ export class ForwardedProposals {
     const leads = role === 'leader' && message.term === term
     const problem = leads ? this.validate(message) : undefined
     if (problem !== undefined) return problem
-    const refusal = leads ? this.propose(message) : 'no-leader'
-    if (refusal !== undefined) this.refuse(message, ids, refusal)
+    const rejection = leads ? this.propose(message) : 'no-leader'
+    if (rejection !== undefined) this.refuse(message, ids, rejection)
     return undefined
   }
 
@@ -70,7 +70,7 @@ export class ForwardedProposals {
     return this.duplicates.isFirst(`${from}/${run}`, counters[0] ?? 0)
   }
 
-  private propose({ payloads }: ProposalsMessage): RefusalReason | undefined {
+  private propose({ payloads }: ProposalsMessage): RejectionReason | undefined {
     const { raft, limits } = this.options
     if (isOverloaded(raft.logStatus, limits)) return 'too-many-requests'
     const { outcome } = raft.propose(
@@ -84,7 +84,7 @@ export class ForwardedProposals {
   private refuse(
     { from }: ProposalsMessage,
     { run, counters }: ProposalIds,
-    reason: RefusalReason,
+    reason: RejectionReason,
   ): void {
     const { memberId, transport } = this.options
     transport?.send([

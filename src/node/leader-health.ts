@@ -90,7 +90,7 @@ export class LeaderHealth {
     this.clock = new ServingClock(options.clock, options.tickMs * options.heartbeatTicks)
   }
 
-  heartbeatAnswered(from: MemberId): void {
+  heartbeatAcknowledged(from: MemberId): void {
     this.#responded.add(from)
   }
 

@@ -114,10 +114,10 @@ export class LeaderRequests {
   /** Sends the request to one leader after another, until one handles it. */
   private async sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
     const { clock, retryMs } = this.options
-    let refusedBy = noMember
+    let rejectedBy = noMember
     let retryAtMs = 0
     while (true) {
-      const maySend = (leaderId: MemberId) => leaderId !== refusedBy || clock.nowMs() >= retryAtMs
+      const maySend = (leaderId: MemberId) => leaderId !== rejectedBy || clock.nowMs() >= retryAtMs
       request.leaderId = await this.waitForLeader(maySend, request)
       request.wasSent = true
       try {
@@ -126,7 +126,7 @@ export class LeaderRequests {
       } catch (error) {
         if (request.source.aborted || !hasCode(error, 'not-leader', 'no-leader')) throw error
       }
-      refusedBy = request.leaderId
+      rejectedBy = request.leaderId
       request.leaderId = noMember
       retryAtMs = clock.nowMs() + retryMs
     }

@@ -194,10 +194,10 @@ export class LeaderConditions {
 
   async waitFor(condition: Condition, options: ConditionOptions): Promise<void> {
     const { signal } = options
-    const refusal = signal?.aborted
+    const rejection = signal?.aborted
       ? readCanceledError(signal.reason)
       : this.pending.admissionError(0)
-    if (refusal !== undefined) throw refusal
+    if (rejection !== undefined) throw rejection
     const outcome = condition(this.raft.status())
     if (outcome instanceof MetastoreError) throw outcome
     if (outcome) return
@@ -218,8 +218,8 @@ export class LeaderConditions {
     }
   }
 
-  refuseAll(error: MetastoreError): void {
-    this.pending.refuseAll(error)
+  rejectAll(error: MetastoreError): void {
+    this.pending.rejectAll(error)
   }
 }
 

@@ -69,7 +69,7 @@ interface PendingRequestLimits {
 /** All pending requests of one kind, limited in number and size. */
 export class PendingRequests<P extends PendingRequest<never>> {
   /** The error for every new request; undefined while they are accepted. */
-  private refusal: MetastoreError | undefined
+  private rejection: MetastoreError | undefined
   private readonly pending = new LinkedSet<P>()
   private bytes = 0
 
@@ -81,7 +81,7 @@ export class PendingRequests<P extends PendingRequest<never>> {
 
   /** Why a new request cannot be accepted now; undefined if it can. */
   admissionError(sizeBytes: number): MetastoreError | undefined {
-    if (this.refusal !== undefined) return this.refusal
+    if (this.rejection !== undefined) return this.rejection
     const { count, bytes } = this.limits
     const fits = this.pending.size === 0 || this.bytes + sizeBytes <= bytes
     return this.pending.size < count && fits ? undefined : new MetastoreError('too-many-requests')
@@ -105,13 +105,13 @@ export class PendingRequests<P extends PendingRequest<never>> {
   }
 
   /** Rejects future requests with this error. */
-  refuseFurther(error: MetastoreError): void {
-    this.refusal ??= error
+  rejectFurther(error: MetastoreError): void {
+    this.rejection ??= error
   }
 
   /** Rejects all pending and future requests with this error. */
-  refuseAll(error: MetastoreError): void {
-    this.refuseFurther(error)
+  rejectAll(error: MetastoreError): void {
+    this.rejectFurther(error)
     for (const request of this.pending) request.refuse(error)
   }
 }

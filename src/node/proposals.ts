@@ -20,7 +20,7 @@ import { PendingRequest, type PendingRequestOwner, PendingRequests } from './pen
 import type { AppliedEntry } from './state-machine.js'
 import type { NodeMessage, Transport } from './transport.js'
 
-type Refusal = Extract<NodeMessage, { type: 'proposals-refused' }>
+type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
 
 /**
  * Limits for the payloads of one message to the leader. A larger payload gets a message of its own.
@@ -96,7 +96,7 @@ export class Proposals {
         proposal.index = result.firstIndex
         proposal.submitted()
       } else {
-        proposal.refuse(new MetastoreError(changeRefusals[result.outcome]))
+        proposal.refuse(new MetastoreError(changeRejections[result.outcome]))
       }
     })
   }
@@ -109,10 +109,10 @@ export class Proposals {
     submit: (proposal: PendingProposal) => void,
   ): Promise<unknown> {
     const { signal } = options
-    const refusal = signal?.aborted
+    const rejection = signal?.aborted
       ? writeCanceledError(signal.reason)
       : this.pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
-    if (refusal !== undefined) return Promise.reject(refusal)
+    if (rejection !== undefined) return Promise.reject(rejection)
     const timeoutMs = Math.min(options.timeoutMs ?? this.options.timeoutMs, this.options.timeoutMs)
     const nowMs = this.options.clock.nowMs()
     return new Promise((fulfill, fail) => {
@@ -178,7 +178,7 @@ export class Proposals {
   }
 
   /** The leader did not append these proposals, and ignores all copies of the message. */
-  handleRefusal({ from, run, counters, reason }: Refusal): void {
+  handleRejection({ from, run, counters, reason }: Rejection): void {
     if (run !== this.options.encoder.run) return
     const returned: PendingProposal[] = []
     for (const counter of counters) {
@@ -212,7 +212,7 @@ export class Proposals {
   }
 
   /** Rejects unsubmitted proposals, which will never take effect. */
-  refuseWaiting(error: MetastoreError): void {
+  rejectWaiting(error: MetastoreError): void {
     for (const proposal of this.waiting) proposal.refuse(error)
     this.waiting = []
   }
@@ -222,8 +222,8 @@ export class Proposals {
    * followers, so only a single-member group can guarantee that they failed.
    */
   outOfSpace(error: MetastoreError, commit: number, isSingleMember: boolean): void {
-    this.pending.refuseFurther(error)
-    this.refuseWaiting(error)
+    this.pending.rejectFurther(error)
+    this.rejectWaiting(error)
     const unknown = isSingleMember ? error : new MetastoreError('leader-failed')
     for (const proposal of this.pending) {
       const isCommitted = proposal.index > 0 && proposal.index <= commit
@@ -239,8 +239,8 @@ export class Proposals {
     this.failedCount += count - this.count
   }
 
-  refuseAll(error: MetastoreError): void {
-    this.pending.refuseAll(error)
+  rejectAll(error: MetastoreError): void {
+    this.pending.rejectAll(error)
     this.waiting = []
   }
 
@@ -300,7 +300,7 @@ export class Proposals {
 }
 
 /** Maps Raft's reasons for rejecting a membership change to error codes. */
-export const changeRefusals: Readonly<
+export const changeRejections: Readonly<
   Record<Exclude<ChangeResult['outcome'], 'accepted'>, ErrorCode>
 > = {
   'not-leader': 'not-leader',
@@ -436,7 +436,7 @@ class InFlightProposals {
    * A proposal is lost when another entry was applied at its index: a later leader has replaced it.
    */
   appliedTo(index: number): void {
-    this.refuseAppended(index, 'leader-changed')
+    this.rejectAppended(index, 'leader-changed')
   }
 
   /**
@@ -453,11 +453,11 @@ class InFlightProposals {
 
   /** These proposals may have taken effect, since a snapshot does not list its entries. */
   snapshotInstalled(index: number): void {
-    this.refuseAppended(index, 'request-timed-out')
+    this.rejectAppended(index, 'request-timed-out')
     for (const proposal of this.byCounter.values()) proposal.forwardedTerm = undefined
   }
 
-  private refuseAppended(index: number, code: ErrorCode): void {
+  private rejectAppended(index: number, code: ErrorCode): void {
     while (true) {
       const [oldest] = this.appended
       if (oldest === undefined || oldest.index > index) return

@@ -295,7 +295,7 @@ export class RaftNode {
   }
 
   private async shutDown(): Promise<void> {
-    this.components.proposals.refuseWaiting(new MetastoreError('server-stopped'))
+    this.components.proposals.rejectWaiting(new MetastoreError('server-stopped'))
     if (this.leadsFollowers) await this.components.elections.tryTransfer()
     this.halt()
     const snapshots = [
@@ -324,9 +324,9 @@ export class RaftNode {
     this.ticker.stop()
     this.components.roles.clear()
     const error = new MetastoreError('server-stopped')
-    this.components.proposals.refuseAll(error)
-    this.components.reads.refuseAll(error)
-    this.components.conditions.refuseAll(error)
+    this.components.proposals.rejectAll(error)
+    this.components.reads.rejectAll(error)
+    this.components.conditions.rejectAll(error)
     this.components.leaderRequests.close()
   }
 }
@@ -523,7 +523,7 @@ class MessageDispatcher {
   constructor(private readonly options: MessageDispatcherOptions) {}
 
   receive(message: PeerMessage): void {
-    if (this.isOfNoMember(message)) return
+    if (this.isFromNonMember(message)) return
     const problem = isNodeMessage(message)
       ? this.handleNodeMessage(message)
       : this.handleRaftMessage(message)
@@ -534,7 +534,7 @@ class MessageDispatcher {
    * Responses and node messages from non-members are ignored; they may come from a member that was
    * just removed or added. Raft requests are accepted from any sender.
    */
-  private isOfNoMember(message: PeerMessage): boolean {
+  private isFromNonMember(message: PeerMessage): boolean {
     const countsForMembers = isNodeMessage(message) || message.type.endsWith('-response')
     return countsForMembers && !isMember(this.options.raft.configuration, message.from)
   }
@@ -548,7 +548,7 @@ class MessageDispatcher {
       case 'proposals':
         return forwardedProposals.receive(message)
       case 'proposals-refused':
-        proposals.handleRefusal(message)
+        proposals.handleRejection(message)
         return undefined
       case 'read-index-request':
         forwardedReads.start(message)
@@ -567,7 +567,7 @@ class MessageDispatcher {
     const { raft, limits, health } = this.options
     const problem = raft.validate(message)
     if (problem !== undefined) return problem
-    if (message.type === 'heartbeat-response') health.heartbeatAnswered(message.from)
+    if (message.type === 'heartbeat-response') health.heartbeatAcknowledged(message.from)
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     if (!hasEntries || !isApplyingBehind(raft.logStatus, limits)) raft.step(message)
     return undefined

@@ -57,10 +57,10 @@ export class LinearizableReads {
   }
 
   add({ signal, timeoutMs: requestedMs }: ReadIndexOptions): Promise<void> {
-    const refusal = signal?.aborted
+    const rejection = signal?.aborted
       ? readCanceledError(signal.reason)
       : this.pending.admissionError(0)
-    if (refusal !== undefined) return Promise.reject(refusal)
+    if (rejection !== undefined) return Promise.reject(rejection)
     const timeoutMs = Math.min(requestedMs ?? this.options.timeoutMs, this.options.timeoutMs)
     const deadlineMs = this.options.clock.nowMs() + timeoutMs
     return new Promise((fulfill, fail) => {
@@ -131,8 +131,8 @@ export class LinearizableReads {
       .filter(({ reads }) => reads.length > 0)
   }
 
-  refuseAll(error: MetastoreError): void {
-    this.pending.refuseAll(error)
+  rejectAll(error: MetastoreError): void {
+    this.pending.rejectAll(error)
     this.waiting = []
     this.endRound()
     this.confirmed = []

@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { WaitOptions } from '../node/index.js'
 import { LeaderConditions, transferLeadership } from '../node/leadership.js'
-import { changeRefusals } from '../node/proposals.js'
+import { changeRejections } from '../node/proposals.js'
 import type { ChangeResult, MemberChange, MemberId, Raft, ReadState } from '../raft/index.js'
 
 export const defaultTimeoutMs = 10_000
@@ -123,5 +123,5 @@ function changesOf(kind: MemberChange['kind'], ids: readonly MemberId[]): Member
 /** @throws MetastoreError why Raft has not taken the entry */
 function indexOf(result: ChangeResult): number {
   if (result.outcome === 'accepted') return result.firstIndex
-  throw new MetastoreError(changeRefusals[result.outcome])
+  throw new MetastoreError(changeRejections[result.outcome])
 }

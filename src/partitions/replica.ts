@@ -326,7 +326,7 @@ export class Replica {
   retire(error: MetastoreError): void {
     this.#retired = error
     for (const append of this.#appends) append.refuse(error)
-    this.#leadership.conditions.refuseAll(new MetastoreError('leader-changed'))
+    this.#leadership.conditions.rejectAll(new MetastoreError('leader-changed'))
     this.#sender.stopAll()
   }
 
@@ -335,9 +335,9 @@ export class Replica {
     if (this.#stopped) return
     this.#stopped = true
     const error = new MetastoreError('server-stopped')
-    this.#appends.refuseAll(error)
-    this.#reads.refuseAll(error)
-    this.#leadership.conditions.refuseAll(error)
+    this.#appends.rejectAll(error)
+    this.#reads.rejectAll(error)
+    this.#leadership.conditions.rejectAll(error)
     this.#sender.stopAll()
     await this.#options.transport.close()
     await this.#options.records.close()

@@ -30,7 +30,7 @@ export function describeCluster(
 ): Promise<PeerCluster> {
   const address = parsePeerUrl(url)
   return new Promise((resolve, reject) => {
-    let answer: Buffer | undefined
+    let response: Buffer | undefined
     const finish = (settle: () => void) => {
       timer.cancel()
       connection.destroy()
@@ -40,16 +40,16 @@ export function describeCluster(
       finish(() => reject(new MetastoreError('no-leader', `${excerpt(url)}: ${reason}`)))
     const listener: ClientCallListener = {
       onMessage: (bytes) => {
-        answer = bytes
+        response = bytes
       },
       onDrain: () => {},
       onEnd: (status: CallStatus) => {
-        if (status.code !== statusCodes.ok || answer === undefined) {
+        if (status.code !== statusCodes.ok || response === undefined) {
           fail(isFromFirstRelease(status) ? incompatiblePeer : status.message)
           return
         }
         try {
-          const cluster = PeerCluster.decode(answer)
+          const cluster = PeerCluster.decode(response)
           finish(() => resolve(cluster))
         } catch (error) {
           fail(`malformed response: ${messageOf(error)}`)

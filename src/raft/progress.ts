@@ -122,7 +122,7 @@ export class Progress {
   }
 
   /** The member is alive, so its unacknowledged appends may have been lost. */
-  heartbeatAnswered(lastIndex: number): void {
+  heartbeatAcknowledged(lastIndex: number): void {
     this.probeSent = false
     if (this.match < lastIndex) this.mustSendAppend = true
   }

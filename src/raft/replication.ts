@@ -6,7 +6,7 @@ import type {
   MemberId,
   Message,
   Proposal,
-  ProposalRefusal,
+  ProposalRejection,
   ProposeResult,
   SnapshotMetadata,
 } from './types.js'
@@ -43,7 +43,7 @@ export function propose(
 /**
  * Returns why proposals of `sizeBytes` would be rejected, or undefined if they would be accepted.
  */
-export function rejectionOf(member: RaftState, sizeBytes: number): ProposalRefusal | undefined {
+export function rejectionOf(member: RaftState, sizeBytes: number): ProposalRejection | undefined {
   const { log, limits, leaderState } = member
   if (leaderState === undefined) return { outcome: 'not-leader' }
   const isLeaving = leaderState.transfer !== undefined || leaderState.ownRemovalIndex > 0
@@ -241,7 +241,7 @@ export function handleHeartbeatResponse(
     message.readRound <= leaderState.lastReadRound,
     'a response matches a request that the leader sent',
   )
-  progress.heartbeatAnswered(member.log.lastIndex)
+  progress.heartbeatAcknowledged(member.log.lastIndex)
   // A response confirms its own round and all earlier ones.
   progress.confirmedReadRound = Math.max(progress.confirmedReadRound, message.readRound)
 }

@@ -151,7 +151,7 @@ export type Message =
   | (MessageBase & { readonly type: 'timeout-now' })
   | (MessageBase & { readonly type: 'snapshot-request'; readonly snapshot: SnapshotMetadata })
 
-export type ProposalRefusal =
+export type ProposalRejection =
   | { readonly outcome: 'not-leader' }
   /** Leadership is being transferred, or the leader is being removed. Retry afterwards. */
   | { readonly outcome: 'transferring' }
@@ -161,7 +161,7 @@ export type ProposalRefusal =
 /** `accepted`: the proposals have the indexes from `firstIndex` on, in order. */
 export type ProposeResult =
   | { readonly outcome: 'accepted'; readonly firstIndex: number; readonly term: number }
-  | ProposalRefusal
+  | ProposalRejection
 
 export type ChangeResult =
   | ProposeResult

@@ -53,17 +53,17 @@ describe('Progress', () => {
   it('sends another append after a response to a heartbeat, unless the member has everything', () => {
     const probing = new Progress(5, limits)
     probing.sent(10, 1, 0)
-    probing.heartbeatAnswered(9)
+    probing.heartbeatAcknowledged(9)
     expect(probing.shouldSendAppend(9, 0)).toBe(true)
 
     const replicating = new Progress(5, limits)
     replicating.accepted(4, 1)
     replicating.sent(10, 1, 0)
-    replicating.heartbeatAnswered(9)
+    replicating.heartbeatAcknowledged(9)
     expect(replicating.shouldSendAppend(9, 0)).toBe(true)
     replicating.sent(10, 1, 0)
     replicating.accepted(9, 1)
-    replicating.heartbeatAnswered(9)
+    replicating.heartbeatAcknowledged(9)
     expect(replicating.shouldSendAppend(9, 0)).toBe(false)
   })
 
@@ -85,7 +85,7 @@ describe('Progress', () => {
     progress.snapshotReported(true)
     expect(progress).toMatchObject({ state: 'probe', next: 9 })
     expect(progress.shouldSendAppend(9, 8)).toBe(false)
-    progress.heartbeatAnswered(9)
+    progress.heartbeatAcknowledged(9)
     expect(progress.shouldSendAppend(9, 8)).toBe(true)
 
     progress.rejected(8, 3, 9)
@@ -127,7 +127,7 @@ describe('Progress', () => {
     const progress = new Progress(1, { maxAppendsInFlight: 1, maxBytesInFlight: 10 })
     progress.accepted(0, 1)
     progress.sent(2, 1, 0)
-    progress.heartbeatAnswered(9)
+    progress.heartbeatAcknowledged(9)
     expect(progress).toMatchObject({ mustSendAppend: true, maySendEntries: false })
     expect(progress.shouldSendAppend(9, 0)).toBe(true)
     progress.sent(2, 0, 0)

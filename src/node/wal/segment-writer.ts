@@ -72,7 +72,7 @@ export class SegmentWriter {
       salt: random.below(0x1_0000_0000),
       previousEnd: 0,
     }
-    const current = await newAllocator(options).create(withRoom(header, 0))
+    const current = await newAllocator(options).create(sizedFor(header, 0))
     return new SegmentWriter(options, [], current, current.headerBytes)
   }
 
@@ -178,7 +178,7 @@ export class SegmentWriter {
       salt: this.options.random.below(0x1_0000_0000),
       previousEnd: this.position,
     }
-    const next = await this.allocator.create(withRoom(header, neededBytes))
+    const next = await this.allocator.create(sizedFor(header, neededBytes))
     this.current = next
     this.position = next.headerBytes
     this.sealed.push(full)
@@ -191,7 +191,7 @@ function newAllocator({ fileSystem, directory, isSparse = false }: SegmentWriter
 }
 
 /** `header`, with a larger segment size if a write of `neededBytes` would not fit otherwise. */
-function withRoom(header: SegmentHeader, neededBytes: number): SegmentHeader {
+function sizedFor(header: SegmentHeader, neededBytes: number): SegmentHeader {
   const smallest = encodeSegmentHeader(header).length + neededBytes
   const rounded = Math.ceil(smallest / blockBytes) * blockBytes
   return rounded > header.segmentBytes ? { ...header, segmentBytes: rounded } : header

@@ -170,8 +170,8 @@ export class SharedLog {
    * and all later ones reject: with `no-space` if nothing was written, or with `disk-failed`.
    */
   append(groupId: bigint, write: GroupWrite): Promise<void> {
-    const refusal = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
-    if (refusal !== undefined) return Promise.reject(refusal)
+    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    if (rejection !== undefined) return Promise.reject(rejection)
     const known = this.#groups.get(groupId)
     invariant(
       known !== undefined || write.checkpoint !== undefined,
@@ -188,8 +188,8 @@ export class SharedLog {
 
   /** Forgets a group. Resolves when that is durable. */
   remove(groupId: bigint): Promise<void> {
-    const refusal = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
-    if (refusal !== undefined) return Promise.reject(refusal)
+    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    if (rejection !== undefined) return Promise.reject(rejection)
     if (!this.#groups.delete(groupId)) return Promise.resolve()
     this.#next.addRemoval(groupId)
     return this.#written()

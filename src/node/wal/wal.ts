@@ -67,8 +67,8 @@ export class WriteAheadLog implements LogStorage {
   }
 
   append(write: LogWrite): Promise<void> {
-    const refusal = this.failure ?? (this.closing && new MetastoreError('server-stopped'))
-    if (refusal !== undefined) return Promise.reject(refusal)
+    const rejection = this.failure ?? (this.closing && new MetastoreError('server-stopped'))
+    if (rejection !== undefined) return Promise.reject(rejection)
     return new Promise((resolve, reject) => {
       this.waiting.push({ write, resolve, reject })
       if (this.busy) return
