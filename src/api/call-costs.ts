@@ -51,7 +51,7 @@ export function callCosts(options: CallCostsOptions): Interceptor {
         const cost = { path, context, status, startedMs, endedMs, stages, keys }
         tracing?.record(cost)
         const isSlow = durationMs > slowCallMs || workMsOf(stages) > slowApplyMs
-        if (mayBeSlow && isSlow) warnings.warn('a call took long', fieldsOf(cost))
+        if (mayBeSlow && isSlow) warnings.warn('slow request', fieldsOf(cost))
       },
     }
   }

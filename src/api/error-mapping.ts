@@ -43,10 +43,11 @@ export function errorMapping(memberLogger: Logger): ErrorToStatus {
   const logger = memberLogger.with({ caller: 'api/error-mapping.ts' })
   return (thrown, call) => {
     if (!(thrown instanceof MetastoreError)) {
-      logger.error('a handler failed unexpectedly', { error: thrown })
+      logger.error('unexpected error in request handler', { error: thrown })
       return { code: statusNumbers.Unknown, message: messageOf(thrown) }
     }
-    if (troubles.has(thrown.code)) logger.error('a handler met trouble', { error: thrown })
+    if (troubles.has(thrown.code))
+      logger.error('request failed with an internal error', { error: thrown })
     return statusOf(call === undefined ? thrown : withoutUnsafeRetry(thrown, call))
   }
 }

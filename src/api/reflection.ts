@@ -83,7 +83,7 @@ function answerTo(
     if (!descriptors.isMessage(name)) return notFound(`message ${excerpt(name)}`)
     return { allExtensionNumbersResponse: { baseTypeName: name, extensionNumber: [] } }
   }
-  return failure(statusNumbers.InvalidArgument, 'the request asks for nothing')
+  return failure(statusNumbers.InvalidArgument, 'empty reflection request')
 }
 
 function filesOr(files: readonly Buffer[] | undefined, what: string): Answer {
@@ -163,7 +163,7 @@ class Descriptors {
     const found: Buffer[] = []
     for (const next of wanted) {
       const file = this.#files.get(next)
-      invariant(file !== undefined, `descriptors of ${name} lack ${next}`)
+      invariant(file !== undefined, `${name} depends on missing descriptor ${next}`)
       found.push(file.bytes)
       for (const dependency of file.dependencies) wanted.add(dependency)
     }

@@ -32,7 +32,7 @@ export class LinkedSet<Item extends Linked> {
   }
 
   add(item: Item): void {
-    invariant(!this.has(item), 'an item is in one set, once')
+    invariant(!this.has(item), 'item is already in a set')
     const last = this.#ends.linkedBefore as Linked
     item.linkedBefore = last
     item.linkedAfter = this.#ends

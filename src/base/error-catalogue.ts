@@ -1,4 +1,4 @@
-/** gRPC status names, by which a host finds its own status numbers. */
+/** gRPC status names. Each host maps them to its own status codes. */
 export type StatusName =
   | 'Canceled'
   | 'Unknown'
@@ -23,8 +23,10 @@ interface CatalogueRow {
 }
 
 /**
- * Every error a caller can meet: code, gRPC status, text. Clients of etcd match on status and text,
- * so the texts that begin with `etcdserver:` are fixed by etcd's API.
+ * All errors that callers can receive: code, gRPC status and default message.
+ *
+ * Clients, including those of earlier metastore releases, recover the code from the exact message.
+ * So etcd's messages must not change, and neither must any other default that a server sends as is.
  */
 export const errorCatalogue = {
   'request-canceled': row('Canceled', 'etcdserver: request canceled'),
@@ -44,8 +46,8 @@ export const errorCatalogue = {
     'FailedPrecondition',
     'the member has been permanently removed from the cluster',
   ),
-  'member-name-exists': row('FailedPrecondition', 'another member has this name'),
-  'member-runs': row('FailedPrecondition', 'a member that runs cannot be replaced'),
+  'member-name-exists': row('FailedPrecondition', 'member name is already in use'),
+  'member-runs': row('FailedPrecondition', 'cannot replace a running member'),
   'lease-exists': row('FailedPrecondition', 'etcdserver: lease already exists'),
   'bad-leader-transferee': row('FailedPrecondition', 'etcdserver: bad leader transferee'),
   'not-capable': row('FailedPrecondition', 'etcdserver: not capable'),
@@ -113,23 +115,20 @@ export const errorCatalogue = {
   'member-not-found': row('NotFound', 'etcdserver: member not found'),
   'lease-not-found': row('NotFound', 'etcdserver: requested lease not found'),
   'no-records': row('InvalidArgument', 'an append has at least one record'),
-  'invalid-topic': row('InvalidArgument', 'there can be no such topic'),
-  'topic-exists': row('AlreadyExists', 'the topic exists'),
-  'topic-not-found': row('NotFound', 'the topic does not exist'),
+  'invalid-topic': row('InvalidArgument', 'invalid topic'),
+  'topic-exists': row('AlreadyExists', 'topic already exists'),
+  'topic-not-found': row('NotFound', 'topic not found'),
   'reserved-prefix-in-use': row(
     'FailedPrecondition',
-    'topics need the prefix __metastore/, which holds other keys',
+    'the prefix __metastore/ is required for topics but contains other keys',
   ),
-  'too-few-brokers': row('FailedPrecondition', 'there are too few brokers'),
-  'broker-in-use': row('FailedPrecondition', 'the broker hosts partitions'),
-  'partition-failed': row('Unavailable', 'a partition cannot start'),
+  'too-few-brokers': row('FailedPrecondition', 'not enough brokers'),
+  'broker-in-use': row('FailedPrecondition', 'broker still hosts partitions'),
+  'partition-failed': row('Unavailable', 'partition failed to start'),
   'partition-leaderless': row('Unavailable', 'the partition has no leader'),
   'partition-not-found': row('NotFound', 'the partition has no replica on this member'),
   'offset-out-of-range': row('OutOfRange', 'the partition has no such offset yet'),
-  'sequence-out-of-order': row(
-    'FailedPrecondition',
-    'the appends of a producer come one after the other',
-  ),
+  'sequence-out-of-order': row('FailedPrecondition', 'producer sequence number is out of order'),
   compacted: row('OutOfRange', 'etcdserver: mvcc: required revision has been compacted'),
   'future-revision': row('OutOfRange', 'etcdserver: mvcc: required revision is a future revision'),
   'lease-ttl-too-large': row('OutOfRange', 'etcdserver: too large lease TTL'),
@@ -159,13 +158,13 @@ export const errorCatalogue = {
   'session-expired': row('Unknown', 'mutex: session is expired'),
   'not-elected': row('Unknown', 'election: not leader'),
   'nobody-elected': row('Unknown', 'election: no leader'),
-  'recipe-failed': row('Unknown', 'the lock or the election failed'),
+  'recipe-failed': row('Unknown', 'lock or election request failed'),
   'malformed-message': row('Internal', 'malformed protobuf message'),
   'configuration-invalid': row('InvalidArgument', 'invalid configuration'),
   'data-directory-unusable': row('FailedPrecondition', 'data directory cannot be used'),
-  'program-too-old': row('FailedPrecondition', 'this version of metastore is too old for its data'),
+  'program-too-old': row('FailedPrecondition', 'data requires a newer version of metastore'),
   'log-corrupt': row('DataLoss', 'write-ahead log is damaged'),
-  'data-lost': row('DataLoss', 'the data of this member is lost'),
+  'data-lost': row('DataLoss', 'member data is lost'),
   'data-corrupt': row('DataLoss', 'stored data is damaged'),
   'disk-failed': row('Internal', 'disk failed'),
   'invariant-violated': row('Internal', 'invariant violated'),
@@ -174,9 +173,9 @@ export const errorCatalogue = {
   unreachable: row('Unavailable', 'no server can be reached'),
   'connection-lost': row('Unavailable', 'the connection to the server was lost'),
   'client-closed': row('Canceled', 'the client is closed'),
-  'server-failed': row('Unknown', 'the server failed in a way that this client does not know'),
-  'revision-mismatch': row('FailedPrecondition', 'the key was changed by somebody else'),
-  'value-unreadable': row('DataLoss', 'the value is not of the expected kind'),
+  'server-failed': row('Unknown', 'unrecognized server error'),
+  'revision-mismatch': row('FailedPrecondition', 'key was modified concurrently'),
+  'value-unreadable': row('DataLoss', 'value cannot be decoded'),
 } as const satisfies Record<string, CatalogueRow>
 
 export type ErrorCode = keyof typeof errorCatalogue

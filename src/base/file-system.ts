@@ -221,7 +221,10 @@ class SyncedFile {
 
   /** Writes all of `bytes`. One call at a time, and none after {@link close}. */
   write(bytes: Uint8Array, position: number): Promise<void> {
-    invariant(!this.#writing && this.#closing === undefined, 'one write is under way at a time')
+    invariant(
+      !this.#writing && this.#closing === undefined,
+      'concurrent write or write after close',
+    )
     this.#writing = true
     return new Promise((resolve, reject) => this.#writeFrom(0, bytes, position, resolve, reject))
   }

@@ -55,7 +55,7 @@ export function readFailure(cause: unknown): MetastoreError {
   const message = messageOf(cause)
   return classifyIoError(cause) === 'corruption'
     ? new MetastoreError('data-corrupt', `stored data is damaged: ${message}`, { cause })
-    : new MetastoreError('disk-failed', `reading stored data failed: ${message}`, { cause })
+    : new MetastoreError('disk-failed', `failed to read stored data: ${message}`, { cause })
 }
 
 function ownSystemCode(error: Error): string | undefined {

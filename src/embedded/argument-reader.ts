@@ -69,7 +69,7 @@ export class ArgumentReader {
       this.#path.push('sink')
       const isSink = typeof value === 'object' && value !== null && 'send' in value
       if (!isSink || typeof value.send !== 'function') {
-        throw invalidValue(value, 'an object with a function send')
+        throw invalidValue(value, 'an object with a send method')
       }
       return value as WatchSink
     })
@@ -112,8 +112,7 @@ export class ArgumentReader {
 
   #message<Message>(value: unknown, { codec, fields }: MessageFields<Message>): Message {
     this.#countBytes(1)
-    if (this.#path.length > maxPathSteps)
-      throw new InvalidValue('holds itself, or is nested too deeply')
+    if (this.#path.length > maxPathSteps) throw new InvalidValue('is circular or nested too deeply')
     const known: Readonly<Record<string, Field>> = fields
     const names = Object.keys(known)
     const given = valuesOf(value, names)
@@ -124,8 +123,7 @@ export class ArgumentReader {
       const fieldValue = this.#enter(given, name)
       if (fieldValue !== undefined) {
         if (field.oneof !== undefined) {
-          if (chosen !== undefined)
-            throw new InvalidValue(`cannot be given together with ${chosen}`)
+          if (chosen !== undefined) throw new InvalidValue(`cannot be combined with ${chosen}`)
           chosen = name
         }
         message[name] = field.isList
@@ -159,14 +157,14 @@ export class ArgumentReader {
       case 'bool':
         return readBool(value)
       case 'int64':
-        if (!Number.isSafeInteger(value)) throw invalidValue(value, 'a whole number up to 2^53 - 1')
+        if (!Number.isSafeInteger(value)) throw invalidValue(value, 'a safe integer')
         return value
       case 'signedId':
         return readId(value)
       case 'unsignedId':
         return readId(value, BigInt.asUintN)
       case 'string':
-        if (typeof value !== 'string') throw invalidValue(value, 'text')
+        if (typeof value !== 'string') throw invalidValue(value, 'a string')
         this.#countBytes(value.length)
         return value
       case 'enum':
@@ -180,10 +178,10 @@ export class ArgumentReader {
     if (typeof value === 'string') {
       this.#countBytes(value.length)
       // UTF-8 cannot encode one, so different texts would become the same key.
-      if (/\p{Surrogate}/u.test(value)) throw new InvalidValue('must not hold a lone surrogate')
+      if (/\p{Surrogate}/u.test(value)) throw new InvalidValue('must not contain a lone surrogate')
       return Buffer.from(value, 'utf8')
     }
-    if (!types.isUint8Array(value)) throw invalidValue(value, 'text or bytes')
+    if (!types.isUint8Array(value)) throw invalidValue(value, 'a string or Uint8Array')
     const size = byteLengthOf.call(value)
     this.#countBytes(size)
     const copy = Buffer.allocUnsafe(size)
@@ -212,7 +210,9 @@ function valuesOf(value: unknown, known: readonly string[]): Values {
   }
   for (const name of Object.keys(value)) {
     if (!known.includes(name)) {
-      throw new InvalidValue(`has no ${shortened(name)}; it may have ${known.join(', ')}`)
+      throw new InvalidValue(
+        `has unknown field ${shortened(name)}; valid fields are ${known.join(', ')}`,
+      )
     }
   }
   return value as Values
@@ -227,8 +227,12 @@ function readBool(value: unknown): boolean {
 function readId(value: unknown, wrap = BigInt.asIntN): bigint {
   const id = Number.isSafeInteger(value) ? BigInt(value as number) : value
   if (typeof id === 'bigint' && wrap(64, id) === id) return id
-  const expected = 'a bigint of 64 bits or a whole number up to 2^53 - 1'
-  throw invalidValue(value, expected, typeof value === 'bigint' ? 'a larger bigint' : undefined)
+  const expected = 'a 64-bit bigint or a safe integer'
+  throw invalidValue(
+    value,
+    expected,
+    typeof value === 'bigint' ? 'an out-of-range bigint' : undefined,
+  )
 }
 
 function readEnum(value: unknown, values: Readonly<Record<string, number>>): number {
@@ -302,7 +306,7 @@ function shortened(name: string): string {
 function described(value: unknown): string {
   switch (typeof value) {
     case 'string':
-      return 'text'
+      return 'a string'
     case 'number':
       return Number.isSafeInteger(value) ? 'a number' : `${value}`
     case 'object':

@@ -294,7 +294,7 @@ export class ClusterService implements Cluster {
       }
       return promotion(learner, replaced)
     }
-    throw new MetastoreError('unimplemented', 'a member asks for an unknown change of the members')
+    throw new MetastoreError('unimplemented', 'unsupported membership change')
   }
 
   /** Whoever was to replace the member before is removed: it was started anew, and has no data. */
@@ -304,7 +304,7 @@ export class ClusterService implements Cluster {
       this.#parts.clock.nowMs() - (this.#heardMs.get(replaced.id) ?? this.#leadsSinceMs)
     if (silentMs < add.silentMs) {
       const seconds = Math.ceil((add.silentMs - silentMs) / 1000)
-      const message = `member ${excerpt(add.replaces)} is replaced if nobody hears of it for ${seconds} s more`
+      const message = `member ${excerpt(add.replaces)} must be unreachable for another ${seconds} s before it can be replaced`
       throw new MetastoreError('member-runs', message)
     }
     const earlier = condition.members.filter(({ replaces }) => replaces === replaced.id)

@@ -73,7 +73,7 @@ export class Compactions {
       revision: () => state.revision,
       compactedRevision: () => state.compactedRevision,
       compact: (revision) => this.compact({ revision }),
-      onFailure: (error) => onBackgroundError('compacting automatically', error),
+      onFailure: (error) => onBackgroundError('auto-compaction', error),
     })
     const release = followLeadership(node, clock, compactor)
     return () => {

@@ -49,6 +49,6 @@ async function save(
   try {
     await state.keyValues.saveIndex(backgroundTurn, () => !closing.aborted)
   } catch (error) {
-    onBackgroundError('saving the index of keys', error)
+    onBackgroundError('saving the key index', error)
   }
 }

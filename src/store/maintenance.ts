@@ -57,11 +57,11 @@ export class Alarms {
 
 function check({ action, alarm }: AlarmRequest): void {
   if (!knownActions.includes(action)) {
-    const message = `unknown alarm action ${action}: there are GET (0), ACTIVATE (1) and DEACTIVATE (2)`
+    const message = `unknown alarm action ${action}: expected GET (0), ACTIVATE (1) or DEACTIVATE (2)`
     throw new MetastoreError('unknown-alarm', message)
   }
   if (!knownKinds.includes(alarm)) {
-    const message = `unknown alarm ${alarm}: there are NONE (0), NOSPACE (1) and CORRUPT (2)`
+    const message = `unknown alarm ${alarm}: expected NONE (0), NOSPACE (1) or CORRUPT (2)`
     throw new MetastoreError('unknown-alarm', message)
   }
 }

@@ -52,17 +52,17 @@ export function requireReplaceable(
     (member) => member.name === name && member.replaces === undefined,
   )
   if (replaced === undefined) {
-    throw new MetastoreError('member-not-found', `no member is called ${quote(name)}`)
+    throw new MetastoreError('member-not-found', `no member is named ${quote(name)}`)
   }
   if (other !== undefined) {
     const both = `members ${toHexId(replaced.id)} and ${toHexId(other.id)}`
-    const message = `${both} are called ${quote(name)}: remove the lost one by its id, and add a new member`
+    const message = `${both} are both named ${quote(name)}: remove the lost one by ID, then add a new member`
     throw new MetastoreError('member-name-exists', message)
   }
   if (active.has(replaced.id)) {
     throw new MetastoreError(
       'member-runs',
-      `member ${excerpt(name)} still runs, so it is not replaced`,
+      `member ${excerpt(name)} is still running and cannot be replaced`,
     )
   }
   return replaced
@@ -86,7 +86,7 @@ export function requireFreeName(
   for (const member of members.filter((each) => each.name === name)) {
     if (member.peerUrls.some((url) => peerUrls.includes(url))) continue
     if (replaced.some(({ id }) => id === member.replaces)) continue
-    const message = `member ${toHexId(member.id)} is called ${quote(name)} already: give this one another --name`
+    const message = `member ${toHexId(member.id)} is already named ${quote(name)}: choose a different --name`
     throw new MetastoreError('member-name-exists', message)
   }
 }

@@ -140,7 +140,7 @@ export class MemberVersions {
     if (!isOlder(this.#parts.state.keyValues.requiredVersion, required)) return undefined
     const problem = this.#problemWith(required)
     if (problem === undefined) return undefined
-    const message = `etcdserver: not capable: this takes metastore ${required} on every member, and ${problem}`
+    const message = `etcdserver: not capable: metastore ${required} is required on every member, but ${problem}`
     return new MetastoreError('not-capable', message)
   }
 
@@ -173,7 +173,7 @@ export class MemberVersions {
       const { name = '', version = '' } = recordedMember(this.#parts.engine, id) ?? {}
       const member =
         name === '' ? `member ${toHexId(id)}` : `member ${excerpt(name)} (${toHexId(id)})`
-      if (version === '') return `${member} has not said yet which one it runs`
+      if (version === '') return `${member} has not published its version yet`
       if (isOlder(version, required)) return `${member} runs ${excerpt(version)}`
     }
     return undefined

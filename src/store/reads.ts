@@ -92,8 +92,7 @@ export class RangeStreams {
 function explainLackOfMemory(error: unknown): never {
   if (!hasCode(error, 'too-many-requests')) throw error
   const message =
-    'a sorted range is held in memory until it is sent, and there is no room for this one now: ' +
-    'ask for fewer keys, or for key order'
+    'not enough memory to buffer this sorted range: ' + 'request fewer keys or sort by key'
   throw new MetastoreError('too-many-requests', message)
 }
 

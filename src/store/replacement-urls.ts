@@ -23,5 +23,5 @@ export function requireRecordedUrls(
 }
 
 function noSuchMember(name: string): string {
-  return `no member is called ${quote(name)}`
+  return `no member is named ${quote(name)}`
 }

@@ -312,15 +312,14 @@ export class ReplicatedState implements StateMachine {
     } catch (error) {
       return messageOf(error)
     }
-    if (kindOf(command) === undefined)
-      return 'it holds no command that this version of metastore knows'
+    if (kindOf(command) === undefined) return 'command is unknown to this version of metastore'
     if (command.changeMembers !== undefined) {
-      return 'it changes the record of members without their roles in Raft'
+      return 'member records cannot change without a Raft configuration change'
     }
     const required = command.header?.requiredVersion ?? ''
     const { version } = this.#options.release ?? thisRelease
     const isTooNew = required !== '' && isOlder(version, required)
-    return isTooNew ? `it needs metastore ${required} or later` : undefined
+    return isTooNew ? `command requires metastore ${required} or later` : undefined
   }
 
   capture(): SnapshotCapture {
@@ -348,7 +347,7 @@ export class ReplicatedState implements StateMachine {
     // core ignores the snapshot then.
     const overtaken = this.appliedIndex > source.index
     if (appliedIndex === source.index && (overtaken || revision >= this.revision)) return
-    const message = `the snapshot of index ${source.index} holds index ${appliedIndex}, revision ${revision}`
+    const message = `snapshot at index ${source.index} contains unexpected state (index ${appliedIndex}, revision ${revision})`
     throw new MetastoreError('data-corrupt', message)
   }
 

@@ -95,6 +95,6 @@ export class SelfPublisher {
   #report(error: unknown): void {
     if (this.#stop.aborted) return
     const expected = error instanceof MetastoreError && error.status === 'Unavailable'
-    if (!expected) this.#parts.onBackgroundError('telling the cluster about this member', error)
+    if (!expected) this.#parts.onBackgroundError('publishing member attributes', error)
   }
 }

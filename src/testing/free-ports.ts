@@ -19,7 +19,7 @@ export async function freePort(): Promise<number> {
     const port = randomInt(firstPort, endPort)
     if ((await claim(port)) && (await isFree(port))) return port
   }
-  throw new Error('no free port')
+  throw new Error('no free port found')
 }
 
 /** Finds `count` different ports, see {@link freePort}. */

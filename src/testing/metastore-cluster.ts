@@ -82,7 +82,7 @@ export class MetastoreCluster implements AsyncDisposable {
    */
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
     if (!Number.isInteger(size) || size < 1 || size > maxMembers) {
-      const problem = `a cluster has 1 to ${maxMembers} members, not ${size}`
+      const problem = `cluster size must be between 1 and ${maxMembers}, not ${size}`
       throw new MetastoreError('configuration-invalid', problem)
     }
     for (let attempt = 1; ; attempt++) {
@@ -106,7 +106,7 @@ export class MetastoreCluster implements AsyncDisposable {
   member(name: string): Metastore {
     const { member } = this.#slot(name)
     if (member !== undefined) return member
-    throw new MetastoreError('configuration-invalid', `member "${name}" does not run`)
+    throw new MetastoreError('configuration-invalid', `member "${name}" is not running`)
   }
 
   /**
@@ -246,6 +246,9 @@ export class MetastoreCluster implements AsyncDisposable {
     const slot = this.#slots.find((each) => each.name === name)
     if (slot !== undefined) return slot
     const known = this.#slots.map((each) => each.name).join(', ')
-    throw new MetastoreError('configuration-invalid', `no member "${name}", there are ${known}`)
+    throw new MetastoreError(
+      'configuration-invalid',
+      `unknown member "${name}"; members are ${known}`,
+    )
   }
 }

@@ -144,7 +144,7 @@ describe('what is not there', () => {
       'extension 3 of a.B not found',
     ],
     [{ allExtensionNumbersOfType: 'a.B' }, 5, 'message a.B not found'],
-    [{}, 3, 'the request asks for nothing'],
+    [{}, 3, 'empty reflection request'],
   ])('%j is an error in the answer', async (request, errorCode, errorMessage) => {
     expect((await askOne(request)).errorResponse).toEqual({ errorCode, errorMessage })
   })

@@ -50,7 +50,7 @@ describe('a linked set', () => {
 
   it('refuses an item that it holds', () => {
     const { set, items } = filled('a')
-    expect(() => set.add(items[0] as Item)).toThrow('an item is in one set')
+    expect(() => set.add(items[0] as Item)).toThrow('item is already in a set')
   })
 
   it('is empty when all have gone', () => {

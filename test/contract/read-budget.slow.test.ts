@@ -53,7 +53,7 @@ for (const kind of storeKindsOfReads) {
           const another = store.rangeStream(backwards)[Symbol.asyncIterator]()
           await expect(another.next()).rejects.toMatchObject({
             code: 'too-many-requests',
-            message: expect.stringContaining('a sorted range is held in memory'),
+            message: expect.stringContaining('not enough memory to buffer this sorted range'),
           })
           await stream.return?.()
         }

@@ -79,10 +79,10 @@ test('arguments of alarm and downgrade are checked like those of writes', async 
   expect((await store.alarm({ action: ACTIVATE, ...alarm })).alarms).toEqual([alarm])
   await store.alarm({ action: DEACTIVATE, ...alarm })
   await expect(store.alarm({ action: ACTIVATE, memberId: -1 })).rejects.toThrow(
-    'alarm: memberId must be a bigint of 64 bits or a whole number up to 2^53 - 1',
+    'alarm: memberId must be a 64-bit bigint or a safe integer',
   )
   await expect(store.alarm({ alarm: 7 })).rejects.toThrow('alarm: alarm must be one of 0 (NONE)')
   const wrongVersion = { version: 3.6 as unknown as string }
-  await expect(store.downgrade(wrongVersion)).rejects.toThrow('downgrade: version must be text')
+  await expect(store.downgrade(wrongVersion)).rejects.toThrow('downgrade: version must be a string')
   expect(await store.downgrade({ version: '3.6' })).toMatchObject({ version: '3.7' })
 })

@@ -24,7 +24,7 @@ test('a member cannot join under the name of another one', async () => {
     const options = { clock: systemClock, tls: () => ({}), signal: undefined, timeoutMs: 0 }
     return findCluster(invocation.configuration, options)
   }
-  await expect(joinAs('a')).rejects.toThrow('is called "a" already')
-  await expect(joinAs('a', '--replace', 'last')).rejects.toThrow('is called "a" already')
+  await expect(joinAs('a')).rejects.toThrow('is already named "a"')
+  await expect(joinAs('a', '--replace', 'last')).rejects.toThrow('is already named "a"')
   expect((await joinAs('b')).identity.memberId).toBe(added.member?.id)
 })

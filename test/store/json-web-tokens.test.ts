@@ -127,15 +127,15 @@ describe('tokens', () => {
     expect(() => tokensFor('none', rsa)).toThrow('sign-method must be EdDSA, or one of')
     expect(() => tokensFor('RS256', {})).toThrow('pub-key or priv-key is missing')
     expect(() => tokensFor('HS256', { publicKey })).toThrow('priv-key is missing')
-    expect(() => tokensFor('RS256', ed25519)).toThrow('RS256 needs a key of the type rsa')
+    expect(() => tokensFor('RS256', ed25519)).toThrow('RS256 requires a key of type rsa')
     expect(() => tokensFor('ES256', { ...(p384 && { publicKey: p384 }) })).toThrow(
-      'ES256 needs a key of the type ec prime256v1',
+      'ES256 requires a key of type ec prime256v1',
     )
     expect(() => tokensFor('RS256', { publicKey, privateKey: ofOthers })).toThrow(
-      'pub-key and priv-key do not belong together',
+      'pub-key does not match priv-key',
     )
     const options = { signMethod: 'RS256', publicKey: bytes('x'), ttlMs }
-    expect(() => new JsonWebTokens(options)).toThrow('pub-key is no key in PEM')
+    expect(() => new JsonWebTokens(options)).toThrow('pub-key is not a valid PEM key')
   })
 })
 

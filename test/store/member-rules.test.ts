@@ -115,7 +115,7 @@ test('of two members with one name, neither is replaced', () => {
   const { members, active } = cluster('vvvdd')
   const named = members.map((member) => (member.id === 5n ? { ...member, name: 'm4' } : member))
   expect(() => requireReplaceable({ members: named, active }, 'm4')).toThrow(
-    'members 0000000000000004 and 0000000000000005 are called "m4"',
+    'members 0000000000000004 and 0000000000000005 are both named "m4"',
   )
 })
 

@@ -32,12 +32,12 @@ describe('a kind of command that came later', () => {
     await expect(cluster.wait(store.txn(txn))).rejects.toMatchObject({
       code: 'not-capable',
       message:
-        'etcdserver: not capable: this takes metastore 0.9.0 on every member, ' +
-        'and member 0000000000000002 has not said yet which one it runs',
+        'etcdserver: not capable: metastore 0.9.0 is required on every member, ' +
+        'but member 0000000000000002 has not published its version yet',
     })
     await publish(cluster, cluster.store(2n))
     await expect(cluster.wait(store.txn(txn))).rejects.toThrow(
-      'and member m3 (0000000000000003) runs 0.8.3',
+      'but member m3 (0000000000000003) runs 0.8.3',
     )
     expect(await cluster.wait(store.range({ key }))).toMatchObject({ count: 0 })
     await cluster.wait(store.put({ key }))
@@ -147,7 +147,7 @@ describe('a user key under __metastore/', () => {
     await cluster.settled()
     const store = cluster.store(1n)
     await expect(cluster.wait(store.put({ key: Buffer.from('__metastore/a') }))).rejects.toThrow(
-      'takes metastore 0.2.0 on every member, and member m3 (0000000000000003) runs 0.1.1',
+      'metastore 0.2.0 is required on every member, but member m3 (0000000000000003) runs 0.1.1',
     )
     await cluster.wait(store.put({ key }))
     const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }

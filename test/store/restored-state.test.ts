@@ -173,7 +173,7 @@ test('what cannot be a state is refused wherever it is cut, and changes nothing'
   }
   const chunks = streamOf([whole])
   await expect(state.restore({ index: 4, term: 1, chunks })).rejects.toThrow(
-    'index 4 holds index 3',
+    'index 4 contains unexpected state (index 3',
   )
   expect([await readAll(engine), state.appliedIndex]).toEqual([before, 1])
   const received = await state.restore({ index: 3, term: 1, chunks: streamOf([whole]) })

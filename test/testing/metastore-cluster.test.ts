@@ -99,7 +99,7 @@ describe('a cluster', () => {
   })
 
   test('refuses names it does not know', () => {
-    const message = 'no member "d", there are a, b, c'
+    const message = 'unknown member "d"; members are a, b, c'
     expect(() => cluster.partition(['d'])).toThrow(message)
     expect(() => cluster.member('d')).toThrow(message)
   })
@@ -158,6 +158,6 @@ test('a cluster that nobody closes ends with its process, which waits for what w
 
 test.each([0, 2.5, 10])('a cluster of %d is refused', async (size) => {
   await expect(MetastoreCluster.create(size)).rejects.toThrow(
-    `a cluster has 1 to 9 members, not ${size}`,
+    `cluster size must be between 1 and 9, not ${size}`,
   )
 })

@@ -84,12 +84,12 @@ export class JsonWebTokens {
     const ofPublicKey = publicKey && readKey('pub-key', () => createPublicKey(publicKey))
     this.#checkingKey = given(ofPublicKey ?? ofPrivateKey, 'pub-key or priv-key')
     if (ofPrivateKey?.equals(this.#checkingKey) === false) {
-      throw unusable('pub-key and priv-key do not belong together')
+      throw unusable('pub-key does not match priv-key')
     }
     const { asymmetricKeyType, asymmetricKeyDetails } = this.#checkingKey
     const { curve } = this.#method
     if (asymmetricKeyType !== keyType || asymmetricKeyDetails?.namedCurve !== curve) {
-      throw unusable(`${signMethod} needs a key of the type ${[keyType, curve].join(' ').trim()}`)
+      throw unusable(`${signMethod} requires a key of type ${[keyType, curve].join(' ').trim()}`)
     }
   }
 
@@ -181,7 +181,7 @@ function readKey(option: string, read: () => KeyObject): KeyObject {
   try {
     return read()
   } catch (error) {
-    throw unusable(`${option} is no key in PEM: ${messageOf(error)}`)
+    throw unusable(`${option} is not a valid PEM key: ${messageOf(error)}`)
   }
 }
 

@@ -345,7 +345,7 @@ class LeaderLeases {
       return LeaseTimeToLiveResponse.encode(await this.timeToLive(leaseTimeToLive, options))
     }
     if (leaseLeases !== undefined) return LeaseLeasesResponse.encode(await this.list(options))
-    throw new MetastoreError('unimplemented', 'a member asks what this program does not know')
+    throw new MetastoreError('unimplemented', 'unsupported forwarded request')
   }
 
   /** An unknown lease answers TTL 0. */

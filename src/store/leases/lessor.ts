@@ -71,7 +71,7 @@ export class Lessor {
       paceClock,
       enabled: options.checkpoints,
       propose: options.checkpoint,
-      onError: (error) => onError?.('noting what is left of leases', error),
+      onError: (error) => onError?.('checkpointing leases', error),
     })
   }
 
