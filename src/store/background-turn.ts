@@ -1,20 +1,21 @@
 import type { Clock } from '../base/clock.js'
 import type { Pause } from '../mvcc/index.js'
 
-/** About the time that a write takes on a fast disk. */
+/** Roughly the latency of a write on a fast disk. */
 const giveWayMs = 1
 
 export interface BackgroundTurnParts {
   readonly clock: Clock
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: Pause
-  /** Whether a write is proposed or in the log, and not applied yet. */
+  /** Whether any write has been proposed or logged but not yet applied. */
   readonly hasWrites: () => boolean
 }
 
 /**
- * Makes the pause between two steps of background work, such as removing compacted rows. Each step delays the writes in
- * progress, so the pause is longer while there are some. It has a fixed length, so the work goes on under constant writes.
+ * Returns the pause to use between steps of background work, such as removing compacted rows. Each
+ * step delays in-flight writes, so the pause is longer while there are any. It is bounded, so the
+ * work progresses under constant load.
  */
 export function backgroundTurnOf({ clock, nextTurn, hasWrites }: BackgroundTurnParts): Pause {
   return async () => {

@@ -10,23 +10,25 @@ import type { CallOptions } from './store.js'
 
 const defaultChanges = 100
 const maxChanges = 1000
-/** A response with so many bytes gets no more changes. */
+/** No more changes are added to a response once it reaches this size. */
 const maxResponseBytes = 1024 * 1024
-/** When the changes of one revision have so many bytes, the rest of them is left out. */
+/** The changes of a single revision are truncated at this size. */
 const maxRevisionBytes = 2 * maxResponseBytes
-/** So many changes are looked at in one call, which takes some tenths of a second where none of them is asked for. */
+/** Maximum changes scanned per request. Takes a few hundred milliseconds if none match. */
 const maxSeen = 30_000
-/** So many revisions are read at once: at first few, because the newest ones are mostly what is wanted. */
+/**
+ * Revisions per read. The window starts small, because most requests only need the newest changes.
+ */
 const minWindow = 128
 const maxWindow = 4096
-/** What has more is read again in smaller parts, because the newest changes are wanted first. */
+/** A larger window is reread in smaller parts, because the newest changes are returned first. */
 const maxPartBytes = 8 * 1024 * 1024
 
 export interface ChangesParts {
   readonly state: ReplicatedState
   readonly node: RaftNode
   readonly headers: Headers
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
 }
 
@@ -38,7 +40,7 @@ export class Changes {
     this.#parts = parts
   }
 
-  /** As {@link Store.changes}. */
+  /** See {@link Store.changes}. */
   async read(init: Partial<ChangesRequest>, options: CallOptions = {}): Promise<ChangesResponse> {
     const request = ChangesRequest.create(init)
     checkKey(request.key)
@@ -76,13 +78,13 @@ export class Changes {
     return Math.max(this.#parts.state.keyValues.compactedRevision, 2)
   }
 
-  /** The last change of a key up to `last`. The index knows where it is. */
+  /** Looks up the latest change of a key at or before `last` in the key index. */
   async #lastOfKey(request: ChangesRequest, last: number, options: CallOptions): Promise<Part> {
     const { key, keysOnly, deletionsOnly } = request
     const { state } = this.#parts
     const changedAt = state.keyValues.lastChange(key, last)
     const reads = state.readsOf(options.caller)
-    // A value that is there may be older than what else can be read.
+    // A live value may predate the compacted revision.
     const answer = await reads.range(RangeRequest.create({ key, revision: last, keysOnly }))
     const [put] = answer.keyValues
     const part = new Part(changedAt)
@@ -92,7 +94,10 @@ export class Changes {
     return part
   }
 
-  /** The changes from revision `first` to `last`. Undefined: they are too large to be held at once. */
+  /**
+   * Reads the changes from revision `first` to `last`. Returns undefined if they are too large to
+   * buffer.
+   */
   async #readPart(
     request: ChangesRequest,
     first: number,
@@ -113,7 +118,7 @@ export class Changes {
       keyValues.auth.require(caller, ...rightsForRange(request))
       await keyValues.scan(next, last, visit)
       if (isTooLarge()) return undefined
-      // A scan ends early where it truncates a revision.
+      // A scan stops early when it truncates a revision.
       if (part.truncatedRevision < next) break
       next = Math.max(part.truncatedRevision + 1, this.#oldest)
     }
@@ -121,16 +126,18 @@ export class Changes {
   }
 }
 
-/** Some of the history. */
+/** A contiguous slice of the history. */
 class Part {
-  /** The revision at which it begins. */
+  /** The first revision of the slice. */
   readonly first: number
   /** The matching events, oldest first. */
   readonly events: Event[] = []
   bytes = 0
-  /** How many changes were looked at. */
+  /** Number of changes scanned. */
   seen = 0
-  /** The newest revision of which events are left out; 0: none. It fills a page, so no older one is on the same page. */
+  /**
+   * The newest truncated revision, or 0. It fills a page, so no older revision shares that page.
+   */
   truncatedRevision = 0
   #newest = { revision: 0, count: 0, bytes: 0 }
 
@@ -138,7 +145,7 @@ class Part {
     this.first = first
   }
 
-  /** Answers false if the event is left out, because its revision has too many. */
+  /** Returns false if the event was dropped because its revision is over the limit. */
   add(event: Event): boolean {
     const revision = event.kv.modRevision
     if (revision !== this.#newest.revision) this.#newest = { revision, count: 0, bytes: 0 }
@@ -183,8 +190,8 @@ class Page {
   }
 
   /**
-   * Events come in their order, and are wanted in the other one. Where the page is full before all of them are in it,
-   * the answer is the revision at which the next one begins.
+   * Adds the events, newest first. If the page fills up before all are added, returns the revision
+   * at which the next page starts.
    */
   addAll({ events, truncatedRevision }: Part): number | undefined {
     let revision = 0

@@ -40,13 +40,13 @@ import { allRights, type Proposer } from './proposer.js'
 import type { Headers } from './replicated-state.js'
 import type { CallOptions, Cluster } from './store.js'
 
-/** A learner that lacks more entries than this may not be promoted yet. */
+/** A learner cannot be promoted while it lags by more than this many entries. */
 const maxLagOfPromoted = 1000
 
-/** How often the leader looks whether a learner has caught up. */
+/** How often the leader checks whether a learner has caught up. */
 const healIntervalMs = 500
 
-/** How often a new leader looks whether all members have answered it. */
+/** How often a new leader checks whether all members have responded. */
 const answerCheckMs = 10
 
 export interface ClusterServiceParts {
@@ -59,31 +59,34 @@ export interface ClusterServiceParts {
   readonly electionTimeoutMs: number
   readonly onBackgroundError: (what: string, error: unknown) => void
   readonly limits: MemberLimits
-  /** Lets other members reach this one. Called before one is added. */
+  /** Starts accepting peer connections. Called before a member is added. */
   readonly openToPeers: () => Promise<void>
-  /** Called when the leader has given a learner its vote by itself, and the place of `replaced` if it has one. */
+  /**
+   * Called after the leader automatically promotes a learner. `replaced` is the member it replaced,
+   * if any.
+   */
   readonly onHealed: (learner: MemberInfo, replaced: MemberInfo | undefined) => void
 }
 
-/** One entry of the log: what Raft does with it, and what the record of members says from then on. */
+/** One log entry: the Raft configuration change and the matching member record updates. */
 interface PlannedChange {
   readonly raft: readonly MemberChange[]
   readonly record: readonly MemberRecord[]
 }
 
 /**
- * Changes the members. The leader alone decides, one change after the other, so each change is checked against the
- * members as they are when it takes effect.
+ * Handles membership changes. The leader processes them serially, so each is validated against the
+ * membership to which it will apply.
  */
 export class ClusterService implements Cluster {
   readonly members: Members
   readonly #parts: ClusterServiceParts
   readonly #release: () => void
   #timer: Timer | undefined
-  /** When this member began to lead, and when it last heard of each of the others since then. */
+  /** When this member became leader, and when it last heard from each peer since. */
   #leadsSinceMs = 0
   readonly #heardMs = new Map<bigint, number>()
-  /** Ends when the leader has dealt with all changes that were asked for so far. */
+  /** Settles when all changes requested so far have been processed. */
   #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(parts: ClusterServiceParts) {
@@ -113,10 +116,11 @@ export class ClusterService implements Cluster {
   }
 
   /**
-   * Adds a learner that takes the place of a member that is down, as soon as it has caught up: in one step, so that the
-   * cluster never depends on more members than before. It may have the URLs of the other one. The leader must not have
-   * heard of the other one for `silentMs`.
-   * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and as {@link addMember}
+   * Adds a learner that replaces an unavailable member once it has caught up. The swap is atomic,
+   * so the quorum never grows. The learner may reuse the old member's URLs. The old member must
+   * have been unreachable for `silentMs`.
+   * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and the errors
+   * of {@link addMember}
    */
   async replaceMember(
     replaces: string,
@@ -145,7 +149,7 @@ export class ClusterService implements Cluster {
   ): Promise<MemberRemoveResponse> {
     const remove = MemberRemoveRequest.create(init)
     const members = await this.#askLeader({ remove }, options).catch((error: unknown) => {
-      // A member that is asked to remove itself stops when it is removed.
+      // A member that removes itself stops as soon as the removal is applied.
       if (!hasCode(error, 'server-stopped') || !this.#parts.members.isRemoved(remove.id))
         throw error
       return this.#parts.members.list().map(wireMember)
@@ -170,8 +174,9 @@ export class ClusterService implements Cluster {
   }
 
   /**
-   * Makes a change that this member, or another one, has asked the leader for. Answers all members after it.
-   * @throws MetastoreError `not-leader` when this member does not lead, or should not while it is removed
+   * Executes a membership change on the leader, and returns the encoded new member list.
+   * @throws MetastoreError `not-leader` if this member is not the leader, or stepped down in order
+   * to be removed
    */
   async answer(request: MemberChangeRequest, signal: CancelSignal): Promise<Buffer> {
     const change = this.#lastChange.then(() => this.#change(request, signal))
@@ -190,7 +195,7 @@ export class ClusterService implements Cluster {
       }
       const healing = this.#lastChange.then(() => this.#heal())
       this.#lastChange = healing.catch((error: unknown) => {
-        // The next leader goes on, or this one after a while.
+        // Retried later, by this leader or the next.
         const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
         if (!isExpected && !hasCode(error, 'not-leader'))
           onBackgroundError('promoting a learner', error)
@@ -198,7 +203,7 @@ export class ClusterService implements Cluster {
     })
   }
 
-  /** Gives learners their votes, as far as nobody has to ask for it. */
+  /** Promotes a learner that qualifies for automatic promotion. */
   async #heal(): Promise<void> {
     const { node, proposer, limits, onHealed } = this.#parts
     const { state, term, nodeId } = node.status()
@@ -218,7 +223,7 @@ export class ClusterService implements Cluster {
     return MemberListResponse.decode(response).members
   }
 
-  /** As in etcd, members are not part of the data, so no revision goes with them. */
+  /** As in etcd, membership responses carry no revision. */
   #header(): ResponseHeader {
     return { ...this.#parts.headers.now(), revision: 0 }
   }
@@ -227,7 +232,7 @@ export class ClusterService implements Cluster {
     const { node, proposer } = this.#parts
     if (signal.aborted) throw signal.reason
     if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
-    // From here on, this member has applied all changes of earlier leaders.
+    // After this, all changes made by earlier leaders have been applied.
     await node.readIndex({ signal })
     const { term, nodeId } = node.status()
     await this.#waitForFollowers(signal)
@@ -244,8 +249,8 @@ export class ClusterService implements Cluster {
   }
 
   /**
-   * A new leader cannot tell a member that is down from one that has not answered yet. So it waits until all members
-   * have answered, or until one election timeout has passed since it became leader.
+   * A new leader cannot distinguish a dead member from one that has not responded yet. Waits until
+   * all members have responded, or for one election timeout after becoming leader.
    */
   async #waitForFollowers(signal: CancelSignal): Promise<void> {
     const { node, clock, electionTimeoutMs } = this.#parts
@@ -256,7 +261,10 @@ export class ClusterService implements Cluster {
     }
   }
 
-  /** A removed leader could not tell the others that its removal is committed, so the next leader removes it. */
+  /**
+   * Transfers leadership so that the next leader performs the removal. A removed leader could not
+   * announce that its removal has committed.
+   */
   async #handOver(signal: CancelSignal): Promise<never> {
     const { node } = this.#parts
     const successor = chooseSuccessor(node.followers, node.configuration.voters)
@@ -265,7 +273,10 @@ export class ClusterService implements Cluster {
     throw new MetastoreError('not-leader')
   }
 
-  /** Undefined: an earlier leader has made this very change. @throws MetastoreError when it is refused */
+  /**
+   * Returns undefined if an earlier leader already made this change.
+   * @throws MetastoreError if the change is rejected
+   */
   #plan({ add, remove, update, promote }: MemberChangeRequest): PlannedChange | undefined {
     const { limits } = this.#parts
     const condition = this.#condition()
@@ -297,7 +308,9 @@ export class ClusterService implements Cluster {
     throw new MetastoreError('unimplemented', 'unsupported membership change')
   }
 
-  /** Whoever was to replace the member before is removed: it was started anew, and has no data. */
+  /**
+   * Also removes any earlier replacement for the same member, which has restarted without its data.
+   */
   #planReplacement(condition: ClusterCondition, add: AddedMember): PlannedChange {
     const replaced = requireReplaceable(condition, add.replaces)
     const silentMs =
@@ -332,7 +345,7 @@ export class ClusterService implements Cluster {
   }
 }
 
-/** For a member that is there already: what it is from now on, and where it is reached. */
+/** For an existing member, updates its role and peer URLs. */
 function addition(
   { memberId, peerUrls, isLearner }: Omit<AddedMember, 'replaces' | 'silentMs'>,
   replaces = 0n,
@@ -343,7 +356,7 @@ function addition(
   }
 }
 
-/** A lost voter that stayed beside its replacement would make the majority larger. */
+/** Removes the replaced voter in the same step, because keeping it would enlarge the quorum. */
 function promotion({ id, peerUrls }: MemberInfo, replaced: MemberInfo | undefined): PlannedChange {
   const voter = addition({ memberId: id, peerUrls: [...peerUrls], isLearner: false })
   return replaced === undefined ? voter : together([voter, removal(replaced.id)])
@@ -363,7 +376,9 @@ function removal(memberId: bigint): PlannedChange {
   }
 }
 
-/** The command that goes with the removal of a lost member, which nobody proposes. */
+/**
+ * Encodes the command for the forced removal of a lost member, which is not proposed through Raft.
+ */
 export function encodeRemoval(memberId: bigint): Buffer {
   const changeMembers = { members: [...removal(memberId).record] }
   return Command.encode(Command.create({ header: allRights, changeMembers }))

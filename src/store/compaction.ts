@@ -16,14 +16,17 @@ export interface CompactionParts {
   readonly node: RaftNode
   readonly proposer: Proposer
   readonly clock: Clock
-  /** undefined: history is compacted only when somebody asks for it. */
+  /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
-  /** Waits between two steps of background work. It waits longer while writes are in progress. */
+  /** Pauses between steps of background work, for longer while writes are in flight. */
   readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
-/** Compacts the history: through the log, and then, behind the answer, on this member's disk. */
+/**
+ * Compacts history through the Raft log, then removes the compacted rows from local storage in the
+ * background.
+ */
 export class Compactions {
   readonly #parts: CompactionParts
   readonly #sweeper: Sweeper
@@ -50,7 +53,7 @@ export class Compactions {
     return response
   }
 
-  /** See {@link Store.defragment}. Who asks while one is under way waits for that one. */
+  /** See {@link Store.defragment}. Concurrent requests share one run. */
   async defragment(options?: CallOptions): Promise<void> {
     this.#defragmenting ??= this.#parts.engine.reclaim().finally(() => {
       this.#defragmenting = undefined
@@ -58,7 +61,10 @@ export class Compactions {
     await abortable(this.#defragmenting, options?.signal, writeCanceledError)
   }
 
-  /** Compacts no more, and ends the sweep after the step under way; the next start goes on with it. Idempotent. */
+  /**
+   * Stops auto-compaction, and stops the sweep after its current step. The sweep resumes at the
+   * next startup. Idempotent.
+   */
   close(): Promise<void> {
     this.#stopAutomatic()
     return this.#sweeper.close()
@@ -99,11 +105,11 @@ export interface AutoCompactorOptions {
   readonly revision: () => number
   readonly compactedRevision: () => number
   readonly compact: (revision: number) => Promise<unknown>
-  /** Hears why a compaction failed; the next look tries again. */
+  /** Called when a compaction fails. The next check retries it. */
   readonly onFailure: (error: unknown) => void
 }
 
-/** Compacts by a schedule while this member leads. Members that do not lead keep looking. */
+/** Compacts on a schedule while this member is the leader. Followers keep sampling revisions. */
 export class AutoCompactor implements LeaderDuties {
   readonly #options: AutoCompactorOptions
   #timer: Timer | undefined
@@ -155,18 +161,18 @@ export class AutoCompactor implements LeaderDuties {
   }
 }
 
-/** How much history automatic compaction leaves. */
+/** How much history auto-compaction retains. */
 export type CompactionRetention =
   | { readonly mode: 'periodic'; readonly periodMs: number }
   | { readonly mode: 'revision'; readonly revisions: number }
 
-/** When to compact, and up to where. */
+/** Decides when to compact, and to which revision. */
 export interface CompactionSchedule {
-  /** From one look to the next. */
+  /** Interval between checks. */
   readonly checkMs: number
-  /** The revision to compact now; undefined: none yet. */
+  /** Returns the revision to compact to, or undefined if no compaction is due. */
   look(nowMs: number, revision: number): number | undefined
-  /** What the last look asked for is done. */
+  /** Records that the last requested compaction has completed. */
   done(nowMs: number): void
 }
 
@@ -181,14 +187,14 @@ export function scheduleOf(retention: CompactionRetention): CompactionSchedule {
 }
 
 /**
- * Keeps what was current at any time within the last period. It looks ten times in each interval,
- * which is the period, or an hour when that is shorter, and compacts once in each.
+ * Retains every version that was current within the last period. Compacts once per interval (the
+ * period, capped at one hour) and samples the revision ten times per interval.
  */
 class PeriodicSchedule implements CompactionSchedule {
   readonly checkMs: number
   readonly #periodMs: number
   readonly #intervalMs: number
-  /** Revisions seen, the oldest first: one that is a period old, and all after it. */
+  /** Sampled revisions, oldest first, going back one period. */
   readonly #seen: { readonly atMs: number; readonly revision: number }[] = []
   #dueMs: number | undefined
 
@@ -210,7 +216,7 @@ class PeriodicSchedule implements CompactionSchedule {
   }
 }
 
-/** Keeps the last revisions, so many of them. */
+/** Retains the last `kept` revisions. */
 function revisionSchedule(kept: number): CompactionSchedule {
   return {
     checkMs: revisionCheckMs,

@@ -4,11 +4,14 @@ import { type Clock, pause } from '../base/clock.js'
 import type { IndexFolder } from '../mvcc/index.js'
 import type { ReplicatedState } from './replicated-state.js'
 
-/** Where the index of keys is saved, and when. */
+/** Where and when the key index is saved. */
 export interface IndexSaving extends IndexFolder {
-  /** The least time between two saves. Default: 10 s. */
+  /** Minimum interval between saves. Defaults to 10 s. */
   readonly intervalMs?: number
-  /** It is saved when there are so many changes since the last time. Default: as many as a start reads in 0.1 s. */
+  /**
+   * Minimum number of changes since the last save. Defaults to roughly what startup can read in 0.1
+   * s.
+   */
   readonly leastChanges?: number
 }
 
@@ -16,17 +19,23 @@ export interface IndexSaverParts {
   readonly state: ReplicatedState
   readonly saving: IndexSaving
   readonly clock: Clock
-  /** Waits between two steps of background work. It waits longer while writes are in progress. */
+  /** Pauses between steps of background work, for longer while writes are in flight. */
   readonly backgroundTurn: () => Promise<void>
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 const defaultIntervalMs = 10_000
 const defaultLeastChanges = 20_000
-/** Pauses are so many times as long as the last save took, so that large stores spend little of their time on it. */
+/**
+ * The pause is this multiple of the last save's duration, which bounds the overhead for large
+ * stores.
+ */
 const pausePerSave = 10
 
-/** Saves the index of keys now and then, so that the next start has few rows to read. Closing gives up a save under way. */
+/**
+ * Periodically saves the key index to speed up the next startup. Closing the task aborts a save in
+ * progress.
+ */
 export function startIndexSaver(parts: IndexSaverParts): BackgroundTask {
   const { state, saving, clock } = parts
   const { intervalMs = defaultIntervalMs, leastChanges = defaultLeastChanges } = saving

@@ -5,19 +5,19 @@ import type { RaftNode } from '../node/index.js'
 
 const retryDelayMs = 100
 
-/** Work that only the leader of the cluster does, such as ending leases. */
+/** Work that only the leader performs, such as expiring leases. */
 export interface LeaderDuties {
-  /** This member has become the leader of `term`: begin. */
+  /** Called when this member becomes the leader for `term`. */
   promote(term: number): void
-  /** This member is not the leader any more: stop. */
+  /** Called when this member loses leadership. */
   demote(): void
 }
 
 /**
- * Calls `promote` when this member has become leader and has applied the first entry of its term:
- * only then does it know everything that earlier leaders decided. Calls `demote` as soon as it is
- * no longer the leader.
- * @returns a function that ends the calls
+ * Calls `promote` once this member is the leader and has applied the first entry of its term, which
+ * guarantees that it has all decisions of earlier leaders. Calls `demote` as soon as it loses
+ * leadership.
+ * @returns a function that unsubscribes
  */
 export function followLeadership(
   node: Pick<RaftNode, 'onRoleChange' | 'readIndex'>,
@@ -40,9 +40,9 @@ export function followLeadership(
 }
 
 /**
- * Calls `promote` after a successful ReadIndex. That can fail because too many reads wait or
- * because applying is slow, so it is repeated as long as this member leads. Without `promote`, no
- * lease would ever expire.
+ * Calls `promote` after a successful ReadIndex. ReadIndex can fail under read load or when applying
+ * is slow, so it is retried for as long as this member is the leader. Otherwise leases would never
+ * expire.
  */
 async function promoteWhenReady(
   node: Pick<RaftNode, 'readIndex'>,

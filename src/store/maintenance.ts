@@ -78,9 +78,8 @@ export interface DowngradesParts {
 const versionFormat = /^(\d+)\.(\d+)(\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$/
 
 /**
- * Keeps the version that an operator wants to downgrade the cluster to. etcd needs it to prepare
- * its data for members of an earlier version. In metastore it has no other effect than that clients
- * can read it.
+ * Records the operator's downgrade target. etcd uses it to prepare its data for older members;
+ * metastore only reports it to clients.
  */
 export class Downgrades {
   readonly #parts: DowngradesParts
@@ -89,7 +88,7 @@ export class Downgrades {
     this.#parts = parts
   }
 
-  /** The earlier level of etcd's API that the cluster is to go down to, such as 3.6.0. */
+  /** The etcd API version that the cluster is being downgraded to, such as 3.6.0. */
   get target(): string | undefined {
     return downgradeTarget(this.#parts.engine)
   }
@@ -133,7 +132,7 @@ export class Downgrades {
 }
 
 export interface HashOptions extends CallOptions {
-  /** Computes the hash again, even if one is stored for this revision. */
+  /** Recompute the hash even if one is cached for this revision. */
   readonly anew?: boolean
 }
 
@@ -142,28 +141,25 @@ export interface HashesParts {
   readonly state: ReplicatedState
   readonly node: RaftNode
   readonly headers: Headers
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
-  /** Waits between two steps of background work. It waits longer while writes are in progress. */
+  /** Pauses between steps of background work, for longer while writes are in flight. */
   readonly backgroundTurn: () => Promise<void>
 }
 
-/** Requested hashes at a time: each keeps a view of the engine open and takes some memory. */
+/** Maximum concurrent hash requests. Each holds an engine view and some memory. */
 const maxUnderWay = 8
-/** The hashes of the last compactions are kept; etcd keeps as many. */
+/** Number of compaction hashes to retain, as in etcd. */
 const maxCompactions = 10
-/**
- * A larger store is not hashed at every compaction, because that would read too much. 2 GiB is
- * etcd's default quota.
- */
+/** Larger stores are not hashed on compaction, to limit I/O. 2 GiB is etcd's default quota. */
 const maxBytesAtCompaction = 2 * 1024 ** 3
 
-/** Computes hashes of this member's state, in small steps so that requests do not have to wait. */
+/** Hashes this member's state incrementally, so that requests are not blocked. */
 export class Hashes {
   readonly #parts: HashesParts
   readonly #underWay = new Set<Promise<StateHash>>()
   /**
-   * By revision, ascending: hashes of the last compactions, computed before the compacted rows were
+   * Hashes of recent compactions by ascending revision, computed before the compacted rows were
    * removed.
    */
   readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
@@ -171,8 +167,7 @@ export class Hashes {
 
   constructor(parts: HashesParts) {
     this.#parts = parts
-    // As in etcd, there are no hashes of compactions from before the start, even if their entries
-    // are applied again now.
+    // As in etcd, compactions replayed at startup are not hashed.
     const indexAtStart = parts.node.lastIndex
     parts.state.onCompaction((compaction, index) => {
       if (index > indexAtStart) this.#hashCompaction(compaction)
@@ -188,8 +183,9 @@ export class Hashes {
   }
 
   /**
-   * The hash that a compaction at this revision has made, or would make. That of HashKV is no good for comparing members:
-   * where no key lives, it changes when the compaction is applied, and nothing in the response tells.
+   * Returns the hash that a compaction at this revision produced or would produce. HashKV is
+   * unsuitable for comparing members: with no live keys, its result changes when the compaction is
+   * applied, and the response does not show this.
    */
   comparableHash(asked: number, options?: HashOptions): Promise<HashKVResponse> {
     return this.#hashAt(asked, options, (pause) => {
@@ -202,7 +198,7 @@ export class Hashes {
     })
   }
 
-  /** Answers the hash of a compaction at this revision where one is kept. */
+  /** Uses the cached compaction hash for this revision, if any. */
   async #hashAt(
     revision: number,
     options: HashOptions | undefined,
@@ -229,7 +225,7 @@ export class Hashes {
     })
   }
 
-  /** Ends the hashes under way with `server-stopped`, and resolves when they have ended. */
+  /** Aborts running hashes with `server-stopped` and waits for them. */
   async close(): Promise<void> {
     this.#closed = true
     await Promise.allSettled([...this.#underWay, ...this.#compactions.values()])
@@ -255,8 +251,8 @@ export class Hashes {
   }
 
   /**
-   * Takes its view of the rows at once, before the compacted ones are removed. One hash is computed
-   * after the other.
+   * Opens its view immediately, before the compacted rows are removed. Hashes are computed
+   * serially.
    */
   #hashCompaction(compaction: Compaction): void {
     const { engine, state, backgroundTurn } = this.#parts
@@ -271,8 +267,7 @@ export class Hashes {
       const isTooLarge = engine.sizes().inUseBytes > maxBytesAtCompaction
       if (!isWanted || isTooLarge) throw new MetastoreError('request-canceled')
     }
-    // If this fails, HashKV computes the hash from the rows that are left, and reports its own
-    // errors.
+    // On failure, HashKV recomputes the hash from the remaining rows and reports its own errors.
     const hash = state.keyValues.hashCompaction(compaction, pause).catch(() => {
       this.#compactions.delete(revision)
       return undefined
@@ -287,15 +282,15 @@ export interface SnapshotsParts {
   readonly state: ReplicatedState
   readonly members: Members
   readonly versions: MemberVersions
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
 }
 
-/** Snapshots at a time: each keeps a view of the engine open. */
+/** Maximum concurrent snapshots. Each holds an engine view. */
 const maxSnapshots = 4
 const maxBlobBytes = 1024 * 1024
 
-/** Makes backups in the format of etcd. */
+/** Creates backups in etcd's snapshot format. */
 export class Snapshots {
   readonly #parts: SnapshotsParts
   #openCount = 0

@@ -3,20 +3,20 @@ import { toHexId } from '../base/ids.js'
 import { excerpt, quote } from '../base/quoting.js'
 import type { MemberInfo } from './members.js'
 
-/** What the leader knows of the members when it is asked to change them. */
+/** The leader's view of the cluster, used to validate a membership change. */
 export interface ClusterCondition {
   readonly members: readonly MemberInfo[]
-  /** The members that the leader hears from, itself included. */
+  /** Members in contact with the leader, including the leader itself. */
   readonly active: ReadonlySet<bigint>
-  /** The members that have nearly all entries of the leader's log. */
+  /** Members that have nearly caught up with the leader's log. */
   readonly inSync: ReadonlySet<bigint>
 }
 
 export interface MemberLimits {
   readonly maxLearners: number
-  /** Whether changes are refused after which too few members could be up; etcd's `--strict-reconfig-check`. */
+  /** Whether to reject changes that could cause quorum loss (etcd's `--strict-reconfig-check`). */
   readonly strict: boolean
-  /** Whether learners get their votes by themselves when they have caught up. */
+  /** Whether learners are promoted automatically once they have caught up. */
   readonly autoPromote: boolean
 }
 
@@ -28,7 +28,7 @@ export function requireAddable(
 ): void {
   const { members, active } = condition
   const voters = members.filter(({ isLearner }) => !isLearner)
-  // A learner does not count for the majority. It can be added to replace a member that is down.
+  // Learners do not count toward quorum, so one can be added to replace a member that is down.
   if (strict && !added.isLearner && voters.length > 1) {
     const quorum = quorumOf(voters.length + 1)
     if (voters.filter(isStarted).length < quorum) throw tooFewStarted()
@@ -41,8 +41,9 @@ export function requireAddable(
 }
 
 /**
- * The member that is to be replaced.
- * @throws MetastoreError `member-not-found`, `member-runs`; `member-name-exists` when several have the name
+ * Returns the member to be replaced.
+ * @throws MetastoreError `member-not-found`, `member-runs`, or `member-name-exists` if the name is
+ * ambiguous
  */
 export function requireReplaceable(
   { members, active }: Pick<ClusterCondition, 'members' | 'active'>,
@@ -69,8 +70,8 @@ export function requireReplaceable(
 }
 
 /**
- * A member that joins may share its name only with those whose place it takes: the one at its URLs, the one that it
- * replaces, and whoever was to replace that one before.
+ * A joining member may share its name only with a member that it supersedes: the one at its URLs,
+ * the one it replaces, or an earlier replacement for that one.
  * @throws MetastoreError `member-name-exists`
  */
 export function requireFreeName(
@@ -135,7 +136,9 @@ export function requirePromotable(
   if (strict && started < quorumOf(voters.length + 1)) throw tooFewStarted()
 }
 
-/** What the leader `leaderId` does next by itself: a learner gets its vote, maybe in the place of another member. */
+/**
+ * Returns the leader's next automatic promotion, if any, and the member that the learner replaces.
+ */
 export function planHealing(
   condition: ClusterCondition,
   leaderId: bigint,
@@ -155,8 +158,9 @@ export function planHealing(
 }
 
 /**
- * Whether the voters have a majority without this one. Its replacement needs that: nobody listens to the old member once the
- * joint configuration begins, and ending it takes a majority of the old voters.
+ * Whether the voters have a quorum without this member. Replacing it requires that: its messages
+ * are ignored once joint consensus begins, and leaving joint consensus needs a majority of the old
+ * voters.
  */
 export function isDispensable({ members, active }: ClusterCondition, id: bigint): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner)
@@ -183,8 +187,9 @@ export function requireMember(members: readonly MemberInfo[], id: bigint): Membe
 const peerUrlFormat = /^https?:\/\/(?:\[[0-9a-f:.]+\]|[^\s/:?#@[\]]+):\d{1,5}$/i
 
 /**
- * The URLs of a new member, in order.
- * @throws MetastoreError `member-urls-invalid` unless there are some, each with a port and nothing behind it
+ * Validates and sorts the peer URLs of a new member.
+ * @throws MetastoreError `member-urls-invalid` if the list is empty, or a URL has no port or has a
+ * path
  */
 export function checkedPeerUrls(urls: readonly string[]): string[] {
   const trimmed = urls.map((url) => url.trim())

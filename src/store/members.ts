@@ -15,28 +15,26 @@ import { type Configuration, membersOf } from '../node/index.js'
 import { type Command, CommandHeader, Member } from '../wire/index.js'
 import type { ReplicatedState } from './replicated-state.js'
 
-/** A member of the cluster as it was founded. */
+/** An initial member of the cluster. */
 export interface StaticMember {
   readonly id: bigint
   readonly name: string
   readonly peerUrls: readonly string[]
 }
 
-/** What a member tells about itself. */
+/** The attributes that a member publishes. */
 export interface MemberAttributes extends StaticMember {
   readonly clientUrls: readonly string[]
 }
 
-/**
- * A member of the cluster. Its name is empty and it has no client URLs until it has started for the first time.
- */
+/** A cluster member. Its name and client URLs are empty until it first starts. */
 export interface MemberInfo extends MemberAttributes {
   readonly isLearner: boolean
-  /** The member whose place it takes as soon as it has caught up. */
+  /** The member that this one will replace once it has caught up. */
   readonly replaces?: bigint
 }
 
-/** The member as etcd's API has it. */
+/** Converts to etcd's Member message. */
 export function wireMember({ id, name, peerUrls, clientUrls, isLearner }: MemberInfo): Member {
   const urls = { peerUrls: [...peerUrls], clientUrls: [...clientUrls] }
   return Member.create({ id, name, ...urls, isLearner })
@@ -46,13 +44,13 @@ export function wireMember({ id, name, peerUrls, clientUrls, isLearner }: Member
 export interface MembersParts {
   readonly engine: Engine
   readonly configuration: () => Configuration
-  /** Used for founders that have not published their name and URLs yet. */
+  /** Fallback for initial members that have not published their name and URLs yet. */
   readonly staticMembers: readonly StaticMember[]
 }
 
 /**
- * The members of the cluster: ids from the Raft configuration, the rest from the record that changes with it, and from
- * what each member has published.
+ * The cluster membership. Combines IDs from the Raft configuration with the member records and
+ * published attributes.
  * @internal
  */
 export class Members {
@@ -62,7 +60,7 @@ export class Members {
     this.#parts = parts
   }
 
-  /** As applied here, by id. */
+  /** Returns the locally applied membership, sorted by ID. */
   list(): MemberInfo[] {
     const configuration = this.#parts.configuration()
     const { learners } = configuration
@@ -71,12 +69,12 @@ export class Members {
     return ids.map((id) => ({ ...this.#attributesOf(id), isLearner: learners.includes(id) }))
   }
 
-  /** Whether there was such a member that is none any more. Its id never comes back. */
+  /** Whether this ID belongs to a removed member. IDs are never reused. */
   isRemoved(id: bigint): boolean {
     return isRemovedMember(this.#parts.engine, id)
   }
 
-  /** @throws MetastoreError `bad-leader-transferee` unless the member has a vote */
+  /** @throws MetastoreError `bad-leader-transferee` unless the member is a voter */
   requireVoter(id: bigint): void {
     const { voters } = this.#parts.configuration()
     if (!voters.includes(id)) throw new MetastoreError('bad-leader-transferee')
@@ -106,15 +104,11 @@ export interface MemberVersionsParts {
 }
 
 /**
- * The versions that the members have published, and which commands all members therefore
- * understand.
+ * Tracks the versions that members have published, to determine which commands all of them support.
  */
 export class MemberVersions {
   readonly #parts: MemberVersionsParts
-  /**
-   * Kinds of commands that the first version of metastore does not understand, each with the
-   * version that introduced it.
-   */
+  /** Command kinds added after the first release, with the version that introduced each. */
   readonly #laterKinds: readonly (readonly [CommandKind, string])[]
 
   constructor(parts: MemberVersionsParts) {
@@ -124,11 +118,10 @@ export class MemberVersions {
   }
 
   /**
-   * Writes into the header of a command which version of metastore it requires, unless every
-   * version understands it. For a new field in an old kind of command, the caller has set that
-   * version already.
-   * @returns `not-capable` when some member may not understand the command; it must not be proposed
-   *   then
+   * Sets the required metastore version in the command header, unless all versions support the
+   * command. For a new field in an existing command kind, the caller sets it.
+   * @returns `not-capable` if a member might not support the command, in which case it must not be
+   * proposed
    */
   refusalOf(command: Command): MetastoreError | undefined {
     for (const [kind, version] of this.#laterKinds) {
@@ -136,7 +129,7 @@ export class MemberVersions {
     }
     const required = command.header?.requiredVersion
     if (required === undefined || required === '') return undefined
-    // The state requires this version already, so members of earlier versions have stopped anyway.
+    // The state already requires this version, so any older member has stopped.
     if (!isOlder(this.#parts.state.keyValues.requiredVersion, required)) return undefined
     const problem = this.#problemWith(required)
     if (problem === undefined) return undefined
@@ -145,17 +138,14 @@ export class MemberVersions {
   }
 
   /**
-   * What etcd calls the cluster's version, such as 3.7.0; undefined: not all members have published
-   * theirs yet.
+   * etcd's cluster version, such as 3.7.0. Undefined until all members have published their
+   * version.
    */
   get cluster(): string | undefined {
     return clusterVersion(this.#parts.engine)
   }
 
-  /**
-   * The cluster's version if it can be raised, because all members now have a higher one;
-   * undefined: it stays.
-   */
+  /** The new cluster version if all members now support a higher one, otherwise undefined. */
   get nextCluster(): string | undefined {
     let lowest: string | undefined
     for (const id of this.#members()) {

@@ -23,12 +23,12 @@ import { Headers, ReplicatedState } from './replicated-state.js'
 import { ReplicatedStore } from './replicated-store.js'
 import { SelfPublisher } from './self-publisher.js'
 
-/** How much larger than a request a gRPC message may be; the same as in etcd. */
+/** How far a gRPC message may exceed the request size limit, as in etcd. */
 const messageOverheadBytes = 512 * 1024
 const defaultRequestTimeoutMs = 7_000
 const defaultTokenTtlMs = 300_000
 const defaultBcryptCost = 10
-/** The same as in etcd. */
+/** etcd's defaults. */
 const defaultMemberLimits: MemberLimits = {
   maxLearners: 1,
   strict: true,
@@ -36,97 +36,107 @@ const defaultMemberLimits: MemberLimits = {
 }
 
 export interface StoreLimits {
-  /** Operations in each part of a transaction; etcd's default is 128. */
+  /** Maximum operations in each part of a transaction. etcd's default is 128. */
   readonly maxTxnOperations: number
-  /** Size of an encoded write; etcd's default is 1.5 MiB. */
+  /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
-  /**
-   * The storage quota of the whole cluster: the member that started last sets it. 0, the default:
-   * no limit.
-   */
+  /** Cluster-wide storage quota, set by the member that started last. Defaults to 0 (unlimited). */
   readonly quotaBytes?: number
-  /** Whether an alarm that the quota raised ends when there is room again; default: true. */
+  /** Whether a quota alarm clears automatically when space is freed. Defaults to true. */
   readonly quotaAlarmClears?: boolean
-  /** Memory of all ranges under way together, then `too-many-requests`; 256 MiB by default. */
+  /**
+   * Memory limit for all concurrent ranges; beyond it they fail with `too-many-requests`. Defaults
+   * to 256 MiB.
+   */
   readonly maxReadBytes?: number
-  /** Memory for the keys and values that were written or read last. 0: none. Default: 64 MiB. */
+  /** Cache size for recently used keys and values. 0 disables the cache. Defaults to 64 MiB. */
   readonly rowCacheBytes?: number
-  /** Keys that a request reads or changes before other work goes on. Default: 1,024. */
+  /** Number of keys that a request processes before yielding. Defaults to 1,024. */
   readonly keysPerTurn?: number | undefined
 }
 
 export interface OpenStoreOptions {
-  /** The store owns it from here on and closes it, also when opening fails. */
+  /** The store takes ownership and closes the engine, even if opening fails. */
   readonly engine: ReplaceableEngine
   readonly clusterId: bigint
   readonly limits: StoreLimits
   readonly clock: Clock
-  /** By which leases run out. Default: `clock`. */
+  /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
   readonly random: Random
   /**
-   * Milliseconds; a lease lives at least one and a half of it, and as much longer after a change of
-   * leader.
+   * The minimum lease TTL is 1.5 election timeouts, and a leader change extends leases by one
+   * election timeout.
    */
   readonly electionTimeoutMs: number
   readonly progressIntervalMs: number
-  /**
-   * Hashes passwords; the store owns it from here on. Default: bcrypt, with etcd's default cost.
-   */
+  /** Password hasher, owned by the store. Defaults to bcrypt with etcd's default cost. */
   readonly passwords?: Passwords | undefined
-  /** How long a token holds that nobody uses; etcd's default is 300 s. */
+  /** Idle timeout of a simple token. etcd's default is 300 s. */
   readonly tokenTtlMs?: number | undefined
-  /** What clients get for their passwords. Default: tokens that the members remember. */
+  /** Issue JWTs at login. Defaults to simple tokens, which members keep in memory. */
   readonly jsonWebTokens?: JsonWebTokens | undefined
-  /**
-   * Whether leases keep their remaining time when the leader changes, instead of starting anew;
-   * default: false.
-   */
+  /** Whether leases keep their remaining TTL across leader changes. Defaults to false. */
   readonly leaseCheckpoints?: boolean | undefined
   /** How much history automatic compaction keeps. Default: no automatic compaction. */
   readonly autoCompaction?: CompactionRetention | undefined
   /**
-   * The members that founded the cluster: their names and URLs are used until they have published
-   * their own. Default: none.
+   * The initial members. Their names and URLs are used until they publish their own. Defaults to
+   * none.
    */
   readonly staticMembers?: readonly StaticMember[] | undefined
-  /** Removes all other members at the start, because they are lost. Default: false. */
+  /** Removes all other members at startup, for disaster recovery. Defaults to false. */
   readonly forceNewCluster?: boolean | undefined
-  /** What changes of the members are refused. */
+  /** Restrictions on membership changes. */
   readonly memberLimits?: Partial<MemberLimits> | undefined
-  /** Whether anyone can connect as a peer. With authentication on, replacements then cannot move. Default: false. */
+  /**
+   * Whether peers are unauthenticated. If so, and authentication is enabled, a replacement must
+   * keep the old peer URLs. Defaults to false.
+   */
   readonly hasOpenPeerPort?: boolean | undefined
-  /** Only for an engine that keeps its rows. Default: each start reads all rows. */
+  /** For persistent engines only. By default, the index is rebuilt from all rows at startup. */
   readonly indexSaving?: IndexSaving | undefined
-  /** The version of this program. Tests set others to run members of different versions. */
+  /** The release to report. Tests override it to run mixed-version clusters. */
   readonly release?: Release | undefined
-  /** Called with the oldest release that understands the data: at the start, and whenever that may have risen. */
+  /**
+   * Called with the oldest release that can read the data, at startup and whenever it may have
+   * increased.
+   */
   readonly onRequiredVersion?: ((version: string) => void) | undefined
-  /** Everything about the Raft node that the store does not decide itself. */
+  /** Raft node options that the store does not set itself. */
   readonly node: Omit<
     RaftNodeOptions,
     'stateMachine' | 'clock' | 'random' | 'groupId' | 'forceNewCluster'
   >
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
   /**
-   * Called with the active alarms at the start, if there are any, and whenever they have changed. Those that only
-   * name a stopped member forbid no writes.
+   * Called with the active alarms at startup, if any, and on every change. Alarms that only name a
+   * stopped member do not block writes.
    */
   readonly onAlarms?: ((alarms: readonly AlarmMember[], forbidWrites: boolean) => void) | undefined
-  /** Called when this member has to stop, because its data differs from that of the others; at the start too. */
+  /**
+   * Called, possibly at startup, when this member must stop because its data has diverged from its
+   * peers.
+   */
   readonly onCorrupt?: (() => void) | undefined
-  /** Called when the leader, this member, has given a learner its vote by itself, maybe in the place of another member. */
+  /**
+   * Called on the leader after it automatically promotes a learner, possibly replacing another
+   * member.
+   */
   readonly onHealed?: ((learner: MemberInfo, replaced: MemberInfo | undefined) => void) | undefined
-  /** Lets other members reach this one. Called before one is added; when it fails, so does the addition. */
+  /**
+   * Starts accepting peer connections. Called before a member is added; a failure aborts the
+   * addition.
+   */
   readonly openToPeers?: (() => Promise<void>) | undefined
-  /** Called with all members at the start, and whenever they, their names or their URLs have changed. */
+  /** Called with all members at startup, and whenever the membership, names or URLs change. */
   readonly onMembers?: ((members: readonly MemberInfo[]) => void) | undefined
-  /** Called with failures of background work. The store recovers from them by itself. */
+  /** Called when background work fails. The store recovers automatically. */
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
-/** Opens a whole store: state, node, watches and leases over one engine. */
+/** Opens a store on one engine: state machine, Raft node, watches and leases. */
 export async function openStore(options: OpenStoreOptions): Promise<ReplicatedStore> {
   const { engine, clock, random } = options
   try {
@@ -159,8 +169,8 @@ function quotaOf({ quotaBytes: bytes = 0, quotaAlarmClears = true }: StoreLimits
 }
 
 /**
- * Without an `await`, so that the watch hub exists before the next revision is applied and misses
- * none.
+ * Synchronous, so that the watch hub exists before the next revision is applied and misses no
+ * events.
  */
 function connect(
   options: OpenStoreOptions,
@@ -222,7 +232,7 @@ function connect(
   })
 }
 
-/** Starts to remove what is compacted, and to save the index of keys. */
+/** Starts compaction and the periodic saving of the key index. */
 function startHousekeeping(
   options: OpenStoreOptions,
   { state, node, proposer }: Pick<ClusterParts, 'state' | 'node' | 'proposer'>,
@@ -246,7 +256,7 @@ interface ClusterParts {
   readonly leases: LeaseService
 }
 
-/** Follows the members, and answers what other members ask of this one while it leads. */
+/** Sets up membership tracking and the handler for requests forwarded to the leader. */
 function openCluster(
   options: OpenStoreOptions,
   { state, node, proposer, headers, leases }: ClusterParts,

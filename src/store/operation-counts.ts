@@ -5,7 +5,7 @@ import type { RequestTiming } from '../base/request-timing.js'
 import { type ApplyOutcome, type CommandKind, kindOf, Refusal } from '../mvcc/index.js'
 import type { Command, TxnResponse } from '../wire/index.js'
 
-/** Seconds, as etcd counts how long it applies: from 0.1 ms, each bound twice the last one. */
+/** etcd's apply latency buckets, in seconds: doubling from 0.1 ms. */
 const applySeconds = doubled(0.0001, 20)
 
 export interface ApplyDurations {
@@ -14,7 +14,7 @@ export interface ApplyDurations {
   readonly seconds: Histogram
 }
 
-/** What a member counts of the operations that it has applied or read. Each write pays for it. */
+/** Counters for applied and read operations. On the hot path of every write. */
 export class OperationCounts {
   ranges = 0
   keepAlives = 0
@@ -24,9 +24,9 @@ export class OperationCounts {
   readonly #clock: Clock
   readonly #succeeded = new Map<CommandKind, Histogram>()
   readonly #refused = new Map<CommandKind, Histogram>()
-  /** When the commands that are being applied had their turn. */
+  /** When the current batch of commands started to be applied. */
   #startedMs = 0
-  /** Where each of them is to be counted. */
+  /** The histogram for each command in the current batch. */
   readonly #untimed: Histogram[] = []
   readonly #timings: RequestTiming[] = []
 
@@ -42,7 +42,7 @@ export class OperationCounts {
     return this.#deletes
   }
 
-  /** Those of several operations. etcd counts no others. */
+  /** As in etcd, counts only transactions with multiple operations. */
   get transactions(): number {
     return this.#transactions
   }
@@ -53,17 +53,20 @@ export class OperationCounts {
     return [...list(this.#succeeded, true), ...list(this.#refused, false)]
   }
 
-  /** How many commands of a kind were applied and not refused. */
+  /** Returns the number of commands of this kind that were applied successfully. */
   succeeded(kind: CommandKind): number {
     return this.#succeeded.get(kind)?.countAbove() ?? 0
   }
 
-  /** Some commands are now applied, each of which {@link applied} follows, and {@link visible} all of them. */
+  /** Starts a batch. Call {@link applied} after each command, and {@link visible} at the end. */
   applying(): void {
     this.#startedMs = this.#clock.nowMs()
   }
 
-  /** Each command counts with its share of the time. To read the clock for each would cost puts too much. */
+  /**
+   * Divides the batch's duration evenly among its commands. Reading the clock for each would slow
+   * down puts.
+   */
   visible(): void {
     const count = this.#untimed.length
     if (count === 0) return
@@ -79,7 +82,7 @@ export class OperationCounts {
     this.#startedMs = nowMs
   }
 
-  /** `timing`: of the request for which the command was proposed here, if somebody wants to know. */
+  /** `timing` is set if the command was proposed locally by a request that is being timed. */
   applied(
     command: Command | undefined,
     outcome: ApplyOutcome | undefined,
@@ -97,12 +100,12 @@ export class OperationCounts {
     else if (kind === 'txn') this.#writeTransactionDone(response as TxnResponse | MetastoreError)
   }
 
-  /** Counts a transaction with the operations that it has done. */
+  /** Counts a transaction and the operations it executed. */
   transactionDone(response: TxnResponse): void {
     if (this.#operationsOf(response) > 1) this.#transactions++
   }
 
-  /** A response that was too large does not tell which operations were done. */
+  /** An oversized response is replaced by an error, so the executed operations are unknown. */
   #writeTransactionDone(response: TxnResponse | MetastoreError): void {
     if (response instanceof MetastoreError) this.#transactions++
     else this.transactionDone(response)

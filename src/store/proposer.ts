@@ -17,15 +17,15 @@ import type { Proposed, ReplicatedState } from './replicated-state.js'
 import type { CallOptions } from './store.js'
 
 /**
- * etcd limits the size of a write in its own encoding, which adds these bytes to the request. We
- * count them too, so that both servers accept and refuse exactly the same requests.
+ * etcd applies the size limit to its own encoding of a write, which adds this overhead. Counting it
+ * too makes both servers accept and reject exactly the same requests.
  */
 const encodingOverheadBytes = 13
 /** Small commands share buffers of this size. */
 const chunkBytes = 32 * 1024
 const roomForId = new Uint8Array(proposalIdBytes)
 
-/** For commands of the program itself. */
+/** Header for internal commands, which bypass authorization. */
 export const allRights = CommandHeader.create({ allRights: true })
 const ofTopicKeeper = CommandHeader.create({ allRights: true, keepsTopics: true })
 
@@ -37,7 +37,7 @@ export interface ProposerParts {
   readonly node: RaftNode
   readonly versions: MemberVersions
   readonly state: Pick<ReplicatedState, 'keyValues'>
-  /** Size of an encoded write; etcd's default is 1.5 MiB. */
+  /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
 }
 
@@ -48,16 +48,13 @@ function isTooLarge(envelope: Envelope, { header }: Command, maxBytes: number): 
   return header === undefined || excessBytes > CommandHeader.encode(header).length + 2
 }
 
-/**
- * Proposes commands to the Raft log, and resolves with the response to each when it has been
- * applied.
- */
+/** Proposes commands to the Raft log and returns their responses once they are applied. */
 export class Proposer {
   readonly #parts: ProposerParts
   readonly #throttle: WriteThrottle
   /**
-   * Log entries stay in memory for a long time, and so does the whole buffer that they are part of. So they do not share
-   * buffers with responses.
+   * Log entries are long-lived and retain their whole backing buffer, so they do not share buffers
+   * with responses.
    */
   readonly #writer = new Writer(chunkBytes)
 
@@ -67,10 +64,10 @@ export class Proposer {
   }
 
   /**
-   * Resolves with the command's response once it is durable and applied. Waits first while the
-   * engine has too many rows that are not on the disk yet.
+   * Resolves with the command's response once it is durable and applied. Waits first if the engine
+   * has too many unflushed rows.
    * @throws MetastoreError `not-capable`, `request-too-large`, `too-many-requests`, `no-space`, the
-   *   errors of {@link RaftNode.propose}, and the errors of the command itself
+   * errors of {@link RaftNode.propose}, and the errors of the command itself
    */
   propose<Response extends CommandResponse>(
     init: Partial<Command>,
@@ -87,8 +84,8 @@ export class Proposer {
   }
 
   /**
-   * Users or roles may change before the command is applied. It is refused then, and proposed again
-   * with a new check of the token.
+   * If users or roles change before the command is applied, it is rejected. The token is then
+   * revalidated and the command proposed again.
    */
   #proposeFor<Response extends CommandResponse>(
     caller: Caller,
@@ -114,7 +111,10 @@ export class Proposer {
     })
   }
 
-  /** This member may lag, so a denial stands only if users and roles are the same after catching up. */
+  /**
+   * This member may be lagging, so a denial is final only if users and roles are unchanged after
+   * catching up.
+   */
   async #denyUnlessStale<Response extends CommandResponse>(
     auth: AuthTable,
     init: Partial<Command>,
@@ -134,7 +134,7 @@ export class Proposer {
   ): Promise<Response> {
     const { engine, versions, state, maxRequestBytes } = this.#parts
     if (engine.failure !== undefined) return Promise.reject(engine.failure)
-    // Faster than to ask `init` for each kind of command, most of which it does not have.
+    // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
@@ -150,8 +150,8 @@ export class Proposer {
   }
 
   /**
-   * The flag rules out a rollback to versions before 0.2.0, even if the command is then denied. So
-   * a command that its user has no permission for is proposed without it.
+   * The flag prevents rollback to versions before 0.2.0, even if the command is then denied, so it
+   * is not set on unauthorized commands.
    */
   #allowReservedPrefix(command: Command): void {
     try {
@@ -168,7 +168,7 @@ export class Proposer {
   }
 
   /**
-   * Changes Raft's configuration and the record of members with one entry. Only the leader can.
+   * Updates the Raft configuration and the member records in one entry. Leader only.
    * @throws MetastoreError the errors of {@link RaftNode.changeMembers}
    */
   async changeMembers(
@@ -178,7 +178,8 @@ export class Proposer {
   ): Promise<void> {
     const { engine, versions, node } = this.#parts
     if (engine.failure !== undefined) throw engine.failure
-    // The state machine must not refuse what Raft has done, so the rights are checked before.
+    // The state machine must not reject a change that Raft has made, so permissions are checked
+    // beforehand.
     const command = Command.create({ header: allRights, changeMembers })
     const refusal = versions.refusalOf(command)
     if (refusal !== undefined) throw refusal
@@ -186,13 +187,13 @@ export class Proposer {
     await node.changeMembers(changes, this.#encode(command), proposed, options)
   }
 
-  /** Refuses the writes that wait for the engine. Idempotent. */
+  /** Rejects all throttled writes. Idempotent. */
   close(): void {
     this.#throttle.close()
   }
 
   #encode(command: Command): Envelope {
-    // Writers go from the end to the start.
+    // The writer fills its buffer back to front.
     const writer = this.#writer.begin()
     Command.write(command, writer)
     writer.raw(roomForId)
@@ -221,11 +222,11 @@ export class Proposer {
 /** How often to check whether the engine accepts writes again. */
 const checkIntervalMs = 5
 /**
- * The most that may go on after one check: less than a disk writes in that time, so that the engine
- * does not fill up again at once.
+ * Maximum bytes admitted per check. This is below disk throughput, so the engine does not
+ * immediately fill up again.
  */
 const admittedBytes = 256 * 1024
-/** Writes that may wait at a time. */
+/** Maximum number of queued writes. */
 const maxWaiting = 5_000
 const maxWaitingBytes = 16 * 1024 * 1024
 const maxWaitMs = 5_000
@@ -238,9 +239,8 @@ interface Waiter {
 }
 
 /**
- * Makes writes wait while the engine is full of rows that are not on the disk yet. They go on in
- * order, as fast as the disk can write. So clients that write faster than the disk are slowed down
- * instead of refused.
+ * Queues writes while the engine has too many unflushed rows, and admits them in order as the disk
+ * catches up. Clients that outpace the disk are slowed down rather than rejected.
  */
 export class WriteThrottle {
   readonly #engine: Pick<Engine, 'congested' | 'failure'>
@@ -254,15 +254,15 @@ export class WriteThrottle {
     this.#clock = clock
   }
 
-  /** Whether a write may be proposed at once. If not, it has to {@link wait}. */
+  /** Whether a write can be proposed immediately. Otherwise it must call {@link wait}. */
   get isOpen(): boolean {
     return this.#waiting.length === 0 && !this.#engine.congested
   }
 
   /**
-   * Resolves when a write of `bytes` may be proposed.
-   * @throws MetastoreError `too-many-requests` when too much waits, or after 5 s; `server-stopped`;
-   *   the engine's failure
+   * Resolves when a write of `bytes` can be proposed.
+   * @throws MetastoreError `too-many-requests` if the queue is full or after 5 s, `server-stopped`,
+   * or the engine's failure
    */
   wait(bytes: number): Promise<void> {
     const isFull =
@@ -275,7 +275,7 @@ export class WriteThrottle {
     })
   }
 
-  /** Refuses all writes that wait. Idempotent. */
+  /** Rejects all queued writes. Idempotent. */
   close(): void {
     this.#refuse(this.#waiting.length, new MetastoreError('server-stopped'))
     this.#timer?.cancel()

@@ -10,10 +10,10 @@ import type { Headers, ReplicatedState } from './replicated-state.js'
 import { checkRangeStream } from './request-checks.js'
 import type { CallOptions } from './store.js'
 
-/** The keys of one response: few enough that a turn of the event loop stays short. */
+/** Limits for one response, small enough to keep each event loop turn short. */
 const pieceSize = { maxKeys: 1000, maxBytes: 1024 * 1024 }
 
-/** Each open stream holds one response and a view of the engine until its reader has taken all. */
+/** Each open stream holds one response and an engine view until it is fully consumed. */
 const maxOpenStreams = 100
 
 interface RangeStreamsParts {
@@ -21,11 +21,11 @@ interface RangeStreamsParts {
   readonly node: RaftNode
   readonly headers: Headers
   readonly reads: ReadBudget
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
 }
 
-/** Serves RangeStream: the next part of a range is read when the client has taken the last one. */
+/** Serves RangeStream. Each chunk is read only after the client has consumed the previous one. */
 export class RangeStreams {
   readonly #parts: RangeStreamsParts
   #openCount = 0
@@ -35,12 +35,12 @@ export class RangeStreams {
     this.#parts = parts
   }
 
-  /** Streams that are open end with `server-stopped`. */
+  /** Open streams fail with `server-stopped`. */
   close(): void {
     this.#closed = true
   }
 
-  /** As {@link Store.rangeStream}. */
+  /** See {@link Store.rangeStream}. */
   async *read(
     request: RangeRequest,
     options: CallOptions = {},
@@ -85,10 +85,7 @@ export class RangeStreams {
   }
 }
 
-/**
- * Only a sorted range is held in memory as a whole, so it is the only one for which memory can run
- * out.
- */
+/** Only sorted ranges are fully buffered, so only they can exhaust the memory budget. */
 function explainLackOfMemory(error: unknown): never {
   if (!hasCode(error, 'too-many-requests')) throw error
   const message =
@@ -97,60 +94,55 @@ function explainLackOfMemory(error: unknown): never {
 }
 
 const defaultMaxReadBytes = 256 * 1024 * 1024
-/** Smaller answers do not count against the budget while they are encoded. */
+/** Smaller responses do not count against the budget during encoding. */
 const smallAnswerBytes = 64 * 1024
 
-/**
- * After an answer of this size that came from memory, other requests get time before the next read.
- */
+/** After a response of this size is served from memory, reads pause to let other requests run. */
 const largeAnswerBytes = 1024 * 1024
-/** Reading, encoding and sending so many bytes takes the process about a millisecond. */
+/** Approximate throughput of reading, encoding and sending. */
 const bytesPerMs = 1024 * 1024
 
-/**
- * How long other requests go first after so many bytes were read: as long as reading and sending
- * them takes.
- */
+/** The pause after a large read equals the estimated time to read and send it. */
 function restMsAfter(bytes: number): number {
   return bytes / bytesPerMs
 }
 
 /**
- * Limits the memory of all reads together, and makes reads wait after a large one so that other
- * requests are served.
+ * Limits the total memory of concurrent reads, and pauses reads after a large one so that other
+ * requests are not starved.
  */
 export class ReadBudget {
   readonly #budget: ByteBudget
   readonly #clock: Clock
   readonly #nextTurn: () => Promise<void>
-  /** Whether reads have to wait now, because a large answer was just read. */
+  /** Whether reads are paused after a large response. */
   #rests = false
-  /** Reads that wait for that, in order. */
+  /** Paused reads, in arrival order. */
   #waiting: (() => void)[] = []
 
-  /** `nextTurn` lets other work of the process go on. */
+  /** `nextTurn` yields to the event loop. */
   constructor(clock: Clock, nextTurn: () => Promise<void>, maxReadBytes = defaultMaxReadBytes) {
     this.#budget = new ByteBudget(maxReadBytes)
     this.#clock = clock
     this.#nextTurn = nextTurn
   }
 
-  /** Await it before reading several keys; undefined: the read may begin at once. */
+  /** Await this before a multi-key read. Returns undefined if the read can start immediately. */
   turn(): Promise<void> | undefined {
     if (!this.#rests && this.#waiting.length === 0) return undefined
     return new Promise((resolve) => this.#waiting.push(resolve))
   }
 
   /**
-   * For a read that lasts over several responses. The caller must release the share, also after
-   * errors.
+   * Returns a share for a read that spans several responses. The caller must release it, even on
+   * error.
    */
   share(): ByteShare {
     return this.#budget.share()
   }
 
   /**
-   * Runs a read with its own share of the memory.
+   * Runs a read with its own share of the budget.
    * @throws MetastoreError `too-many-requests`, and the errors of `read`
    */
   async run<T>(read: (share: ByteShare) => T | Promise<T>): Promise<T> {
@@ -178,7 +170,7 @@ export class ReadBudget {
     })
   }
 
-  /** Lets one read begin in each turn of the event loop, until one of them is large again. */
+  /** Admits one read per event loop turn, until another large read pauses them again. */
   async #admit(): Promise<void> {
     while (!this.#rests) {
       const begin = this.#waiting.shift()
@@ -188,10 +180,7 @@ export class ReadBudget {
     }
   }
 
-  /**
-   * The caller encodes the answer in this turn of the event loop, so its memory is free in the
-   * next.
-   */
+  /** The caller encodes the response in this event loop turn, so its memory is free by the next. */
   async #releaseEncoded(share: ByteShare): Promise<void> {
     await this.#nextTurn()
     share.release()

@@ -29,9 +29,9 @@ import type {
 import { type AlarmMember, Command, ResponseHeader } from '../wire/index.js'
 import type { OperationCounts } from './operation-counts.js'
 
-/** What a caller on this member attaches to its proposal. */
+/** Data attached to a local proposal. */
 export interface Proposed {
-  /** Saves decoding it. */
+  /** Avoids decoding the entry. */
   readonly command: Command
   readonly timing: RequestTiming | undefined
 }
@@ -41,17 +41,16 @@ interface Applied {
   readonly outcome: ApplyOutcome | undefined
 }
 
-/** An entry that is half applied. If applying fails, it stays half applied. */
+/** A partially applied entry. It remains so if applying fails. */
 interface PausedEntry {
   readonly ended: Promise<void>
-  /** To be run when its changes are visible. */
+  /** Run once the entry's changes are visible. */
   readonly reads: (() => void)[]
 }
 
 /**
- * The state machine behind the Raft log. It applies committed commands to the key-value state. When
- * their changes are visible, it hands the events to the watches and the responses to the callers
- * that wait for them.
+ * The Raft state machine. Applies committed commands to the key-value state and, once the changes
+ * are visible, delivers events to watchers and responses to waiting callers.
  */
 export class ReplicatedState implements StateMachine {
   readonly persistence: 'on-disk' | 'in-memory'
@@ -70,7 +69,7 @@ export class ReplicatedState implements StateMachine {
   #membersChanged = false
   #pausedEntry: PausedEntry | undefined
   #topicsListener: () => void = () => {}
-  /** The alarms that the listener was told last. */
+  /** The alarms last reported to the listener. */
   #alarms: readonly unknown[] = []
 
   private constructor(
@@ -93,14 +92,14 @@ export class ReplicatedState implements StateMachine {
     return new ReplicatedState(engine, await KeyValueState.open(engine, options), options)
   }
 
-  /** Read keys through {@link readsOf}, which checks the rights of the caller. */
+  /** To read keys, use {@link readsOf}, which checks the caller's permissions. */
   get keyValues(): Omit<KeyValueState, ReadMethod> {
     return this.#state
   }
 
   /**
-   * Reads the current state with the rights of `caller`. Call it directly before the read and not
-   * before an `await`: authentication may be turned on meanwhile.
+   * Returns a reader that enforces the permissions of `caller`. Do not hold it across an `await`,
+   * because authentication may be enabled in between.
    */
   readsOf(caller: Caller = program): Pick<KeyValueState, ReadMethod> {
     const state = this.#state
@@ -108,80 +107,74 @@ export class ReplicatedState implements StateMachine {
   }
 
   /**
-   * Runs `read` when no entry is half applied. For the keys of a lease: they cannot be read as of a revision, as other
-   * keys can.
-   * @throws what `read` throws, and the error of an entry that could not be applied
+   * Runs `read` when no entry is partially applied. Needed for the keys attached to a lease, which
+   * cannot be read at a revision.
+   * @throws any error from `read`, or from an entry that failed to apply
    */
   async betweenEntries<Result>(read: () => Result): Promise<Result> {
     const paused = this.#pausedEntry
     if (paused === undefined) return read()
     return new Promise((resolve, reject) => {
-      // It calls itself, so that an error of `read` rejects this promise and does not stop `apply`.
+      // Recurse, so that an error from `read` rejects this promise instead of interrupting `apply`.
       paused.reads.push(() => resolve(this.betweenEntries(read)))
       paused.ended.catch(reject)
     })
   }
 
-  /** From now on, `counts` hears of every command that is applied. */
+  /** Reports all subsequently applied commands to `counts`. */
   countIn(counts: OperationCounts): void {
     this.#counts = counts
   }
 
   /**
-   * `complete` is called with each response that a caller on this member waits for, before the
-   * caller has it. One listener.
+   * Sets the listener that is called with each response before it is delivered to a local caller.
    */
   onResponses(complete: (response: CommandResponse) => void): void {
     this.#complete = complete
   }
 
-  /**
-   * `publish` is called with the events of every revision when they become visible. One listener.
-   */
+  /** Sets the listener that receives each revision's events when they become visible. */
   onEvents(publish: (outcome: ApplyOutcome) => void): void {
     this.#publish = publish
   }
 
   /**
-   * `restored` is called when a snapshot has replaced the state. There are no events for what it
-   * changed.
+   * Sets the listener that is called after a snapshot replaces the state. No events are emitted for
+   * those changes.
    */
   onRestored(restored: () => void): void {
     this.#restored = restored
   }
 
   /**
-   * `listener` is called now, and whenever there may be compacted rows to remove: after compactions,
-   * snapshots, and reads that such rows had to wait for. One listener.
+   * Sets the listener that is called immediately, and whenever there may be compacted rows to
+   * remove: after a compaction, a snapshot, or a read that pinned such rows.
    */
   onCompacted(listener: () => void): void {
     this.#compacted = listener
     listener()
   }
 
-  /**
-   * `listener` is called with every compaction when it becomes visible, and with the index of its
-   * entry. One listener.
-   */
+  /** Sets the listener that receives each compaction and its log index when it becomes visible. */
   onCompaction(listener: (compaction: Compaction, index: number) => void): void {
     this.#compactionListener = listener
   }
 
   /**
-   * `listener` is called with all active alarms: now, if there are any, and whenever they have
-   * changed. One listener.
+   * Sets the listener that receives the active alarms: immediately if there are any, and on every
+   * change.
    */
   onAlarms(listener: (alarms: readonly AlarmMember[]) => void): void {
     this.#alarmListener = listener
     this.#tellAlarms()
   }
 
-  /** `listener` is called when the record of the members has changed. One listener. */
+  /** Sets the listener that is called when member records change. */
   onMembers(listener: () => void): void {
     this.#membersListener = listener
   }
 
-  /** `listener` is called when records of topics may have changed. One listener. */
+  /** Sets the listener that is called when topic metadata may have changed. */
   onTopics(listener: () => void): void {
     this.#topicsListener = listener
   }
@@ -224,8 +217,8 @@ export class ReplicatedState implements StateMachine {
       }
       this.#commandApplied(command, outcome, entry)
       applied.push({ entry, outcome })
-      // New rights count at once. The keys as they were before must not be visible any more then,
-      // and a later entry may let readers go on before it ends.
+      // Permission changes take effect immediately, so earlier changes must become visible now: a
+      // later entry may yield to readers before it completes.
       if (command?.changeAuth !== undefined) this.#finish(applied.splice(0))
     }
     this.#finish(applied)
@@ -264,8 +257,8 @@ export class ReplicatedState implements StateMachine {
   }
 
   /**
-   * First makes the changes visible, then publishes the events, then responds: who has the response
-   * can read the write.
+   * Commits the changes, publishes events and then responds, so that a caller can always read its
+   * own write.
    */
   #finish(applied: readonly Applied[]): void {
     this.#state.commit()
@@ -343,8 +336,8 @@ export class ReplicatedState implements StateMachine {
 
   #check({ progress }: ReceivedState, source: SnapshotSource): void {
     const { appliedIndex, revision } = progress
-    // This member may have applied more than the snapshot meanwhile. That is no damage: the Raft
-    // core ignores the snapshot then.
+    // This member may have advanced past the snapshot by now. That is not corruption: the Raft core
+    // then ignores the snapshot.
     const overtaken = this.appliedIndex > source.index
     if (appliedIndex === source.index && (overtaken || revision >= this.revision)) return
     const message = `snapshot at index ${source.index} contains unexpected state (index ${appliedIndex}, revision ${revision})`
@@ -374,7 +367,7 @@ function timingOf({ attachment }: AppliedEntry): RequestTiming | undefined {
   return (attachment as Proposed | undefined)?.timing
 }
 
-/** Makes the headers of responses: cluster, member, Raft term and revision. */
+/** Builds response headers: cluster ID, member ID, Raft term and revision. */
 export class Headers {
   readonly #clusterId: bigint
   readonly #memberId: bigint
@@ -388,7 +381,7 @@ export class Headers {
     this.#node = node
   }
 
-  /** With the current revision. */
+  /** Returns a header with the current revision. */
   now(): ResponseHeader {
     return this.at(this.#state.revision)
   }
@@ -403,8 +396,7 @@ export class Headers {
   }
 
   /**
-   * Fills in the header of a response to an applied command. The state machine sets only its
-   * revision.
+   * Completes the response header of an applied command. The state machine sets only the revision.
    */
   complete<Response extends { header: ResponseHeader | undefined }>(response: Response): Response {
     response.header = this.at(response.header?.revision ?? 0)

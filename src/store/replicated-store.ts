@@ -90,22 +90,21 @@ export interface ReplicatedStoreParts {
   readonly operations: OperationCounts
   readonly reads: ReadBudget
   readonly clock: Clock
-  /** Operations in each part of a transaction; etcd's default is 128. */
+  /** Maximum operations in each part of a transaction. etcd's default is 128. */
   readonly maxTxnOperations: number
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
-  /** Waits between two steps of background work. It waits longer while writes are in progress. */
+  /** Pauses between steps of background work, for longer while writes are in flight. */
   readonly backgroundTurn: () => Promise<void>
 }
 
 /**
- * A {@link Store} on several members: every change goes through the Raft log, and each member
- * applies it.
+ * A replicated {@link Store}: every change goes through the Raft log and is applied by each member.
  */
 export class ReplicatedStore implements Store {
   readonly auth: AuthService
   readonly cluster: ClusterService
-  /** What was done since the start. */
+  /** Operation counters since startup. */
   readonly operations: OperationCounts
   readonly #parts: ReplicatedStoreParts
   readonly #compactions: Compactions
@@ -240,8 +239,8 @@ export class ReplicatedStore implements Store {
   watch(sink: WatchSink, { caller = program }: CallOptions = {}): WatchStream {
     const { hub, state } = this.#parts
     if (caller.hasAllRights === true) return hub.open(sink)
-    // The stream may live longer than the caller's token, so the token is checked for every new
-    // watch. One that runs needs no token any more, but a user who may still read its keys.
+    // The stream may outlive the caller's token, so the token is checked for every new watch. A
+    // running watch only requires that its user can still read the keys.
     return hub.open(sink, (keys, watch) => {
       const current =
         watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)
@@ -288,16 +287,16 @@ export class ReplicatedStore implements Store {
   }
 
   /**
-   * Publishes this member's name, URLs and version in the cluster, unless they are known already.
-   * Repeats it until it has succeeded or the store is closed. To be called once.
+   * Publishes this member's name, URLs and version to the cluster, if they have changed. Retries
+   * until it succeeds or the store is closed. Call only once.
    */
   publish(self: MemberAttributes): Promise<void> {
     return this.#parts.publisher.publish(self)
   }
 
   /**
-   * On the leader: resolves when every lease that has expired by now is revoked. On other members:
-   * resolves at once.
+   * On the leader, resolves when all currently expired leases have been revoked. On other members,
+   * resolves immediately.
    */
   untilLeasesExpired(): Promise<void> {
     return this.#leases.untilExpired()
@@ -323,12 +322,12 @@ export class ReplicatedStore implements Store {
     this.#parts.state.keyValues.reservation.requireReservable()
   }
 
-  /** `listener` is called when records of topics may have changed. One listener. */
+  /** Sets the listener that is called when topic metadata may have changed. */
   onTopics(listener: () => void): void {
     this.#parts.state.onTopics(listener)
   }
 
-  /** Whether there was such a member that was removed. */
+  /** Whether this ID belongs to a removed member. */
   wasRemoved(memberId: bigint): boolean {
     return this.#parts.members.isRemoved(memberId)
   }
@@ -351,14 +350,17 @@ export class ReplicatedStore implements Store {
     }
   }
 
-  /** As {@link hashKv}, but equal on all members with the same history that answer the same `compactRevision`. */
+  /**
+   * Like {@link hashKv}, but equal on all members that have the same history and report the same
+   * `compactRevision`.
+   */
   comparableHash(revision: number, options?: HashOptions): Promise<HashKVResponse> {
     return this.#hashes.comparableHash(revision, options)
   }
 
   /**
-   * Stops a member whose data differs from that of the others, and raises an alarm that names it.
-   * @throws MetastoreError as other writes
+   * Stops a member whose data has diverged from its peers, and raises an alarm for it.
+   * @throws MetastoreError the same errors as other writes
    */
   async stopCorruptMember(memberId: bigint): Promise<void> {
     await this.#parts.proposer.propose({ stopCorruptMember: { memberId } })
@@ -372,12 +374,14 @@ export class ReplicatedStore implements Store {
     return this.#parts.state.keyValues.keyCount
   }
 
-  /** The writes whose callers wait for a commit, and those since the start that were not committed in time. */
+  /** Counts of pending proposals, and of proposals since startup that did not commit in time. */
   proposals(): { readonly pending: number; readonly failed: number } {
     return this.#parts.node.proposalCounts
   }
 
-  /** Stops taking part in the cluster at once, as in a crash. Call {@link close} afterwards. */
+  /**
+   * Stops participating in the cluster immediately, as in a crash. Call {@link close} afterwards.
+   */
   halt(): void {
     this.#parts.node.halt()
   }
@@ -408,9 +412,7 @@ export class ReplicatedStore implements Store {
     return headers.complete(response)
   }
 
-  /**
-   * Not an `async` method: the additional promise would cost each write as much time as its checks.
-   */
+  /** Not `async`, because the extra promise would cost as much as the checks themselves. */
   #proposeChecked<Request, Response extends CommandResponse>(
     request: Request,
     check: (request: Request) => void,

@@ -48,8 +48,8 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
 }
 
 /**
- * Checks a transaction all the way down. A nested one may hold as many operations as the outer one
- * leaves of `maxOperations`.
+ * Validates a transaction recursively. A nested transaction is limited to what its parent leaves of
+ * `maxOperations`.
  * @throws MetastoreError `too-many-operations`, `duplicate-key`, and the errors of its operations
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
@@ -60,14 +60,14 @@ export function checkTxn(request: TxnRequest, maxOperations: number): void {
 }
 
 /**
- * The limit for compares and operations on all levels together. Deep nesting could otherwise block every
- * member for many seconds. One or two levels never reach it.
+ * The limit on compares and operations across all nesting levels. Without it, deep nesting could
+ * block every member for many seconds. One or two levels never reach it.
  */
 export function maxTxnElements(maxOperations: number): number {
   return 2 * Math.max(maxOperations, defaultMaxOperations) ** 2
 }
 
-/** Answers the number of compares and operations on all levels. */
+/** Returns the number of compares and operations across all levels. */
 function checkOperations(request: TxnRequest, maxOperations: number): number {
   const { compare, success, failure } = request
   const count = Math.max(compare.length, success.length, failure.length)
@@ -79,7 +79,7 @@ function checkOperations(request: TxnRequest, maxOperations: number): number {
   return total
 }
 
-/** Answers the number of operations: this one, and all in it. */
+/** Returns the number of operations, including nested ones. */
 function checkOperation(operation: RequestOp, operationsLeft: number): number {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation
   if (requestRange !== undefined) checkRange(requestRange)
@@ -94,13 +94,13 @@ export function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw new MetastoreError('key-not-provided')
 }
 
-/** Whether the transaction holds ranges alone, so that it need not go through the log. */
+/** Whether the transaction contains only ranges, and so can bypass the log. */
 export function onlyReads({ success, failure }: TxnRequest): boolean {
   const isRange = (operation: RequestOp): boolean => operation.requestRange !== undefined
   return success.every(isRange) && failure.every(isRange)
 }
 
-/** Whether every range in a transaction that only reads is serializable. */
+/** Whether every range in a read-only transaction is serializable. */
 export function onlySerializableReads({ success, failure }: TxnRequest): boolean {
   const isSerializable = (operation: RequestOp): boolean =>
     operation.requestRange?.serializable === true
@@ -113,10 +113,10 @@ interface Touched {
 }
 
 /**
- * Refuses a branch of a transaction that puts a key twice, or puts and deletes it, by the same
- * rules as etcd: the deletes of the branch are also compared with the puts of its nested
- * transactions; the deletes of a nested transaction only with the puts after it. Only one branch of
- * a nested transaction is executed, so both branches may put the same key.
+ * Rejects a transaction branch that puts a key twice, or both puts and deletes it. Follows etcd's
+ * rules: a branch's deletes are also checked against the puts of its nested transactions, but a
+ * nested transaction's deletes only against later puts. Both branches of a nested transaction may
+ * put the same key, since only one runs.
  * @throws MetastoreError `duplicate-key`
  */
 function checkDuplicateKeys(operations: readonly RequestOp[]): void {
@@ -157,7 +157,7 @@ function checkAgainst(deletes: KeySet, key: ByteString): void {
   if (deletes.has(key)) throw new MetastoreError('duplicate-key')
 }
 
-/** An end of one zero byte is taken as written, so an open-ended delete overlaps nothing. */
+/** A range end of `\0` is treated literally, so an open-ended delete overlaps nothing. */
 function deletedKeys({ key, rangeEnd }: DeleteRangeRequest): KeyRange {
   const start = toByteString(key)
   return rangeEnd.length === 0 ? singleKey(start) : { start, end: toByteString(rangeEnd) }

@@ -36,7 +36,7 @@ export class SelfPublisher {
     this.#parts = parts
   }
 
-  /** Repeats until it has succeeded. Resolves then, or after {@link close}. To be called once. */
+  /** Retries until it succeeds or {@link close} is called. Call only once. */
   async publish({ id, name, peerUrls, clientUrls }: MemberAttributes): Promise<void> {
     const { node, engine, proposer, clock, release } = this.#parts
     const signal = this.#stop
@@ -46,7 +46,7 @@ export class SelfPublisher {
       try {
         await node.readIndex({ signal })
         const known = recordedMember(engine, id)
-        // Where it is reached is no longer its own to say once that is recorded.
+        // Recorded peer URLs take precedence over the configured ones.
         const self = PublishMember.create({ peerUrls: [...peerUrls], ...known, ...attributes })
         if (
           known === undefined ||
@@ -70,8 +70,8 @@ export class SelfPublisher {
   }
 
   /**
-   * Each member checks this after it has published its own version, so the last one to be upgraded
-   * raises the cluster's.
+   * Each member runs this after publishing its version, so the last one to be upgraded raises the
+   * cluster version.
    */
   async #raiseClusterVersion(): Promise<void> {
     const { proposer, versions } = this.#parts
@@ -81,8 +81,8 @@ export class SelfPublisher {
   }
 
   /**
-   * All members must refuse the same writes, so the cluster has one quota: that of the member that
-   * started last.
+   * All members must reject the same writes, so there is one cluster-wide quota, set by the member
+   * that started last.
    */
   async #setQuota(memberId: bigint): Promise<void> {
     const { proposer, state, quota } = this.#parts
@@ -91,7 +91,7 @@ export class SelfPublisher {
     await proposer.propose({ setQuota: { ...quota, memberId } }, { signal: this.#stop })
   }
 
-  /** While the cluster has no leader yet, proposals fail as expected: that is not reported. */
+  /** Failures are expected while there is no leader, and are not reported. */
   #report(error: unknown): void {
     if (this.#stop.aborted) return
     const expected = error instanceof MetastoreError && error.status === 'Unavailable'

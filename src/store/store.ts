@@ -58,10 +58,13 @@ import type {
 import type { MemberInfo } from './members.js'
 
 export interface CallOptions {
-  /** Aborting gives the caller its answer at once; a write that was proposed may still take place. */
+  /**
+   * Aborting rejects the request immediately. A write that was already proposed may still be
+   * applied.
+   */
   readonly signal?: CancelSignal
   /**
-   * On whose behalf. Default: the program that the store runs in, which may do everything.
+   * The identity to authorize. Defaults to the embedding program, which has all permissions.
    * @internal
    */
   readonly caller?: Caller
@@ -69,31 +72,37 @@ export interface CallOptions {
   readonly timing?: RequestTiming | undefined
 }
 
-/** What a client shows of who it is. */
+/** The credentials that a client presents. */
 export interface Credentials {
   readonly token: string | undefined
-  /** The common name of its certificate, where certificates are checked. */
+  /** Common name of the client certificate, if certificates are verified. */
   readonly commonName?: string | undefined
 }
 
-/** Users, roles, and who calls. */
+/** Authentication, users and roles. */
 export interface Auth {
-  /** Turns authentication on or off, or changes a user or a role. @throws MetastoreError as etcd's calls do */
+  /**
+   * Enables or disables authentication, or changes a user or role.
+   * @throws MetastoreError the same errors as etcd
+   */
   change(request: Partial<ChangeAuth>, options?: CallOptions): Promise<ChangeAuthResponse>
-  /** Checks a password, and answers a token. @throws MetastoreError `login-failed`, `auth-not-enabled` */
+  /**
+   * Verifies a password and returns a token.
+   * @throws MetastoreError `login-failed`, `auth-not-enabled`
+   */
   authenticate(
     request: Partial<AuthenticateRequest>,
     options?: CallOptions,
   ): Promise<AuthenticateResponse>
-  /** Anybody may ask, but not with a token that does not hold. */
+  /** Requires no login, but rejects an invalid token. */
   status(options?: CallOptions): AuthStatusResponse
   user(name: string, options?: CallOptions): Promise<AuthUserGetResponse>
   users(options?: CallOptions): Promise<AuthUserListResponse>
   role(name: string, options?: CallOptions): Promise<AuthRoleGetResponse>
   roles(options?: CallOptions): Promise<AuthRoleListResponse>
   /**
-   * Who a client is by what it shows, which is asked for only while authentication is on. What does not hold is said
-   * when the caller needs a right.
+   * Identifies a client. `credentials` is only called while authentication is enabled. Invalid
+   * credentials are reported later, when a permission is required.
    */
   identify(credentials: () => Credentials): Caller
   /**
@@ -105,20 +114,23 @@ export interface Auth {
     token: () => string | undefined,
     options: Pick<CallOptions, 'signal'>,
   ): Promise<void> | undefined
-  /** @throws MetastoreError unless the caller has the right, for example to be some user, or to have the role root */
+  /**
+   * @throws MetastoreError unless the caller has the permission, such as being logged in or having
+   * the root role
+   */
   require(right: Right, options: CallOptions | undefined): void
 }
 
-/** Changes of the members. Each call resolves with all members after the change. */
+/** Membership changes. Each method resolves with the resulting member list. */
 export interface Cluster {
   /**
-   * Makes room for a member that is to join. A learner has no vote until it is promoted.
-   * @throws MetastoreError `member-urls-invalid`, `peer-url-exists`, `too-many-learners`; `too-few-started-members` and
-   *   `unhealthy-cluster` when too few members would be up afterwards
+   * Adds a member, which can then join. A learner does not vote until it is promoted.
+   * @throws MetastoreError `member-urls-invalid`, `peer-url-exists`, `too-many-learners`;
+   * `too-few-started-members` or `unhealthy-cluster` if the change would cause quorum loss
    */
   addMember(request: Partial<MemberAddRequest>, options?: CallOptions): Promise<MemberAddResponse>
   /**
-   * The removed member stops, and never comes back.
+   * Removes a member permanently. The member shuts down.
    * @throws MetastoreError `member-not-found`, `too-few-started-members`, `unhealthy-cluster`
    */
   removeMember(
@@ -126,7 +138,7 @@ export interface Cluster {
     options?: CallOptions,
   ): Promise<MemberRemoveResponse>
   /**
-   * Changes where the others reach a member.
+   * Updates a member's peer URLs.
    * @throws MetastoreError `member-not-found`, `peer-url-exists`
    */
   updateMember(
@@ -134,8 +146,10 @@ export interface Cluster {
     options?: CallOptions,
   ): Promise<MemberUpdateResponse>
   /**
-   * Gives a learner its vote. If it joined to replace a member, that one is removed in the same step.
-   * @throws MetastoreError `member-not-found`, `not-a-learner`, `learner-not-ready`, `too-few-started-members`
+   * Promotes a learner to a voter. If it joined as a replacement, the old member is removed in the
+   * same step.
+   * @throws MetastoreError `member-not-found`, `not-a-learner`, `learner-not-ready`,
+   * `too-few-started-members`
    */
   promoteMember(
     request: Partial<MemberPromoteRequest>,
@@ -143,57 +157,66 @@ export interface Cluster {
   ): Promise<MemberPromoteResponse>
 }
 
-/** Sizes, quota, leases, alarms and downgrade of this member: what Maintenance.Status, health and metrics need beside the Raft status. */
+/** This member's storage state, as reported by Maintenance.Status, health checks and metrics. */
 export interface StorageStatus {
   readonly totalBytes: number
   readonly inUseBytes: number
-  /** 0: none. */
+  /** 0 if there is no quota. */
   readonly quotaBytes: number
   /**
-   * What counts against the quota; 0 without one. 256 bytes, key and value for each version of a key that can be read,
-   * and 64 bytes for each lease: the same on every member.
+   * Usage counted against the quota, or 0 if there is none. Each retained key version counts as its
+   * key and value plus 256 bytes, and each lease as 64 bytes. Identical on all members.
    */
   readonly quotaUsedBytes: number
   readonly leases: number
-  /** Those that stand, as applied here, but for those that only name a member that was stopped as corrupt. */
+  /**
+   * Active alarms as applied locally, excluding those that only name a member stopped for
+   * corruption.
+   */
   readonly alarms: readonly AlarmMember[]
-  /** The earlier level of etcd's API that the cluster is to go down to, such as 3.6.0; undefined: it is not. */
+  /** The etcd API version that the cluster is being downgraded to, such as 3.6.0, if any. */
   readonly downgradeTarget: string | undefined
 }
 
-/** What is open of watches just now; all zero when every stream has ended. */
+/** Counts of open watch streams and watchers. */
 export interface WatchStatus {
   readonly streams: number
   readonly watchers: number
-  /** Those of the watchers that are owed events of the past. */
+  /** Watchers that are still catching up on history. */
   readonly behind: number
 }
 
 export interface MembersOptions extends CallOptions {
-  /** Waits until all that was acknowledged before the call is applied here; default: false. */
+  /**
+   * Whether to wait until all previously acknowledged changes are applied locally. Defaults to
+   * false.
+   */
   readonly linearizable?: boolean
 }
 
 /**
- * The replicated key-value store with etcd's semantics. Fields left out of a request have their
- * proto default. Every method rejects with a MetastoreError whose code names the error.
+ * The replicated key-value store with etcd's semantics. Omitted request fields take their protobuf
+ * defaults. Methods reject with a MetastoreError.
  */
 export interface Store {
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
-   * A range as a stream of pieces of about 1 MiB that all show the same moment. Header, `more` and
-   * `count` come with the last one. The next piece is read when it is asked for; what is read from is
-   * held until the loop over it ends. A range in another order than that of its keys is read as a whole
-   * and held in memory. The first step throws what {@link range} rejects with, `unimplemented` for
-   * revision filters, and `too-many-requests` when too many streams are open.
+   * Streams a range in chunks of about 1 MiB, all at the same revision. The last chunk carries the
+   * header, `more` and `count`. Chunks are read on demand, and the revision is pinned until
+   * iteration ends. A range that is not in key order is fully buffered in memory. The first
+   * iteration throws the errors of {@link range}, `unimplemented` for revision filters, and
+   * `too-many-requests` if too many streams are open.
    */
   rangeStream(request: Partial<RangeRequest>, options?: CallOptions): AsyncIterable<RangeResponse>
   /**
-   * Puts and deletions of keys, the newest one first, as far back as they are not compacted. A call reads a bounded
-   * part of the history, and says where the next one goes on.
+   * Lists puts and deletes, newest first, back to the compacted revision. Each request scans a
+   * bounded part of the history and returns where to continue.
    */
   changes(request: Partial<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse>
-  /** Up to `limit` leases with their keys, and as many names of locks and elections, without what the caller may not read. */
+  /**
+   * Lists up to `limit` leases with their keys, and up to `limit` lock and election names. Omits
+   * anything that the caller cannot read.
+   */
   leased(limit: number, options?: CallOptions): Promise<LeasedResponse>
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
   deleteRange(
@@ -202,14 +225,14 @@ export interface Store {
   ): Promise<DeleteRangeResponse>
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
   /**
-   * A `physical` one is answered when what it made unreadable is gone from this member and its space
-   * given back; the others do so in their own time. It waits for older reads for a minute at most;
-   * then the space follows later.
+   * With `physical`, resolves once this member has removed the compacted data and reclaimed its
+   * space; other members do so independently. Waits up to a minute for older reads, after which the
+   * space is reclaimed later.
    */
   compact(request: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse>
   /**
-   * Gives unused space back to the disk, of this member only. Reads and writes go on beside it.
-   * @throws MetastoreError `request-timed-out` if a read that began before it goes on for another 30 s
+   * Releases this member's unused disk space, without blocking reads or writes.
+   * @throws MetastoreError `request-timed-out` if an earlier read is still running after 30 s
    */
   defragment(options?: CallOptions): Promise<void>
   leaseGrant(
@@ -230,60 +253,65 @@ export interface Store {
   ): Promise<LeaseTimeToLiveResponse>
   leaseLeases(options?: CallOptions): Promise<LeaseLeasesResponse>
   /**
-   * The CRC-32C that etcd answers for the same history at `revision` (0: the current one), of this
-   * member's own state, whatever its engine.
-   * @throws MetastoreError `future-revision`, `compacted`, `too-many-requests` beside 8 others
+   * Returns the CRC-32C of this member's history at `revision` (0 for the current one). It matches
+   * etcd's for the same history, on either engine.
+   * @throws MetastoreError `future-revision`, `compacted`, or `too-many-requests` if 8 hashes are
+   * already running
    */
   hashKv(request: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse>
   /**
-   * A CRC-32C over all replicated rows as they are now: what {@link hashKv} covers, then the current
-   * and the compacted revision, then every lease. Equal on members with the same history, whatever
-   * their engine; not comparable with etcd's, which is over its own file.
-   * @throws MetastoreError `too-many-requests` beside 8 others
+   * Returns a CRC-32C of all replicated rows: those covered by {@link hashKv}, the current and
+   * compacted revisions, and all leases. Equal on members with the same history, on either engine.
+   * Not comparable with etcd's, which hashes its database file.
+   * @throws MetastoreError `too-many-requests` if 8 hashes are already running
    */
   hash(options?: CallOptions): Promise<HashResponse>
   /**
-   * A backup of this member's state as it is at the first step, which etcd's tools can read: the pieces of a file, and at
-   * last its SHA-256. Writes go on meanwhile. What is read from is held until the loop over it ends.
-   * @throws MetastoreError `too-many-requests` beside 4 others
+   * Streams an etcd-compatible backup of this member: the file's chunks, then its SHA-256. The
+   * state is captured at the first iteration and pinned until iteration ends. Writes are not
+   * blocked.
+   * @throws MetastoreError `too-many-requests` if 4 snapshots are already running
    */
   snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse>
-  /** Users and roles, and who calls. */
   readonly auth: Auth
   readonly cluster: Cluster
-  /** A stream of watches whose responses go to `sink`; its owner closes it. */
+  /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(sink: WatchSink, options?: { readonly caller?: Caller }): WatchStream
   watchStatus(): WatchStatus
   /**
-   * Hands leadership to a voter; resolves when that one leads.
-   * @throws MetastoreError `not-leader` when this member does not lead, `bad-leader-transferee` when
-   *   the target has no vote here, `request-timed-out`
+   * Transfers leadership to a voter, and resolves when it has become the leader.
+   * @throws MetastoreError `not-leader` if this member is not the leader, `bad-leader-transferee`
+   * if the target is not a voter, `request-timed-out`
    */
   moveLeader(targetId: bigint, options?: CallOptions): Promise<void>
   /**
-   * Lists the alarms of a kind (NONE: of every kind), raises one or takes one back; the last two answer the alarm
-   * that was meant. While one of NOSPACE stands, what would add data fails with `no-space`; with one of CORRUPT,
-   * every change of data does with `cluster-corrupt`.
+   * Lists alarms of one type (NONE for all), or activates or deactivates an alarm and returns it.
+   * Under NOSPACE, writes that add data fail with `no-space`. Under CORRUPT, all writes fail with
+   * `cluster-corrupt`.
    * @throws MetastoreError `unknown-alarm`
    */
   alarm(request: Partial<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse>
   /**
-   * Checks whether the cluster could go down to an earlier level of etcd's API; notes that it is to, or that it is not.
-   * @throws MetastoreError `malformed-downgrade-version`, `invalid-downgrade-version`, `downgrade-under-way`,
-   *   `no-cluster-version`, `unknown-method`
+   * Validates, enables or cancels a downgrade to an earlier etcd API version.
+   * @throws MetastoreError `malformed-downgrade-version`, `invalid-downgrade-version`,
+   * `downgrade-under-way`, `no-cluster-version`, `unknown-method`
    */
   downgrade(request: Partial<DowngradeRequest>, options?: CallOptions): Promise<DowngradeResponse>
-  /** The members of the cluster by id, learners too. @throws MetastoreError as linearizable reads do */
+  /**
+   * Lists all members, including learners, sorted by ID.
+   * @throws MetastoreError the same errors as a linearizable read
+   */
   members(options?: MembersOptions): Promise<readonly MemberInfo[]>
   /**
-   * What etcd calls the cluster's version: the lowest level of etcd's API among its members, such as 3.7.0, as
-   * applied here. It never goes down. Undefined: not all members have said theirs yet; etcd says `not_decided` then.
+   * Returns etcd's cluster version as applied locally: the lowest etcd API version among the
+   * members, such as 3.7.0. It never decreases. Undefined (`not_decided` in etcd) until all members
+   * have published their version.
    */
   clusterVersion(): string | undefined
-  /** The header a response made now would carry. */
+  /** Returns a response header for the current state. */
   header(): ResponseHeader
   getRaftStatus(): RaftStatus
   storageStatus(): StorageStatus
-  /** Idempotent. Pending calls are answered with `server-stopped`. */
+  /** Idempotent. Pending requests fail with `server-stopped`. */
   close(): Promise<void>
 }

@@ -4,16 +4,16 @@ import { createServer } from 'node:net'
 import { systemClock } from '../base/clock.js'
 
 /**
- * These ports are below those that operating systems use for outgoing connections. So no connection takes a port before
- * its server has started.
+ * Below the ephemeral port range, so that an outgoing connection cannot take a port before its
+ * server starts.
  */
 const firstPort = 10_000
 const endPort = 32_000
 const maxAttempts = 100
-/** How long a port is kept from other tests. By then its server listens, also on a busy machine. */
+/** How long a port stays reserved. Long enough for its server to start, even on a busy machine. */
 const claimMs = 30_000
 
-/** Finds a port of the loopback interface on which nobody listens, and which no process has got from here lately. */
+/** Finds an unused loopback port that this function has not recently returned to any process. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const port = randomInt(firstPort, endPort)
@@ -30,8 +30,8 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /**
- * A port looks free until its server has started. So the UDP port of the same number is
- * held as a sign for tests that run at the same time. False: somebody else holds it.
+ * A port looks free until its server starts, so bind the same UDP port to reserve it against
+ * concurrent tests. Returns false if it is already reserved.
  */
 function claim(port: number): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,7 +1,9 @@
 import { posix } from 'node:path'
 import type { FileHandle, FileSystem } from '../base/file-system.js'
 
-/** A file system in memory. A test keeps this object while a member is down, and gives it to the member again. */
+/**
+ * An in-memory file system. It outlives a stopped member and is reused when the member restarts.
+ */
 export class MemoryDisk implements FileSystem {
   readonly #files = new Map<string, MemoryFile>()
   readonly #directories = new Set<string>(['/'])
@@ -60,10 +62,11 @@ function normalized(path: string): string {
 }
 
 /**
- * What was written stays when the file is closed, synced or not, as when a process is killed but the machine runs on.
+ * Written data survives closing, synced or not, as when a process is killed but the machine stays
+ * up.
  */
 class MemoryFile implements FileHandle {
-  /** Longer than the file, so that it can grow. */
+  /** Has spare capacity beyond the file's length. */
   #bytes = Buffer.alloc(0)
   #length = 0
 

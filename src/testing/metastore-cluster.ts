@@ -9,7 +9,7 @@ import { freePorts } from './free-ports.js'
 import { MemoryDisk } from './memory-disk.js'
 import { Partitions, partitioned } from './partitions.js'
 
-/** As for one server, but for what the cluster says itself. */
+/** The single-server options, except those that the cluster sets itself. */
 export type MetastoreClusterOptions = Omit<
   MetastoreOptions,
   | 'host'
@@ -22,13 +22,13 @@ export type MetastoreClusterOptions = Omit<
   | 'listenPeerUrls'
 >
 
-/** What a member keeps while it does not run: its name, port and disk. */
+/** Member state that survives a restart: name, port and disk. */
 interface MemberSlot {
   readonly name: string
   readonly id: bigint
   readonly port: number
   readonly disk: MemoryDisk
-  /** Undefined: it does not run. */
+  /** Undefined while the member is stopped. */
   member: Metastore | undefined
 }
 
@@ -46,11 +46,11 @@ const leaderTimeoutMs = 10_000
 const leaderPollMs = 5
 
 /**
- * A cluster for tests: real members in this process, which talk to each other over the loopback interface. Each keeps
- * its log in memory until the cluster is closed, so a member that was killed can be restarted with its data.
+ * A test cluster of real members that run in this process and communicate over loopback. Logs are
+ * kept in memory until the cluster is closed, so a killed member can be restarted with its data.
  */
 export class MetastoreCluster implements AsyncDisposable {
-  /** Where clients reach the members, also later ones of the same name; what etcd3 takes as `hosts`. */
+  /** Client endpoints of the members, stable across restarts. Can be passed to etcd3 as `hosts`. */
   readonly endpoints: readonly string[]
   readonly #slots: readonly MemberSlot[]
   readonly #options: MetastoreClusterOptions
@@ -77,7 +77,8 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts so many members, `a`, `b`, `c` and so on, and resolves when they have a leader and hold the `seed`.
+   * Starts `size` members named `a`, `b`, `c` and so on. Resolves once a leader is elected and
+   * `seed` is written.
    * @throws MetastoreError `configuration-invalid`
    */
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
@@ -97,12 +98,12 @@ export class MetastoreCluster implements AsyncDisposable {
     }
   }
 
-  /** Those that run, in the order of their names. */
+  /** The running members, sorted by name. */
   get members(): readonly Metastore[] {
     return this.#slots.flatMap(({ member }) => member ?? [])
   }
 
-  /** @throws MetastoreError `configuration-invalid` when no member of that name runs */
+  /** @throws MetastoreError `configuration-invalid` if no member with that name is running */
   member(name: string): Metastore {
     const { member } = this.#slot(name)
     if (member !== undefined) return member
@@ -110,7 +111,7 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   /**
-   * Who leads a majority, as soon as somebody does.
+   * Waits for a leader that a majority follows, and returns it.
    * @throws MetastoreError `no-leader` after 10 s
    */
   async leader(): Promise<Metastore> {
@@ -124,8 +125,8 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   /**
-   * Ends members as `kill -9` does. What they had written to their logs is kept. Until the others miss a dead leader
-   * they pass writes on to it, which are lost, as in etcd: {@link leader} resolves when there is the next one.
+   * Kills members as `kill -9` would, keeping their logs. As in etcd, writes forwarded to a dead
+   * leader are lost until its failure is detected; await {@link leader} to wait for a new one.
    */
   async kill(...membersToEnd: readonly string[]): Promise<void> {
     await Promise.all(
@@ -139,8 +140,8 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts members again, with their logs and at their old endpoints; those that run are closed before. Resolves when
-   * they have caught up, or at once when there are too few for a leader.
+   * Restarts members with their logs and endpoints, closing them first if they are running.
+   * Resolves when they have caught up, or immediately if there is no quorum.
    */
   async restart(...membersToStart: readonly string[]): Promise<void> {
     const slots = membersToStart.map((name) => this.#slot(name))
@@ -153,19 +154,19 @@ export class MetastoreCluster implements AsyncDisposable {
   }
 
   /**
-   * Cuts the network between groups of members, each a list of names; members in none of them form one more group.
-   * Clients go on reaching all.
+   * Partitions the network into groups of member names. Unlisted members form one additional group.
+   * Clients can still reach all members.
    */
   partition(...groups: readonly (readonly string[])[]): void {
     this.#partitions.split(groups.map((group) => group.map((name) => this.#slot(name).id)))
   }
 
-  /** Lets all members reach each other again. */
+  /** Removes all network partitions. */
   heal(): void {
     this.#partitions.heal()
   }
 
-  /** Heals the network, starts members that do not run, and makes the data as new, as {@link Metastore.reset} does. */
+  /** Heals the network, starts stopped members and resets the data like {@link Metastore.reset}. */
   async reset(): Promise<void> {
     this.heal()
     const ended = this.#slots.filter(({ member }) => member === undefined)
@@ -175,7 +176,7 @@ export class MetastoreCluster implements AsyncDisposable {
     await this.#processRef.during(this.#seedData.reset(replicatedStore, stores))
   }
 
-  /** Ends all members at once, and forgets what they had. Idempotent. */
+  /** Kills all members and discards their data. Idempotent. */
   async close(): Promise<void> {
     this.#leaveClock()
     await this.kill(...this.#slots.map(({ name }) => name))

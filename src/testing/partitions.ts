@@ -2,11 +2,11 @@ import { MetastoreError } from '../base/errors.js'
 import type { PeerReceiver, Transport } from '../node/index.js'
 import type { MemberId } from '../raft/index.js'
 
-/** Says which members can reach each other. */
+/** Tracks which members can reach each other. */
 export class Partitions {
   #groups: readonly ReadonlySet<MemberId>[] = []
 
-  /** Allows messages only inside each group. Members that are in none of `groups` form one more group. */
+  /** Allows messages only within each group. Unlisted members form one additional group. */
   split(groups: readonly (readonly MemberId[])[]): void {
     this.#groups = groups.map((group) => new Set(group))
   }
@@ -21,8 +21,8 @@ export class Partitions {
 }
 
 /**
- * Wraps the transport of a member, and drops what arrives from members for which `reaches` is false. Requests of these
- * members fail; their connections stay open.
+ * Wraps a transport to drop messages from members for which `reaches` returns false. Their requests
+ * fail, but connections stay open.
  */
 export function partitioned(transport: Transport, reaches: (from: MemberId) => boolean): Transport {
   const check = (from: MemberId): void => {

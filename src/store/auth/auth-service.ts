@@ -32,15 +32,18 @@ export interface AuthServiceParts {
   readonly passwords: Passwords
   readonly clock: Clock
   readonly random: Random
-  /** How long a simple token holds that nobody uses. */
+  /** Idle timeout of a simple token. */
   readonly tokenTtlMs: number
-  /** Takes the place of simple tokens. */
+  /** If set, used instead of simple tokens. */
   readonly jsonWebTokens: JsonWebTokens | undefined
-  /** Hears that rights have changed. */
+  /** Called when permissions change. */
   readonly onRightsChanged: () => void
 }
 
-/** Users without a password, and names without a user, are checked against this: nobody sees by the time which exist. */
+/**
+ * Dummy hash for unknown users and users without a password, so that timing does not reveal which
+ * users exist.
+ */
 const noPasswordHash = '$2b$10$abcdefghijklmnopqrstuu5Jhq3cXnYOxuQOZ8RPyQ0pZ5E1Z8W2C'
 
 /** See {@link Auth}. */
@@ -71,11 +74,14 @@ export class AuthService implements Auth, AuthListener {
       caller.user === undefined
         ? this.#isAhead(token())
         : (caller.authRevision ?? 0) > this.#table.revision
-    // After a failure the request is handled with what this member knows.
+    // On failure, the request is handled with the local state.
     return isAhead ? this.#parts.node.readIndex({ signal }).catch(() => {}) : undefined
   }
 
-  /** For a token that identified nobody, possibly because this member has yet to enable authentication. */
+  /**
+   * For a token that matched no user, possibly because this member has not enabled authentication
+   * yet.
+   */
   #isAhead(token: string | undefined): boolean {
     if (token === undefined) return false
     const { jsonWebTokens, state } = this.#parts
@@ -103,7 +109,7 @@ export class AuthService implements Auth, AuthListener {
   }
 
   async change(init: Partial<ChangeAuth>, options?: CallOptions): Promise<ChangeAuthResponse> {
-    // Before a password is hashed: that takes long, and is for those who may change users.
+    // Authorize first, because hashing a password is expensive.
     this.require('root', options)
     const changeAuth = await this.#withHashes(ChangeAuth.create(init))
     return this.#parts.proposer.propose({ changeAuth }, options)
@@ -121,7 +127,7 @@ export class AuthService implements Auth, AuthListener {
       try {
         return await this.#makeToken(name, authRevision, options)
       } catch (error) {
-        // The password may have changed while it was checked.
+        // The password may have changed during the check.
         if (!hasCode(error, 'auth-revision-old')) throw error
       }
     }
@@ -153,7 +159,7 @@ export class AuthService implements Auth, AuthListener {
     return AuthStatusResponse.create({ header: this.#header, enabled, authRevision })
   }
 
-  /** Everybody may see what roles they have themselves. */
+  /** Users can always read their own role list. */
   async user(name: string, options?: CallOptions): Promise<AuthUserGetResponse> {
     await this.#parts.node.readIndex(options)
     if (options?.caller?.user !== name) this.require('root', options)
@@ -168,7 +174,7 @@ export class AuthService implements Auth, AuthListener {
     return AuthUserListResponse.create({ header: this.#header, users: this.#table.userNames })
   }
 
-  /** Everybody may see what the roles allow that they have themselves. */
+  /** Users can always read the permissions of their own roles. */
   async role(name: string, options?: CallOptions): Promise<AuthRoleGetResponse> {
     await this.#parts.node.readIndex(options)
     if (!this.#table.hasRole(options?.caller?.user, name)) this.require('root', options)
@@ -184,7 +190,7 @@ export class AuthService implements Auth, AuthListener {
   }
 
   tokenGranted(token: string, user: string): void {
-    // One object for all calls with the token, which saves each of them making its own.
+    // All requests with this token share one object, to avoid allocations.
     this.#tokens.add(token, { ...anonymous, user, refresh: () => this.#callerWith(token) })
   }
 
@@ -222,7 +228,10 @@ export class AuthService implements Auth, AuthListener {
     if (!isMatch || hash === '') throw new MetastoreError('login-failed')
   }
 
-  /** As etcd, a user that is added has its hash made here, and one that changes the password may bring a hash. */
+  /**
+   * As in etcd, UserAdd always hashes on the server, while UserChangePassword also accepts a
+   * precomputed hash.
+   */
   async #withHashes(request: ChangeAuth): Promise<ChangeAuth> {
     const { userAdd, userChangePassword } = request
     if (userAdd !== undefined && userAdd.options?.noPassword !== true) {
@@ -235,7 +244,7 @@ export class AuthService implements Auth, AuthListener {
     return request
   }
 
-  /** In the log there is no password, only its hash. */
+  /** Only the hash is written to the log, never the password. */
   async #hashed(password: string): Promise<{ password: string; hashedPassword: string }> {
     const hash = await this.#parts.passwords.hash(password)
     return { password: '', hashedPassword: Buffer.from(hash).toString('base64') }

@@ -14,18 +14,21 @@ import { MetastoreError, messageOf } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
 
 export interface JsonWebTokenOptions {
-  /** By its name in JSON Web Tokens, such as `RS256`. Tokens with any other one are refused. */
+  /** JWT algorithm name, such as `RS256`. Tokens that use any other algorithm are rejected. */
   readonly signMethod: string
-  /** The content of the files: PEM, for HS256 and the like any bytes. Without a private key no tokens are made. */
+  /**
+   * Key file contents: PEM, or raw bytes for HMAC algorithms. Issuing tokens requires the private
+   * key.
+   */
   readonly publicKey?: Buffer | undefined
   readonly privateKey?: Buffer | undefined
   readonly ttlMs: number
 }
 
-/** What a token says, in the claims that etcd's have. */
+/** Token claims, compatible with etcd's. */
 export interface Claims {
   readonly user: string
-  /** The revision of users and roles when the token was made. It ends with their next change. */
+  /** The auth revision at issue time. The next change to users or roles invalidates the token. */
   readonly authRevision: number
 }
 
@@ -35,16 +38,16 @@ interface Checked {
   readonly untilSeconds: number
 }
 
-/** How a method signs, and what key it takes. */
+/** Signing parameters and key type of an algorithm. */
 interface SignMethod {
   readonly digest: string | null
-  /** As Node names kinds of keys. */
+  /** Node's name for the key type. */
   readonly keyType: 'secret' | 'rsa' | 'ec' | 'ed25519'
   readonly curve?: string | undefined
   readonly options?: SigningOptions
 }
 
-/** Tokens whose signature was checked and need not be checked again; a signature costs more than a put. */
+/** Size of the cache of verified tokens. Verifying a signature costs more than a put. */
 const maxRemembered = 10_000
 
 const curves: Readonly<Record<string, string>> = {
@@ -54,13 +57,13 @@ const curves: Readonly<Record<string, string>> = {
 }
 
 /**
- * Tokens that say by themselves whose they are, and are signed: whoever has the key can make and check them. Node's own
- * functions check them at once. The library jose would do it in Node's pool of threads, where the log waits for the disk.
+ * Issues and verifies signed, self-contained tokens. Uses Node's synchronous crypto functions; the
+ * jose library would compete with WAL I/O for the thread pool.
  */
 export class JsonWebTokens {
   readonly #name: string
   readonly #method: SignMethod
-  /** Undefined: the member checks the tokens that others make. */
+  /** Undefined if this member only verifies tokens. */
   readonly #signingKey: KeyObject | undefined
   readonly #checkingKey: KeyObject
   readonly #ttlMs: number
@@ -102,7 +105,7 @@ export class JsonWebTokens {
     return `${signed}.${this.#sign(signed, this.#signingKey).toString('base64url')}`
   }
 
-  /** What a token says; undefined: it does not hold. */
+  /** Returns the token's claims, or undefined if it is invalid or expired. */
   read(token: string): Claims | undefined {
     const checked = this.#checked.get(token) ?? this.#check(token)
     if (checked === undefined) return undefined
@@ -115,8 +118,8 @@ export class JsonWebTokens {
 
   #check(token: string): Checked | undefined {
     const [header = '', payload = '', signature = '', ...rest] = token.split('.')
-    // The token has no say in how it is checked: forged ones name the method `none`, or use the public key as a secret.
-    // `crit` names extensions, of which none is known here.
+    // Never let the token choose the algorithm: forgeries use `none`, or the public key as an HMAC
+    // secret. `crit` lists required extensions, and none are supported.
     const { alg, crit } = decode(header)
     if (rest.length > 0 || alg !== this.#name || crit !== undefined) return undefined
     if (!this.#isSigned(`${header}.${payload}`, Buffer.from(signature, 'base64url'))) {
@@ -194,7 +197,7 @@ function unusable(problem: string): MetastoreError {
   return new MetastoreError('configuration-invalid', problem)
 }
 
-/** As in etcd, a token without `exp` never ends by itself. */
+/** As in etcd, a token without `exp` never expires. */
 function readPayload(payload: Record<string, unknown>): Checked | undefined {
   const { username: user, revision, nbf = 0, exp = Number.POSITIVE_INFINITY } = payload
   if (typeof user !== 'string' || !Number.isSafeInteger(revision)) return undefined
@@ -207,7 +210,7 @@ function encode(part: object): string {
   return Buffer.from(JSON.stringify(part)).toString('base64url')
 }
 
-/** Nothing where it is no object. */
+/** Returns an empty object unless the part is a JSON object. */
 function decode(part: string): Record<string, unknown> {
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString())

@@ -3,24 +3,27 @@ import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
 import { MetastoreError } from '../../base/errors.js'
 
-/** Makes and checks hashes of passwords, as bcrypt does. */
+/** Hashes and verifies passwords with bcrypt. */
 export interface Passwords {
   /** @throws MetastoreError `password-too-long`, `too-many-requests` */
   hash(password: string): Promise<string>
-  /** Takes as long for a wrong password as for a right one. @throws MetastoreError `too-many-requests` */
+  /**
+   * Takes the same time whether or not the password matches.
+   * @throws MetastoreError `too-many-requests`
+   */
   matches(password: string, hash: string): Promise<boolean>
   /** Idempotent. */
   close(): Promise<void>
 }
 
-/** What bcrypt takes into account. */
+/** bcrypt ignores input beyond this length. */
 const maxPasswordBytes = 72
-/** Each takes some 50 to 100 ms; whoever comes later than these would wait for seconds. */
+/** Each hash takes 50 to 100 ms, so a longer queue would mean waits of several seconds. */
 const maxWaiting = 64
-/** Users whose last log-in is remembered. */
+/** Size of the cache of successful logins. */
 const maxRemembered = 10_000
 
-/** Runs in the worker: one hash after the other. */
+/** Worker source. Processes one task at a time. */
 const workerCode = `
 const { parentPort, workerData } = require('node:worker_threads')
 const bcrypt = require(workerData.bcrypt)
@@ -44,13 +47,16 @@ interface Waiting {
 }
 
 /**
- * Hashes in a thread of its own: on the event loop a hash would stop all requests for as long as it takes, and in
- * Node's pool of threads it would keep the log from the disk. The thread starts with the first password.
+ * Hashes in a dedicated worker thread, started on first use. Hashing on the event loop would block
+ * all requests, and in Node's thread pool it would delay WAL I/O.
  */
 export class BcryptPasswords implements Passwords {
   readonly #cost: number
   readonly #waiting: Waiting[] = []
-  /** By hash: what the password was that matched it, as a keyed digest, so that clients log in again at no cost. */
+  /**
+   * Maps a hash to the keyed digest of the password that matched it, so that repeated logins skip
+   * bcrypt.
+   */
   readonly #remembered = new Map<string, Buffer>()
   readonly #digestKey = randomBytes(32)
   #worker: Worker | undefined

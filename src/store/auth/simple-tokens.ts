@@ -2,12 +2,12 @@ import type { Caller } from '../../base/caller.js'
 import type { Clock } from '../../base/clock.js'
 import type { Random } from '../../base/random.js'
 
-/** Clients that log in for each call would otherwise fill the memory within the tokens' time. */
+/** Bounds memory use when clients log in before every request. */
 const maxTokens = 100_000
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'
 const prefixLength = 16
 
-/** The part of a token that nobody can guess. */
+/** Returns the unguessable part of a token. */
 export function randomTokenPrefix(random: Random): string {
   return Array.from({ length: prefixLength }, () => letters[random.below(letters.length)]).join('')
 }
@@ -17,7 +17,10 @@ export function logIndexOf(token: string): number {
   return Number(/^[A-Za-z]+\.(\d{1,16})$/.exec(token)?.[1] ?? 0)
 }
 
-/** A token whose time begins anew moves to the end of all tokens, which is not worth it for less than this part. */
+/**
+ * Refreshing a token reinserts it into the map, so skip that until this fraction of its TTL has
+ * elapsed.
+ */
 const leastUsedPart = 0.01
 
 interface Granted {
@@ -25,11 +28,11 @@ interface Granted {
   readonly expiresAtMs: number
 }
 
-/** The tokens that clients got for their passwords. Each holds until nobody has used it for a time. */
+/** Tokens issued at login. Each expires after an idle timeout. */
 export class SimpleTokens {
   readonly #clock: Clock
   readonly #ttlMs: number
-  /** In the order in which they end. */
+  /** Ordered by expiry. */
   readonly #tokens = new Map<string, Granted>()
 
   constructor(clock: Clock, ttlMs: number) {
@@ -46,7 +49,10 @@ export class SimpleTokens {
     this.#tokens.set(token, { caller, expiresAtMs: nowMs + this.#ttlMs })
   }
 
-  /** Whose token it is, which holds for nearly all its time again; undefined: it does not hold. */
+  /**
+   * Returns the token's caller and refreshes its TTL, or undefined if the token is unknown or
+   * expired.
+   */
   use(token: string): Caller | undefined {
     const granted = this.#tokens.get(token)
     if (granted === undefined) return undefined

@@ -1,58 +1,55 @@
 import type { Clock, Timer } from '../../base/clock.js'
 
-/** Node's timers overflow with longer delays. A timer that fires early does no harm. */
+/** Longer delays overflow Node's timers. Firing early is harmless. */
 const longestTimerMs = 24 * 60 * 60 * 1000
 /**
- * Limits the work of one turn: for each item that a batch may take, so many may turn out to be due
- * later.
+ * Bounds the work per batch: the queue checks at most this many items per batch slot, as some may
+ * have been postponed.
  */
 const checksPerItem = 8
 
 export interface Pace {
-  /** The most items of one batch. */
+  /** Maximum items per batch. */
   readonly maxBatch: number
-  /** The time between a batch and the next one, for other work (ms). */
+  /** Pause between batches. */
   readonly pauseMs: number
-  /** The same after a batch that has failed (ms). */
+  /** Pause after a failed batch. */
   readonly retryDelayMs: number
 }
 
 export interface DueBatchesOptions<Item extends Expiring> {
-  /** The clock that says when items are due. */
+  /** The clock for due times. */
   readonly clock: Clock
   /** The clock for the pauses between batches. */
   readonly paceClock: Clock
   readonly pace: Pace
-  /** When an item is due. The queue may have an earlier time for it, but never a later one. */
+  /** Returns an item's current due time. The queued time may be earlier, but never later. */
   readonly dueMs: (item: Item) => number
   /** Settles when the batch has taken effect or has failed. */
   readonly execute: (batch: readonly Item[]) => Promise<void>
-  /** Whether an item has to be queued again after its batch. */
+  /** Whether to requeue an item after its batch. */
   readonly mustRepeat: (item: Item, succeeded: boolean) => boolean
-  /** Called when a batch has failed. */
+  /** Called when a batch fails. */
   readonly onError: ((error: unknown) => void) | undefined
 }
 
 /**
- * Executes items when they are due, in batches of limited size with a pause after each. So requests
- * wait for one batch at most, even if a hundred thousand leases expire at the same time.
+ * Processes due items in bounded batches with a pause after each. Requests wait for at most one
+ * batch, even if 100,000 leases expire at once.
  */
 export class DueBatches<Item extends Expiring> {
   private readonly queue = new ExpiryQueue<Item>()
   private timer: Timer | undefined
   private timerDueMs = 0
   private active = false
-  /**
-   * Counts starts and stops. A batch that ends after the next start or stop is recognised by it and
-   * ignored.
-   */
+  /** Incremented on every start and stop, so that the result of a stale batch can be ignored. */
   private generation = 0
-  /** Whether a batch, or the pause after it, has not ended yet. */
+  /** Whether a batch or its following pause is in progress. */
   private underWay = false
 
   constructor(private readonly options: DueBatchesOptions<Item>) {}
 
-  /** Replaces all items by these, in linear time. Their `dueMs` must be set. */
+  /** Replaces all items in linear time. Their `dueMs` must be set. */
   start(items: Iterable<Item>): void {
     this.stop()
     this.active = true
@@ -77,12 +74,12 @@ export class DueBatches<Item extends Expiring> {
     this.arm()
   }
 
-  /** Removing what is not queued does nothing. */
+  /** No-op if the item is not queued. */
   remove(item: Item): void {
     this.queue.remove(item)
   }
 
-  /** Sets the timer to the time when the first item is due. */
+  /** Arms the timer for the earliest item. */
   private arm(): void {
     const first = this.queue.first()
     if (first === undefined || this.underWay || !this.active) return
@@ -135,8 +132,7 @@ export class DueBatches<Item extends Expiring> {
   }
 
   /**
-   * Removes at most one batch of due items from the queue. Items that are due later than queued
-   * stay, with their new time.
+   * Dequeues up to one batch of due items. Postponed items are requeued with their new due time.
    */
   private takeDue(): Item[] {
     const { maxBatch } = this.options.pace
@@ -157,15 +153,15 @@ export class DueBatches<Item extends Expiring> {
   }
 }
 
-/** An item with a time at which it is due. The queue writes its position into it. */
+/** An item with a due time. The queue stores the item's position in it. */
 export interface Expiring {
-  /** When to check the item (ms of the clock). Only the queue changes it. */
+  /** When to check the item. Only the queue modifies this. */
   dueMs: number
-  /** Its index in the queue; -1: not queued. */
+  /** Index in the heap, or -1 if not queued. */
   place: number
 }
 
-/** A binary heap with the earliest item first. Any item can be removed. */
+/** A binary min-heap ordered by due time that supports removing any item. */
 export class ExpiryQueue<Item extends Expiring> {
   private heap: Item[] = []
 
@@ -173,7 +169,7 @@ export class ExpiryQueue<Item extends Expiring> {
     return this.heap.length
   }
 
-  /** The earliest; undefined: the queue is empty. */
+  /** Returns the earliest item, or undefined if the queue is empty. */
   first(): Item | undefined {
     return this.heap[0]
   }
@@ -186,13 +182,13 @@ export class ExpiryQueue<Item extends Expiring> {
     this.rise(item)
   }
 
-  /** `item` must be queued; it becomes due later than before. */
+  /** `item` must be queued, and `dueMs` must be later than its current due time. */
   postpone(item: Item, dueMs: number): void {
     item.dueMs = dueMs
     this.sink(item)
   }
 
-  /** Removing what is not queued does nothing. */
+  /** No-op if the item is not queued. */
   remove(item: Item): void {
     const { place } = item
     if (place < 0) return
@@ -204,7 +200,7 @@ export class ExpiryQueue<Item extends Expiring> {
     this.sink(last)
   }
 
-  /** Replaces all items, in linear time. Their `dueMs` must be set. */
+  /** Replaces all items in linear time. Their `dueMs` must be set. */
   rebuild(items: Iterable<Item>): void {
     this.clear()
     for (const item of items) {

@@ -16,9 +16,9 @@ const namedGrantsHeader = CommandHeader.create({
 })
 
 /**
- * Revokes expired leases, as the leader of `term`. Each revocation names the grant that expired,
- * because a client's revoke and a new grant of the same id may precede it in the log. While some
- * member is too old for that, it names only the id.
+ * Revokes expired leases as the leader of `term`. Each revocation identifies the grant that
+ * expired, because a client may revoke and re-grant the same ID earlier in the log. If any member
+ * is too old to support this, only the ID is sent.
  */
 export async function expireLeases(
   parts: ExpiryParts,
@@ -40,7 +40,7 @@ export async function expireLeases(
   // A lease that changed during the wait is skipped. The lessor retries it if it is still expired.
   const unchanged = expired.filter((lease) => leases.get(lease.id) === lease)
   for (const outcome of await Promise.allSettled(unchanged.map(revoke))) {
-    // A client may have revoked the lease meanwhile, so `lease-not-found` is no failure.
+    // A client may have revoked the lease concurrently, so `lease-not-found` is not a failure.
     if (outcome.status === 'rejected' && !hasCode(outcome.reason, 'lease-not-found')) {
       throw outcome.reason
     }
@@ -48,9 +48,9 @@ export async function expireLeases(
 }
 
 /**
- * Raises the version that the state requires, with an entry that changes nothing else. Every later
- * grant records its index, so it cannot be mistaken for an earlier one, which has none.
- * @returns false if some member is too old
+ * Raises the state's required version with a no-op entry. Every later grant records its index, so
+ * it cannot be confused with an earlier grant, which has none.
+ * @returns false if any member is too old
  */
 async function enableNamedGrants({ proposer }: ExpiryParts, term: number): Promise<boolean> {
   const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }

@@ -37,7 +37,7 @@ import type { Pace } from './due-batches.js'
 import { expireLeases } from './expire-leases.js'
 import { type LeaseRemainder, Lessor } from './lessor.js'
 
-/** The largest time to live a lease can be granted (seconds), as etcd bounds it. */
+/** Maximum lease TTL, as in etcd. */
 const maxTtlSeconds = 9_000_000_000
 
 export interface LeaseServiceParts {
@@ -47,26 +47,26 @@ export interface LeaseServiceParts {
   readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf'>
   readonly clock: Clock
   readonly random: Random
-  /** Leases live at least so long, also if the client asks for less (seconds). */
+  /** Shorter TTLs are rounded up to this value. */
   readonly minTtlSeconds: number
-  /** How long a request to the leader may take, including elections. */
+  /** Timeout for a request to the leader, including any elections. */
   readonly timeoutMs: number
   readonly proposer: Proposer
   readonly headers: Headers
-  /** Stops following the leadership of this member. */
+  /** Unsubscribes from leadership changes. */
   readonly release: () => void
 }
 
 interface LeaderCall<Response> {
   readonly request: Partial<ForwardedRequest>
   readonly codec: Codec<Response>
-  /** Answers the request if this member leads. */
+  /** Handles the request locally when this member is the leader. */
   readonly own: () => Promise<Response>
 }
 
 /**
- * The five lease calls, on any member. Grants and revocations are proposed to the log. The other
- * calls need the deadlines of leases, so they are forwarded to the leader.
+ * Implements the five lease RPCs. Grants and revocations go through the Raft log. The others need
+ * lease deadlines, so they are forwarded to the leader.
  */
 export class LeaseService {
   readonly #parts: LeaseServiceParts
@@ -75,15 +75,12 @@ export class LeaseService {
     this.#parts = parts
   }
 
-  /** Answers what another member has forwarded, as the leader. */
+  /** Handles a request forwarded to the leader by another member. */
   answer(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
     return this.#parts.leaderLeases.answer(request, signal)
   }
 
-  /**
-   * Without an id in the request, a random one is chosen. As in etcd, the call fails if that lease
-   * exists already.
-   */
+  /** Picks a random ID if the request has none. As in etcd, fails if the lease already exists. */
   grant(init: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
     const { random, minTtlSeconds, proposer } = this.#parts
     try {
@@ -145,22 +142,22 @@ export class LeaseService {
   }
 
   /**
-   * On the leader: resolves when every lease that has expired by now is revoked. On other members:
-   * resolves at once.
+   * On the leader, resolves when all currently expired leases have been revoked. On other members,
+   * resolves immediately.
    * @throws MetastoreError `request-timed-out`
    */
   async untilExpired(): Promise<void> {
     await this.#ifLeading(() => this.#parts.lessor.untilExpired())
   }
 
-  /** Stops the deadlines. Idempotent. */
+  /** Stops expiring leases. Idempotent. */
   close(): void {
     this.#parts.release()
     this.#parts.leaderLeases.close()
     this.#parts.lessor.close()
   }
 
-  /** Leases have no owner: a user needs the right to read or write all keys of a lease. */
+  /** Leases have no owner, so the user needs permission for every attached key. */
   async #requireKeysOf(
     leases: readonly bigint[],
     access: 'read' | 'write',
@@ -186,7 +183,8 @@ export class LeaseService {
   }
 
   /**
-   * Answers from the deadlines here or asks the leader. The header is this member's, as in etcd.
+   * Handles the request locally on the leader, or forwards it. As in etcd, the response carries
+   * this member's header.
    */
   async #fromLeader<Response extends { header: ResponseHeader | undefined }>(
     signal: CancelSignal | undefined,
@@ -237,12 +235,12 @@ export interface LeasesOptions {
   readonly electionTimeoutMs: number
   /** Whether leases keep their remaining time when the leader changes. */
   readonly leaseCheckpoints?: boolean | undefined
-  /** How long a request to the leader may take. */
+  /** Timeout for a request to the leader. */
   readonly requestTimeoutMs: number
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
-/** Creates the lease service. While `node` leads, its lessor revokes expired leases. */
+/** Creates the lease service, which revokes expired leases while `node` is the leader. */
 export function startLeases(options: LeasesOptions): LeaseService {
   const { clock, state, node, headers, proposer, random, electionTimeoutMs, onBackgroundError } =
     options
@@ -264,7 +262,7 @@ export function startLeases(options: LeasesOptions): LeaseService {
   const release = followLeadership(node, clock, {
     promote: (ledTerm) => {
       term = ledTerm
-      // A lease clock of its own stands still during an election, so leases lose no time by it.
+      // An injected lease clock does not advance during elections, so no extra time is needed.
       lessor.promote(options.leaseClock === undefined ? electionTimeoutMs : 0)
     },
     demote: () => lessor.demote(),
@@ -278,8 +276,8 @@ export function startLeases(options: LeasesOptions): LeaseService {
 }
 
 /**
- * These errors need no report: the next leader revokes the leases, and a CORRUPT alarm forbids to
- * revoke any.
+ * These errors are not reported: the next leader revokes the leases, and a CORRUPT alarm blocks all
+ * revocations.
  */
 function isExpected(error: unknown): boolean {
   return hasCode(error, 'not-leader', 'leader-changed', 'leader-failed', 'cluster-corrupt')
@@ -304,17 +302,16 @@ export interface LeaderLeasesParts {
 }
 
 /**
- * Answers the lease requests that need deadlines, which only the leader has: for clients of this
- * member, and for other members that forward them. Before each answer, a ReadIndex confirms that
- * this member still leads; otherwise the request fails with `not-leader`. The member that the
- * client is connected to adds the header.
+ * Handles local and forwarded lease requests that need deadlines, which only the leader tracks.
+ * Each request confirms leadership with a ReadIndex, and otherwise fails with `not-leader`. The
+ * member that the client is connected to adds the header.
  */
 class LeaderLeases {
   readonly #parts: LeaderLeasesParts
   readonly #release: () => void
-  /** Aborts when the role of this member changes. */
+  /** Aborted when this member's role changes. */
   #leadership = new CancelSource()
-  /** The ReadIndex that all requests of this turn of the event loop share. */
+  /** The ReadIndex shared by all requests in this event loop turn. */
   #round: Promise<void> | undefined
 
   constructor(parts: LeaderLeasesParts) {
@@ -332,7 +329,7 @@ class LeaderLeases {
   }
 
   /**
-   * Answers a request that another member has forwarded.
+   * Handles a request forwarded by another member.
    * @throws MetastoreError `unimplemented`
    */
   async answer(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
@@ -348,7 +345,7 @@ class LeaderLeases {
     throw new MetastoreError('unimplemented', 'unsupported forwarded request')
   }
 
-  /** An unknown lease answers TTL 0. */
+  /** Returns TTL 0 for an unknown lease. */
   async keepAlive(
     { id }: LeaseKeepAliveRequest,
     options?: CallOptions,
@@ -359,7 +356,7 @@ class LeaderLeases {
     return LeaseKeepAliveResponse.create({ id, ttl })
   }
 
-  /** An unknown lease answers TTL -1. */
+  /** Returns TTL -1 for an unknown lease. */
   async timeToLive(
     request: LeaseTimeToLiveRequest,
     options?: CallOptions,
@@ -380,12 +377,12 @@ class LeaderLeases {
       id,
       ttl,
       grantedTtl: lease.ttlSeconds,
-      // The member to which the client is connected checks its rights.
+      // The member that the client is connected to checks permissions.
       keys: keys ? this.#parts.state.readsOf(program).attachedKeys(id) : [],
     })
   }
 
-  /** All leases, the next to expire first. */
+  /** Lists all leases in order of expiry. */
   async list(options?: CallOptions): Promise<LeaseLeasesResponse> {
     await this.#confirm(options)
     const leases = this.#parts.lessor.idsByExpiry().map((id) => LeaseStatus.create({ id }))
@@ -397,8 +394,8 @@ class LeaderLeases {
   }
 
   /**
-   * Makes sure that this member still leads. Just after an election, the first ReadIndex may end
-   * before the lessor has its deadlines; the second one cannot.
+   * Confirms leadership. Right after an election, the first ReadIndex may complete before the
+   * lessor is promoted; the second cannot.
    */
   async #confirm(options: CallOptions | undefined): Promise<void> {
     const { lessor } = this.#parts
@@ -418,8 +415,8 @@ class LeaderLeases {
     })
     if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
     await node.readIndex({ signal: leadership })
-    // If the leader has changed, the new one may have confirmed this ReadIndex, and may have
-    // revoked leases already.
+    // If leadership changed, the new leader may have served this ReadIndex and already revoked
+    // leases.
     if (leadership.aborted || node.status().state !== 'leader')
       throw new MetastoreError('not-leader')
   }

@@ -8,7 +8,7 @@ import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 
 const maxKeysOfLease = 20
-/** After so many leases and keys, which take some milliseconds, other work has its turn. */
+/** Yield after scanning this many leases and keys, which takes a few milliseconds. */
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
 
@@ -16,11 +16,11 @@ export interface LeasedKeysParts {
   readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf' | 'betweenEntries'>
   readonly node: Pick<RaftNode, 'readIndex'>
   readonly headers: Headers
-  /** Lets other work of the process go on. */
+  /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
 }
 
-/** As {@link Store.leased}. Each lease is as it was when it was looked at. */
+/** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(
   { state, node, headers, nextTurn }: LeasedKeysParts,
   limit: number,
@@ -57,7 +57,10 @@ export async function readLeased(
   })
 }
 
-/** Undefined: the caller is not to know of this lease. Its id is enough to revoke one that has no keys yet. */
+/**
+ * Returns undefined if the lease must be hidden from the caller. Its ID alone is enough to revoke a
+ * lease without keys.
+ */
 function visibleKeys(
   { keyValues: { auth } }: LeasedKeysParts['state'],
   caller: Caller,
@@ -68,7 +71,7 @@ function visibleKeys(
   return keys.length === 0 ? undefined : keys
 }
 
-/** Each holder or waiter of a lock or an election has the key `<name>/<its lease in hexadecimal>`. */
+/** Every holder or waiter of a lock or election has the key `<name>/<lease ID in hex>`. */
 function queuesOf(lease: bigint, keys: readonly Buffer[]): string[] {
   const end = `/${lease.toString(16)}`
   return keys

@@ -5,46 +5,42 @@ import { DueBatches, type Expiring, type Pace } from './due-batches.js'
 
 export interface LessorOptions {
   readonly clock: Clock
-  /** The clock by which leases expire. Default: `clock`. */
+  /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
   /**
-   * Proposes to revoke leases, and settles when that has been applied or has failed. It must
-   * propose in the current term and never forward the proposal: a new leader gives leases more
-   * time, so only the leader that found a lease expired may revoke it.
+   * Proposes revocations, and settles when they are applied or fail. Must propose in the current
+   * term and never forward: a new leader extends leases, so only the leader that saw a lease expire
+   * may revoke it.
    */
   readonly expire: (ids: readonly bigint[]) => Promise<void>
-  /** How many expired leases are revoked at a time, and with which pauses. */
+  /** Batch size and pauses for revoking expired leases. */
   readonly pace: Pace
   /**
-   * Proposes checkpoints of the remaining time of leases, with the same conditions as `expire` and
-   * in the order of the calls. 0 deletes a checkpoint.
+   * Proposes checkpoints of remaining TTLs, in call order and under the same conditions as
+   * `expire`. 0 clears a checkpoint.
    */
   readonly checkpoint: (remainders: readonly LeaseRemainder[]) => Promise<void>
-  /** Whether leases keep their remaining time when the leader changes, by checkpoints. */
+  /** Whether checkpoints preserve remaining TTLs across leader changes. */
   readonly checkpoints: boolean
-  /** How long a renewal of an expired lease waits until the lease is revoked. */
+  /** How long the renewal of an expired lease waits for its revocation. */
   readonly lateRenewalTimeoutMs: number
-  /** Called when `expire` has failed, or a `checkpoint` that no renewal waits for. */
+  /** Called when `expire` fails, or when a `checkpoint` fails that no renewal is waiting for. */
   readonly onError?: (what: string, error: unknown) => void
 }
 
 interface Lease extends Expiring {
   readonly id: bigint
   readonly ttlSeconds: number
-  /**
-   * The remaining time at the last checkpoint; undefined: there is none, and a new leader gives the
-   * whole time.
-   */
+  /** Remaining TTL at the last checkpoint. If undefined, a new leader grants the full TTL. */
   remainingSeconds: number | undefined
-  /** When the lease expires. Valid only while this member leads. */
+  /** When the lease expires. Only valid on the leader. */
   deadlineMs: number
   lateRenewals: LateRenewals | undefined
 }
 
 /**
- * Keeps the deadlines of leases while this member leads, and proposes to revoke those that have
- * expired. Other members only know which leases there are. A failed proposal is repeated until the
- * revocation is applied.
+ * Tracks lease deadlines on the leader and proposes the revocation of expired leases, retrying
+ * until it is applied. Followers only track which leases exist.
  */
 export class Lessor {
   private readonly leases = new Map<bigint, Lease>()
@@ -75,7 +71,7 @@ export class Lessor {
     })
   }
 
-  /** Whether this member leads and {@link promote} has been called. */
+  /** Whether this member is the leader and {@link promote} has been called. */
   get leads(): boolean {
     return this.leading
   }
@@ -85,9 +81,8 @@ export class Lessor {
   }
 
   /**
-   * Adds a new lease. Called on every member when a grant is applied, and for all leases at the
-   * start and after a snapshot. `remainingSeconds`: the time at the last checkpoint, if there is
-   * one.
+   * Adds a lease. Called on every member when a grant is applied, and for all leases at startup and
+   * after a snapshot. `remainingSeconds` is the checkpointed TTL, if any.
    */
   granted(id: bigint, ttlSeconds: number, remainingSeconds?: number): void {
     const deadlineMs = this.nowMs() + ttlSeconds * 1000
@@ -105,7 +100,7 @@ export class Lessor {
     this.checkpoints.changed(lease)
   }
 
-  /** Called on every member when a checkpoint is applied; undefined: it was deleted. */
+  /** Called on every member when a checkpoint is applied. Undefined clears the checkpoint. */
   checkpointed(id: bigint, remainingSeconds: number | undefined): void {
     const lease = this.leases.get(id)
     if (lease === undefined) return
@@ -129,9 +124,9 @@ export class Lessor {
   }
 
   /**
-   * This member has become leader: every lease gets its whole time, or the time at its last
-   * checkpoint, and `extraMs` more for the time that the election took. To be called when the first
-   * entry of the term has been applied: before, revocations of earlier leaders may be missing.
+   * Starts expiry on a new leader. Every lease gets its full or checkpointed TTL, plus `extraMs` to
+   * compensate for the election. Call only after the first entry of the term is applied, or
+   * revocations by earlier leaders may be missed.
    */
   promote(extraMs: number): void {
     if (this.closed) return
@@ -145,10 +140,7 @@ export class Lessor {
     this.checkpoints.start(this.leases.values())
   }
 
-  /**
-   * This member is not the leader any more: it revokes no more leases, and waiting renewals fail
-   * with `not-leader`.
-   */
+  /** Stops expiry after losing leadership. Pending renewals fail with `not-leader`. */
   demote(): void {
     if (!this.leading) return
     this.leading = false
@@ -161,8 +153,8 @@ export class Lessor {
   }
 
   /**
-   * A renewal has arrived, but has to wait before {@link renew}, maybe for a long entry. The lease gets its whole
-   * time now, so it expires only if the wait is longer than that.
+   * Extends a lease as soon as its renewal arrives, because {@link renew} may be delayed, for
+   * example by a slow entry. The lease then expires only if the delay exceeds its TTL.
    */
   renewalArrived(id: bigint): void {
     const lease = this.leases.get(id)
@@ -172,13 +164,13 @@ export class Lessor {
   }
 
   /**
-   * Gives a lease its whole time again, and resolves with that time; undefined: there is no such
-   * lease. An expired lease cannot be renewed: as in etcd, this resolves with undefined when the
-   * lease and its keys are deleted. A checkpoint of the lease is deleted first. The caller has made
-   * sure that this member still leads.
-   * @throws MetastoreError `not-leader` when this member does not lead, or ceases to while the
-   *   answer waits; `request-canceled` when `signal` aborts; `request-timed-out`; what `checkpoint`
-   *   fails with
+   * Resets a lease to its full TTL, clearing any checkpoint first. Resolves with the TTL, or
+   * undefined if the lease does not exist. As in etcd, an expired lease cannot be renewed: this
+   * resolves with undefined once the lease and its keys are deleted. The caller must have confirmed
+   * leadership.
+   * @throws MetastoreError `not-leader` if this member is not the leader or steps down while
+   * waiting; `request-canceled` if `signal` aborts; `request-timed-out`; any error from
+   * `checkpoint`
    */
   async renew(
     id: bigint,
@@ -192,8 +184,8 @@ export class Lessor {
       await this.untilGone(lease, signal)
       return undefined
     }
-    // The queue is not changed: it checks the lease at the old deadline and finds the new one then.
-    // So renewals are cheap.
+    // To keep renewals cheap, the queue is not updated. It picks up the new deadline when the old
+    // one passes.
     lease.deadlineMs = nowMs + lease.ttlSeconds * 1000
     if (this.checkpoints.mustClear(lease)) {
       await abortable(this.checkpoints.clear(lease), signal, writeCanceledError)
@@ -203,7 +195,8 @@ export class Lessor {
   }
 
   /**
-   * Whole seconds until the lease expires, 0 if it has expired; undefined: unknown.
+   * Returns the remaining TTL in whole seconds, 0 if the lease has expired, or undefined if it does
+   * not exist.
    * @throws MetastoreError `not-leader`
    */
   remainingSeconds(id: bigint): number | undefined {
@@ -214,25 +207,22 @@ export class Lessor {
   }
 
   /**
-   * Resolves when every lease that has expired by now is revoked.
-   * @throws as {@link renew}; the wait for each lease is limited like that of a late renewal
+   * Resolves when all currently expired leases have been revoked. The late-renewal timeout applies
+   * to each lease.
+   * @throws the same errors as {@link renew}
    */
   async untilExpired(options: { readonly signal?: CancelSignal } = {}): Promise<void> {
     this.checkLeading()
     const nowMs = this.nowMs()
     const expired = [...this.leases.values()].filter((lease) => lease.deadlineMs <= nowMs)
-    // Leases are revoked in this order, so the time limit for each one begins when those before it
-    // are gone.
+    // Wait in revocation order, so that each timeout starts only after the earlier leases are gone.
     expired.sort((left, right) => left.deadlineMs - right.deadlineMs)
     for (const lease of expired) {
       if (this.leases.get(lease.id) === lease) await this.untilGone(lease, options.signal)
     }
   }
 
-  /**
-   * All leases, the next to expire first; on members that do not lead, in the order of their
-   * grants.
-   */
+  /** Returns all lease IDs, in expiry order on the leader and in grant order elsewhere. */
   idsByExpiry(): bigint[] {
     const leases = [...this.leases.values()]
     if (this.leading) leases.sort((left, right) => left.deadlineMs - right.deadlineMs)
@@ -270,16 +260,16 @@ interface LateRenewalsOptions {
   readonly lateRenewalTimeoutMs: number
 }
 
-/** Renewals of one expired lease. They wait until it is revoked. */
+/** Renewals of an expired lease that are waiting for its revocation. */
 class LateRenewals {
   private readonly waiters = new Set<Waiter>()
 
   constructor(private readonly options: LateRenewalsOptions) {}
 
   /**
-   * Resolves when the lease is gone.
-   * @throws MetastoreError `request-canceled` when `signal` aborts, `request-timed-out`, or what
-   *   {@link fail} is given
+   * Resolves when the lease has been revoked.
+   * @throws MetastoreError `request-canceled` if `signal` aborts, `request-timed-out`, or the error
+   * passed to {@link fail}
    */
   async wait(signal: CancelSignal | undefined): Promise<void> {
     if (signal?.aborted) throw new MetastoreError('request-canceled')
@@ -313,44 +303,41 @@ class LateRenewals {
   }
 }
 
-/** The time between two checkpoints of a lease (ms), as in etcd. */
+/** Checkpoint interval per lease, as in etcd. */
 const intervalMs = 5 * 60 * 1000
 
-/**
- * 100,000 leases of the same age get their checkpoints within some seconds, a few milliseconds of
- * work at a time.
- */
+/** Checkpoints 100,000 leases of the same age within seconds, in steps of a few milliseconds. */
 const pace: Pace = { maxBatch: 200, pauseMs: 20, retryDelayMs: 500 }
 
-/** What checkpoints need to know of a lease. */
+/** The lease fields needed for checkpointing. */
 export interface TimedLease {
   readonly id: bigint
   readonly ttlSeconds: number
-  /** The remaining time at the last checkpoint; undefined: there is none. */
+  /** Remaining TTL at the last checkpoint, if any. */
   readonly remainingSeconds: number | undefined
-  /** When the lease expires. Valid only while this member leads. */
+  /** When the lease expires. Only valid on the leader. */
   readonly deadlineMs: number
 }
 
 export interface LeaseRemainder {
   readonly id: bigint
-  /** 0: deletes the checkpoint, so that a new leader gives the whole time. */
+  /** 0 clears the checkpoint, so that a new leader grants the full TTL. */
   readonly remainingSeconds: number
 }
 
 export interface LeaseCheckpointsOptions {
-  /** The clock by which leases expire. */
+  /** The clock for lease expiry. */
   readonly clock: Clock
   /** The clock for the pauses between batches. */
   readonly paceClock: Clock
-  /** Without checkpoints, every new leader gives all leases their whole time. */
+  /** If false, every new leader resets all leases to their full TTL. */
   readonly enabled: boolean
   /**
-   * Proposes, as leader of the current term, and settles when that has been applied or has failed.
-   * What is proposed earlier must be applied earlier.
+   * Proposes as the leader of the current term, and settles when the proposal is applied or fails.
+   * Proposals must be applied in call order.
    */
   readonly propose: (remainders: readonly LeaseRemainder[]) => Promise<void>
-  /** Called when a batch has failed. */
+  /** Called when a batch fails. */
   readonly onError: ((error: unknown) => void) | undefined
 }
 
@@ -359,14 +346,15 @@ interface Entry extends Expiring {
 }
 
 /**
- * Writes the remaining time of long leases to the log every few minutes, so that they do not start
- * anew when the leader changes. A renewal deletes the checkpoint of its lease.
+ * Writes the remaining TTL of long leases to the log every few minutes, so that a leader change
+ * does not reset it. A renewal clears the lease's checkpoint.
  */
 class LeaseCheckpoints {
   private readonly due: DueBatches<Entry>
   private readonly entries = new Map<TimedLease, Entry>()
   /**
-   * Leases whose last checkpoint has been proposed but not confirmed: it may be in the log or not.
+   * Leases whose last checkpoint was proposed but not confirmed, so it may or may not be in the
+   * log.
    */
   private readonly unconfirmed = new Set<TimedLease>()
   private readonly clearing = new Map<TimedLease, Promise<void>>()
@@ -385,12 +373,12 @@ class LeaseCheckpoints {
     })
   }
 
-  /** The time that a new leader gives a lease. */
+  /** Returns the TTL that a new leader assigns to a lease. */
   secondsLeft({ remainingSeconds, ttlSeconds }: TimedLease): number {
     return this.options.enabled ? (remainingSeconds ?? ttlSeconds) : ttlSeconds
   }
 
-  /** This member leads, and has applied all checkpoints of earlier leaders. */
+  /** Called on the leader once it has applied all checkpoints from earlier terms. */
   start(leases: Iterable<TimedLease>): void {
     this.stop()
     if (!this.options.enabled) return
@@ -407,7 +395,7 @@ class LeaseCheckpoints {
     this.clearing.clear()
   }
 
-  /** A lease is new, or its checkpoint has changed. */
+  /** Called when a lease is granted or its checkpoint changes. */
   changed(lease: TimedLease): void {
     if (!this.leading) return
     this.leave(lease)
@@ -416,13 +404,14 @@ class LeaseCheckpoints {
   }
 
   /**
-   * A checkpoint names only an id. One that this leader did not propose for this lease was meant for
-   * an earlier grant of the id, and is deleted: the next leader would give the lease that time.
+   * Checkpoints identify leases only by ID. One that this leader did not propose for this lease
+   * belongs to an earlier grant of the ID, and is cleared so that the next leader does not use its
+   * TTL.
    */
   applied(lease: TimedLease): void {
     this.changed(lease)
     if (!this.leading || lease.remainingSeconds === undefined || this.unconfirmed.has(lease)) return
-    // Not while the entry is being applied.
+    // Deferred until the current entry has been applied.
     this.options.paceClock.schedule(0, () => {
       if (this.leading) this.clear(lease).catch((error: unknown) => this.options.onError?.(error))
     })
@@ -439,10 +428,7 @@ class LeaseCheckpoints {
     return lease.remainingSeconds !== undefined || this.unconfirmed.has(lease)
   }
 
-  /**
-   * Deletes the checkpoint of a lease. Renewals of the same lease at the same time share one
-   * proposal.
-   */
+  /** Clears a lease's checkpoint. Concurrent renewals of the same lease share one proposal. */
   clear(lease: TimedLease): Promise<void> {
     const underWay = this.clearing.get(lease)
     if (underWay !== undefined) return underWay
@@ -478,7 +464,7 @@ class LeaseCheckpoints {
 
   private async checkpoint(leases: readonly TimedLease[]): Promise<void> {
     const nowMs = this.options.clock.nowMs()
-    // A lease that is being renewed gets no checkpoint: it would be applied after the renewal and
+    // Skip leases that are being renewed: the checkpoint would be applied after the renewal and
     // shorten the lease.
     const noted = leases.filter(
       (lease) => lease.deadlineMs > nowMs && !this.clearing.has(lease) && this.entries.has(lease),
@@ -499,10 +485,7 @@ class LeaseCheckpoints {
     return lease.deadlineMs - (lease.remainingSeconds ?? lease.ttlSeconds) * 1000
   }
 
-  /**
-   * At once if the checkpoint gives the lease too little time, because a renewal could not delete
-   * it.
-   */
+  /** Due immediately if the checkpointed TTL is too short because a renewal failed to clear it. */
   private dueMs(lease: TimedLease): number {
     const nowMs = this.options.clock.nowMs()
     const checkpointedAtMs = this.checkpointedAtMs(lease)
