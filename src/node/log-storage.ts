@@ -18,10 +18,7 @@ export interface LoggedConfiguration extends Configuration {
 
 /** A single write, stored in this order: snapshot, entries, hard state, configuration. */
 export interface LogWrite {
-  /**
-   * Replaces the whole log before it. The state machine must have stored its state up to this index
-   * durably.
-   */
+  /** Replaces the entire preceding log. The state machine must be durable up to this index. */
   readonly snapshot: SnapshotMetadata | undefined
   /** Replaces any existing entries from the first one's index onward. */
   readonly entries: readonly Entry[]
@@ -56,12 +53,11 @@ export interface RecoveredLog {
 /** Stores entries and hard state of a Raft member. It has one owner. */
 export interface LogStorage {
   /**
-   * Appends after everything that was appended before, and resolves when it is durable. Appends
-   * that come during a write are written together afterwards. The caller must not change the
-   * entries any more.
+   * Appends in order and resolves once the write is durable. Appends made during a write are
+   * batched. The caller must not modify the entries afterwards.
    *
-   * When an append fails, it and all later ones reject with a MetastoreError: `no-space` if the
-   * disk was full and nothing was written, `disk-failed` if it may have been written in part,
+   * After a failure, this and all later appends reject with a MetastoreError: `no-space` if the
+   * disk was full and nothing was written, `disk-failed` if the write may be partial, or
    * `server-stopped` after close.
    */
   append(write: LogWrite): Promise<void>

@@ -22,9 +22,7 @@ import type { NodeMessage, Transport } from './transport.js'
 
 type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
 
-/**
- * Limits for the payloads of one message to the leader. A larger payload gets a message of its own.
- */
+/** Payload limits per forwarded message. A larger payload is sent alone. */
 const maxMessageBytes = 1024 * 1024
 const maxMessageCount = 1024
 
@@ -39,9 +37,9 @@ interface ProposalsOptions {
 }
 
 /**
- * The proposals of this member's callers. Each waits until it can be submitted to a leader, and
- * then until its entry is applied. Both waits have a deadline. A proposal that a leader may have
- * received is submitted again only when it is certain to be lost, so that none takes effect twice.
+ * Tracks local proposals. Each waits first for a leader and then for its entry to be applied, both
+ * with a deadline. A proposal is resubmitted only if it is definitely lost, so none takes effect
+ * twice.
  */
 export class Proposals {
   private readonly pending: PendingRequests<PendingProposal>

@@ -129,13 +129,11 @@ export class RaftNode {
   }
 
   /**
-   * Sends a request to the leader, which can be this member, and resolves with its response. If the
-   * leader changes meanwhile, the next one gets the request too, so it may be handled more than
-   * once.
+   * Sends a request to the leader, which may be this member, and resolves with the response. The
+   * request is resent if the leader changes, so it may be handled more than once.
    *
-   * Rejects with the error of the leader's handler, `no-leader` if none was elected in time,
-   * `request-timed-out` if the leader did not respond, `server-stopped`, or the reason of the
-   * signal.
+   * Rejects with the handler's error, `no-leader` if none is elected in time, `request-timed-out`,
+   * `server-stopped`, or the signal's reason.
    */
   forwardToLeader(request: Buffer, options: WaitOptions = {}): Promise<Buffer> {
     return this.components.leaderRequests.forward(request, options)

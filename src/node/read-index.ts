@@ -41,7 +41,7 @@ export class LinearizableReads {
   private waiting: PendingRead[] = []
   private round: PendingRead[] = []
   private roundId = 0
-  /** Ticks since the leader was asked; undefined if this member leads and does the round itself. */
+  /** Ticks since the request to the leader. Undefined if this member runs the round itself. */
   private ticksSinceRequest: number | undefined
   private confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
 

@@ -41,9 +41,9 @@ export function callMetadata(own: Identity, peer: MemberId): Readonly<Record<str
 }
 
 /**
- * The member that calls.
- * @throws MetastoreError `cluster-mismatch` for a member of another cluster; `member-mismatch` when it wants to reach
- *   another member than this one, is not a peer, or runs an incompatible release; `member-removed`
+ * Returns the caller's member ID.
+ * @throws MetastoreError `cluster-mismatch` for another cluster; `member-mismatch` if the caller
+ * addresses another member, is not a peer, or runs an incompatible release; `member-removed`
  */
 export function identifyCaller(context: CallContext, own: Identity, known: KnownCallers): MemberId {
   if (idIn(context, keys.cluster) !== own.clusterId) throw new MetastoreError('cluster-mismatch')

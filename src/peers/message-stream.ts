@@ -31,8 +31,8 @@ interface QueuedMessage {
 }
 
 /**
- * Sends messages to a peer, in order. What is queued in one turn of the event loop goes as one batch. When the connection
- * is lost, the queue is dropped and the stream can be opened again on a new one.
+ * Sends messages to a peer in order, batched per event loop turn. On disconnect, the queue is
+ * dropped and the stream can be reopened on a new connection.
  */
 export class MessageStream implements ClientCallListener {
   readonly #options: MessageStreamOptions
@@ -75,13 +75,13 @@ export class MessageStream implements ClientCallListener {
     this.#call = call
   }
 
-  /** Begins to send. Called once the peer has accepted the stream and is known to be compatible. */
+  /** Starts sending. Called once the peer has accepted the stream and is known to be compatible. */
   start(): void {
     this.#started = true
     this.#write()
   }
 
-  /** Ends the call and drops the queue. */
+  /** Cancels the RPC and drops the queue. */
   close(): void {
     this.#call?.cancel()
     this.#call = undefined

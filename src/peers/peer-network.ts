@@ -33,8 +33,8 @@ export class PeerNetwork {
   #closed = false
 
   /**
-   * Begins to connect.
-   * @throws MetastoreError `configuration-invalid` when a URL is invalid
+   * Starts connecting to the peers.
+   * @throws MetastoreError `configuration-invalid` if a URL is invalid
    */
   constructor(options: PeerNetworkOptions) {
     this.#settings = settingsOf(options)
@@ -239,7 +239,7 @@ class GroupTransport implements Transport {
     return peer
   }
 
-  /** Runs `run` with a signal that is aborted by `signal`, and when this transport is closed. */
+  /** Calls `run` with a signal that aborts when `signal` does or this transport closes. */
   #untilClosed<T>(signal: CancelSignal, run: (source: CancelSource) => Promise<T>): Promise<T> {
     return withLinkedSource(signal, async (source) => {
       this.#pending.add(source)

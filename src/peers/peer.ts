@@ -49,7 +49,7 @@ export class Peer {
   #connectedAtMs = 0
   #attemptListeners: (() => void)[] = []
 
-  /** Begins to connect. `onConnected` is called each time that messages can reach the peer again. */
+  /** Starts connecting. `onConnected` is called after each successful connection. */
   constructor(
     settings: PeerSettings,
     id: MemberId,
@@ -77,7 +77,7 @@ export class Peer {
     return this.#state === 'connected' ? this.#address : undefined
   }
 
-  /** Drops the message while there is no connection and none is being made. */
+  /** Drops the message unless connected or connecting. */
   send(groupId: bigint, message: PeerMessage): void {
     if (this.#state !== 'connected' && this.#state !== 'connecting') return
     const bytes = maxEncodedBytes(message)
@@ -245,7 +245,7 @@ export class Peer {
     this.#attemptEnded()
   }
 
-  /** Forgets earlier failures, unless the connection was lost soon after it was made. */
+  /** Resets the backoff, unless the connection was short-lived. */
   #resetDelay(): void {
     const { clock, maxReconnectDelayMs } = this.#settings
     if (clock.nowMs() - this.#connectedAtMs < maxReconnectDelayMs) return

@@ -33,9 +33,7 @@ export interface LoadedSnapshot {
   readonly sizeBytes: number
 }
 
-/**
- * A snapshot of another member that is stored and not in use yet. Its owner always calls `discard`.
- */
+/** A received snapshot that is stored but not yet in use. The owner must call `discard`. */
 export interface StagedSnapshot {
   /**
    * Calls `restore` with the snapshot.
@@ -353,7 +351,7 @@ const maxChunkBytes = 64 * 1024 * 1024
 export interface SnapshotHeader extends SnapshotMetadata {
   readonly groupId: bigint
   readonly memberId: MemberId
-  /** Whether it came from another member. This member's own log may end before it then. */
+  /** Whether it was received from a peer, in which case the local log may end before it. */
   readonly fromPeer: boolean
 }
 
@@ -417,7 +415,7 @@ class ChecksumChain {
   #chunks = 0
   #bytes = 0
 
-  /** `seed` is the checksum that the first chunk continues. */
+  /** `seed` starts the checksum chain. */
   constructor(seed: number) {
     this.#checksum = seed
   }

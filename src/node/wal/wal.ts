@@ -211,9 +211,8 @@ export interface WriteAheadLogOptions extends SegmentWriterOptions {
   /** How many applied entries are returned, for members that lag behind. */
   readonly retain: RetentionLimits
   /**
-   * The snapshot that was installed last, if the state machine has applied nothing after it. A
-   * crash may have come before the log was replaced. If the log lacks the snapshot, it is replaced
-   * now.
+   * The last installed snapshot, if nothing has been applied since. If a crash left the log without
+   * it, the log is replaced on open.
    */
   readonly installedSnapshot?: SnapshotMetadata | undefined
 }
