@@ -8,7 +8,7 @@ import { collect, memoryFile } from './memory-file.js'
 
 type Buckets = Readonly<Record<string, readonly BoltRow[]>>
 
-/** `spare`: how many times as much as there is each bucket may hold. */
+/** `spare` scales each bucket's declared limits. */
 async function encode(buckets: Buckets, spare = 1): Promise<Buffer> {
   const { sizeBytes, pieces } = encodeBoltFile(
     Object.entries(buckets).map(([name, rows]) => {
@@ -46,7 +46,7 @@ function rowsOf(count: number, random: Random, largest: number): BoltRow[] {
   }))
 }
 
-describe('a file of bbolt', () => {
+describe('a bbolt file', () => {
   test('has all rows that were written, in order', async () => {
     const random = seededRandom(1)
     const buckets = {
@@ -58,7 +58,7 @@ describe('a file of bbolt', () => {
     for (const spare of [1, 50]) expect(await decode(await encode(buckets, spare))).toEqual(buckets)
   })
 
-  test('that is cut off says where it ends', async () => {
+  test('reports the offset at which it is truncated', async () => {
     const file = await encode({ rows: rowsOf(1000, seededRandom(2), 5000) })
     for (const length of [100, 8192, 20_000, file.length - 1]) {
       const error = await decode(file.subarray(0, length)).catch((reason: unknown) => reason)
@@ -67,7 +67,7 @@ describe('a file of bbolt', () => {
     await expect(decode(file.subarray(0, 20_000))).rejects.toThrow('damaged at byte 20000')
   })
 
-  test('with any wrong byte gives other rows or an error that says where', async () => {
+  test('either decodes or fails with data-corrupt when any byte is changed', async () => {
     const file = await encode({ rows: rowsOf(40, seededRandom(3), 5000) })
     for (const at of places(file.length)) {
       const damaged = Buffer.from(file)
@@ -81,7 +81,7 @@ describe('a file of bbolt', () => {
     }
   })
 
-  test('whose newer meta page is damaged is read from the older one', async () => {
+  test('falls back to the older meta page if the newer one is corrupt', async () => {
     const buckets = { rows: rowsOf(10, seededRandom(4), 10) }
     const file = await encode(buckets)
     file.fill(0xff, 4096, 8192)

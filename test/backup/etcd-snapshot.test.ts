@@ -51,7 +51,7 @@ async function restored(snapshot: Buffer): Promise<KeyValueState> {
 
 const auth = (change: Partial<ChangeAuth>) =>
   Command.create({ changeAuth: ChangeAuth.create(change) })
-/** Makes something of everything that is not a key. */
+/** Commands that populate all state other than keys. */
 const others = [
   operation.grant(5n),
   Command.create({
@@ -74,7 +74,7 @@ const others = [
 ]
 
 describe('a snapshot', () => {
-  test('brings back the whole state, whatever has happened to it', async () => {
+  test('restores the whole state after random operations', async () => {
     for (let seed = 1; seed <= cases(20); seed++) {
       const random = seededRandom(seed)
       const commands = new Commands(random)
@@ -97,13 +97,13 @@ describe('a snapshot', () => {
     }
   })
 
-  test('of an empty state is one', async () => {
+  test('of an empty state is valid', async () => {
     await using harness = await openHarness()
     const after = await restored(await snapshotOf(harness.state))
     expect([after.revision, after.compactedRevision]).toEqual([1, -1])
   })
 
-  test('shows one moment, whatever is written meanwhile', async () => {
+  test('is unaffected by concurrent writes', async () => {
     await using harness = await openHarness()
     for (let index = 0; index < 500; index++)
       await harness.apply(operation.put(`k${index}`, 'a', 0n))

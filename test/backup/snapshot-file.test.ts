@@ -24,7 +24,7 @@ async function* each(responses: readonly SnapshotResponse[]) {
   yield* responses
 }
 
-/** The same with another value, which only the SHA-256 can tell. */
+/** Alters a value so that only the SHA-256 detects it. */
 function changed(responses: readonly SnapshotResponse[]): SnapshotResponse[] {
   return responses.map((response) => {
     const at = response.blob.lastIndexOf('value')
@@ -35,7 +35,7 @@ function changed(responses: readonly SnapshotResponse[]): SnapshotResponse[] {
   })
 }
 
-test('a file takes its name when all of it is right, and a failed one leaves the earlier one', async () => {
+test('renames the file only after verification, and keeps the old file on failure', async () => {
   await using folder = await temporaryFolder('snapshot-file')
   const path = `${folder.path}/backup.db`
   await writeFile(path, 'earlier')

@@ -65,7 +65,7 @@ export async function drainKeys(scan: RowScan): Promise<ByteString[]> {
   return (await drain(scan, 100)).map((row) => row.key)
 }
 
-/** Returns the other rows of a scan and closes it. */
+/** Returns the remaining rows of a scan and closes it. */
 export async function drain(scan: RowScan, limit: number): Promise<Row[]> {
   const all: Row[] = []
   for (;;) {

@@ -46,7 +46,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('close' as const) }) },
 )
 
-/** Makes all steps with the engine and with a map, and compares the results, also those of open views. */
+/** Runs the steps on the engine and on a map, and compares results and open views. */
 async function runAgainstModel(engine: Engine, steps: readonly Step[]): Promise<void> {
   const model = new Map<ByteString, Buffer>()
   const opened: { view: EngineView; model: Model }[] = []

@@ -89,7 +89,7 @@ function describeRows(under: EngineUnderTest): void {
       expect(textAt(under.engine, 'c')).toBe('4')
     })
 
-    test('an empty value is a value', async () => {
+    test('an empty value differs from a missing row', async () => {
       under.commit({ key: '' })
       await under.engine.flush()
       expect(under.engine.get('key')).toEqual(emptyBuffer)
@@ -158,7 +158,7 @@ function describeViews(under: EngineUnderTest): void {
       expect(textAt(under.engine, 'changed')).toBe('4')
     })
 
-    test('views that are made while rows are written to the disk do not change either', async () => {
+    test('views created during a disk write are also stable', async () => {
       const views: EngineView[] = []
       for (let round = 0; round < 50; round++) {
         under.commit({ counter: `${round}`, [`row${round}`]: 'x' })
@@ -174,7 +174,7 @@ function describeViews(under: EngineUnderTest): void {
       }
     })
 
-    test('a scan returns the rows of its view, also if they are deleted meanwhile', async () => {
+    test("a scan returns its view's rows even if they are later deleted", async () => {
       under.commit(Object.fromEntries(numberedKeys(300).map((key) => [key, 'old'])))
       await under.engine.flush()
       const view = under.engine.view()
@@ -208,7 +208,7 @@ function describeScans(under: EngineUnderTest): void {
       expect(await keysOf(under.engine, { gte: 'key0103', lt: 'key0100' })).toEqual([])
     })
 
-    test('a scan returns at most as many rows as asked for, and in the end all of them', async () => {
+    test('a scan respects the limit and eventually returns all rows', async () => {
       for (const limit of [1, 63, 64, 65, 1000]) {
         const view = under.engine.view()
         const scan = view.scan(everything)
@@ -231,7 +231,7 @@ function describeScans(under: EngineUnderTest): void {
       expect(await keysOf(under.engine, everything)).toEqual(['key0000', 'key0499'])
     })
 
-    test('a long scan lets other work run, unless a start waits for it', async () => {
+    test('a long scan yields unless it has startup priority', async () => {
       const count = 20_000
       under.commit(
         Object.fromEntries(Array.from({ length: count }, (_, index) => [`long${index}`, 'x'])),
@@ -287,7 +287,7 @@ function describeScans(under: EngineUnderTest): void {
 
 function describeClosing(under: EngineUnderTest): void {
   describe('closing', () => {
-    test('closing an engine twice does no harm', async () => {
+    test('closing an engine is idempotent', async () => {
       under.commit({ key: 'value' })
       await Promise.all([under.engine.close(), under.engine.close()])
       await under.engine.close()
@@ -331,7 +331,7 @@ function describeClosing(under: EngineUnderTest): void {
       view.close()
     })
 
-    test('a closed engine refuses every call', async () => {
+    test('a closed engine rejects every call', async () => {
       await under.engine.close()
       expect(() => under.engine.get('key')).toThrow('closed')
       expect(() => under.engine.view()).toThrow('closed')
@@ -442,7 +442,7 @@ function describeReplacement(under: EngineUnderTest): void {
       }
     })
 
-    test('is refused if the replacement is not finished', async () => {
+    test('is rejected if the replacement is not finished', async () => {
       const replacement = await under.engine.replacement()
       await expect(under.engine.replaceBy(replacement)).rejects.toThrow(
         'finished before it is used',
@@ -450,7 +450,7 @@ function describeReplacement(under: EngineUnderTest): void {
       await replacement.discard()
     })
 
-    test('is ended when the engine is closed, and so are views of old rows', async () => {
+    test('is aborted when the engine closes, which also closes views of the old rows', async () => {
       under.commit({ key: 'old' })
       const view = under.engine.view()
       await under.engine.replaceBy(await replacementWith(under, { key: 'new' }))

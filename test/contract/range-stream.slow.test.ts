@@ -36,7 +36,7 @@ function keysOf(pieces: readonly RangeResponse[]): string[] {
   return pieces.flatMap(({ kvs }) => kvs.map(({ key }) => key.toString('latin1')))
 }
 
-/** Waits until the store no longer reads: it does so by itself after many writes. */
+/** Waits for the background reads that follow many writes. */
 function quiet(fixture: StoreFixture): Promise<void> {
   let looks = 0
   return waitFor('every view to be closed', () => {
@@ -64,7 +64,7 @@ for (const kind of storeKindsOfReads) {
       }
     }
 
-    test('returns the same as Range, in pieces; the last one has header, more and count', () =>
+    test('matches Range, with header, more and count in the last chunk', () =>
       withStore(async ({ store }) => {
         await putMany(store, keyCount)
         await store.deleteRange({ key: bytes(nameOf(1000)) })
@@ -121,7 +121,7 @@ for (const kind of storeKindsOfReads) {
         }
       }))
 
-    test('sorts the whole range, and not each piece by itself', () =>
+    test('sorts across chunks', () =>
       withStore(async ({ store }) => {
         await putMany(store, keyCount)
         const latest = [2000, 3, 1200]
@@ -137,7 +137,7 @@ for (const kind of storeKindsOfReads) {
         expect(keysOf(smallestFirst).slice(0, 3)).toEqual([1200, 2000, 3].map(nameOf))
       }))
 
-    test('limits the bytes of a piece, too', () =>
+    test('limits the chunk size in bytes', () =>
       withStore(async ({ store }) => {
         for (let index = 0; index < 6; index++) {
           const value = Buffer.alloc(index === 3 ? 1_500_000 : 400_000, index)
@@ -199,7 +199,7 @@ for (const kind of storeKindsOfReads) {
         )
       }))
 
-    test('refuses revision filters, and what Range refuses', () =>
+    test('rejects revision filters and everything that Range rejects', () =>
       withStore(async ({ store }) => {
         await putMany(store, 3)
         await store.put({ key: bytes('a') })
@@ -220,7 +220,7 @@ for (const kind of storeKindsOfReads) {
         }
       }))
 
-    test('is refused if 100 others are open', () =>
+    test('is rejected if 100 streams are already open', () =>
       withStore(async (fixture) => {
         const { store } = fixture
         await putMany(store, keyCount)

@@ -17,7 +17,7 @@ async function fill(store: Store): Promise<void> {
 }
 
 for (const kind of storeKindsOfReads) {
-  describe(`the memory limit of all reads together: ${kind}`, () => {
+  describe(`the shared read memory limit: ${kind}`, () => {
     async function withBudget(
       maxReadBytes: number,
       work: (store: Store) => Promise<void>,
@@ -32,7 +32,7 @@ for (const kind of storeKindsOfReads) {
       }
     }
 
-    test('refuses a range that is too large, and frees its memory', () =>
+    test('rejects an oversized range and frees its memory', () =>
       withBudget(2_500_000, async (store) => {
         for (let round = 0; round < 3; round++) {
           expect(await refusal(store.range(everything))).toBe('too-many-requests')
@@ -84,7 +84,7 @@ for (const kind of storeKindsOfReads) {
         expect((await store.deleteRange({ ...everything, prevKv: true })).prevKvs).toHaveLength(41)
       }))
 
-    test('leaves a write done whose own response would be too large', () =>
+    test('still applies a write whose response is too large', () =>
       withBudget(50_000, async (store) => {
         const success = [...new Array(70).fill(allKeys()), putOp('done', '')]
         expect(await refusal(store.txn({ success }))).toBe('response-too-large')

@@ -7,7 +7,7 @@ import { bytes, refusal } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 
 describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
-  test('is a file with its SHA-256, of the moment of the first step', async () => {
+  test('captures the state at the first iteration and ends with its SHA-256', async () => {
     const fixture = await StoreFixture.create(kind)
     try {
       const { store } = fixture
@@ -28,7 +28,7 @@ describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
     }
   })
 
-  test('holds a view of the engine until the loop over it ends, and there are four at most', async () => {
+  test('holds an engine view while it is iterated, and is limited to four at once', async () => {
     const fixture = await StoreFixture.create(kind)
     try {
       const { store } = fixture

@@ -46,7 +46,7 @@ for (const kind of storeKinds) {
       expect(await standing(after, NOSPACE)).toEqual(['8 1'])
     }))
 
-  test(`a request with an unknown type of alarm or action is refused: ${kind}`, () =>
+  test(`an unknown alarm type or action is rejected: ${kind}`, () =>
     withStore(async ({ store }) => {
       const wrong = [
         { action: 3 },
@@ -60,7 +60,7 @@ for (const kind of storeKinds) {
       await store.put({ key: bytes('a') })
     }))
 
-  test(`with a NOSPACE alarm, only requests that add data are refused: ${kind}`, () =>
+  test(`a NOSPACE alarm rejects only requests that add data: ${kind}`, () =>
     withStore(async ({ store }) => {
       await store.leaseGrant({ id: 5n, ttl: 100 })
       await store.put({ key: bytes('a'), lease: 5n })
@@ -81,7 +81,7 @@ for (const kind of storeKinds) {
       expect((await store.put({ key: bytes('a') })).header?.revision).toBe(4)
     }))
 
-  test(`with a CORRUPT alarm, all writes are refused, but not reads: ${kind}`, () =>
+  test(`a CORRUPT alarm rejects writes but not reads: ${kind}`, () =>
     withStore(async ({ store }) => {
       await store.leaseGrant({ id: 5n, ttl: 100 })
       await store.put({ key: bytes('a') })

@@ -7,7 +7,7 @@ import { StoreFixture, storeKinds } from '../support/store-fixture.js'
 import { logIn, turnOnAuth } from '../support/users.js'
 
 for (const kind of storeKinds) {
-  test(`users, roles and what they may do outlive a restart, and tokens do not: ${kind}`, async () => {
+  test(`users, roles and permissions survive a restart, but tokens do not: ${kind}`, async () => {
     const fixture = await StoreFixture.create(kind)
     try {
       await turnOnAuth(fixture.store)
@@ -22,7 +22,7 @@ for (const kind of storeKinds) {
       expect(await refusal(store.range({ key: bytes('a') }, nobody))).toBe('user-name-empty')
       expect(await refusal(logIn(store, 'ann', 'his'))).toBe('login-failed')
       expect(await refusal(logIn(store, 'bob', 'his'))).toBe('login-failed')
-      // The program that the store runs in may do everything.
+      // The embedding program has full access.
       await store.put({ key: bytes('b') })
       expect(fixture.backgroundErrors).toEqual([])
     } finally {
@@ -31,7 +31,7 @@ for (const kind of storeKinds) {
   })
 }
 
-test('a token ends with its password, and a watch with the right to its keys', async () => {
+test('a password change invalidates tokens, and losing permission cancels watches', async () => {
   const fixture = await StoreFixture.create('volatile memory')
   try {
     const { store } = fixture
@@ -63,7 +63,7 @@ test('a token ends with its password, and a watch with the right to its keys', a
   }
 })
 
-test('a write whose token was checked before roles changed is checked again, and done if it may be', async () => {
+test('a write authorized before a role change is rechecked, and applied if still permitted', async () => {
   const fixture = await StoreFixture.create('volatile memory')
   try {
     const { store } = fixture
@@ -91,7 +91,7 @@ test('a write whose token was checked before roles changed is checked again, and
   }
 })
 
-test('who loses the right to keys while reading them sees nothing that is written afterwards', async () => {
+test('a reader that loses permission mid-read sees no later writes', async () => {
   const fixture = await StoreFixture.create('level')
   try {
     const { store } = fixture

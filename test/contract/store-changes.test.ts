@@ -7,7 +7,7 @@ import { logIn, turnOnAuth } from '../support/users.js'
 
 const all = { key: bytes('\0'), rangeEnd: bytes('\0') }
 
-/** All that the calls answer one after the other, such as `3 a=1` for a put at revision 3, and `4 -a`. */
+/** Collects all pages, as `3 a=1` for a put at revision 3 and `4 -a` for a deletion. */
 async function changesOf(store: Store, request: Partial<ChangesRequest>): Promise<string[]> {
   const texts: string[] = []
   for (let before = 0; ; ) {
@@ -21,7 +21,7 @@ async function changesOf(store: Store, request: Partial<ChangesRequest>): Promis
   }
 }
 
-/** Makes the change number `index`, and answers what it is called in a list of changes. */
+/** Makes change number `index` and returns its expected label. */
 async function change(store: Store, index: number): Promise<string | undefined> {
   if (index % 100 === 1) {
     const range = { key: bytes('a'), rangeEnd: bytes('b') }
@@ -44,7 +44,7 @@ describe.each(storeKindsOfReads)('changes: %s', (kind) => {
     store = fixture.store
     const success = [putOp('a', '1'), putOp('b', '1'), deleteOp('c')]
     await store.txn({ success })
-    // All at once, which gives them revisions in their order and costs few syncs of the disk.
+    // Concurrent writes keep their order and share disk syncs.
     const changes = Array.from({ length: 600 }, (_, index) => change(store, index))
     const later = (await Promise.all(changes)).filter((text) => text !== undefined)
     made.push(...later.reverse(), '2 b=1', '2 a=1')
@@ -52,19 +52,19 @@ describe.each(storeKindsOfReads)('changes: %s', (kind) => {
 
   afterAll(() => fixture.dispose())
 
-  test('come with the newest one first, page by page', async () => {
+  test('are paginated, newest first', async () => {
     expect(await changesOf(store, { ...all, limit: 1000 })).toEqual(made)
     expect(await changesOf(store, { ...all, limit: 7 })).toEqual(made)
   })
 
-  test('of one key are there over its whole life, and before it', async () => {
+  test('of one key include those before its deletion and re-creation', async () => {
     for (const key of ['a', 'b', 'c', 'other', 'none']) {
       const expected = made.filter((text) => new RegExp(` -?${key}(?:=|$)`).test(text))
       expect(await changesOf(store, { key: bytes(key), limit: 5 })).toEqual(expected)
     }
   })
 
-  test('may be deletions alone', async () => {
+  test('can be filtered to deletions', async () => {
     const expected = made.filter((text) => text.includes('-'))
     expect(expected.length).toBeGreaterThan(1)
     expect(await changesOf(store, { ...all, deletionsOnly: true })).toEqual(expected)
@@ -72,7 +72,7 @@ describe.each(storeKindsOfReads)('changes: %s', (kind) => {
     expect(await changesOf(store, { key: bytes('b'), deletionsOnly: true })).toEqual([])
   })
 
-  test('come without values if nobody wants them', async () => {
+  test('omit values unless requested', async () => {
     const { events } = await store.changes({ ...all, keysOnly: true, limit: 3 })
     expect(events.map(({ kv }) => kv.value.length)).toEqual([0, 0, 0])
     const single = await store.changes({ key: bytes('a'), keysOnly: true })
@@ -94,7 +94,7 @@ test.each(storeKindsOfReads)('changes before a compaction are gone: %s', async (
   await fixture.dispose()
 })
 
-test('large values do not come all at once', async () => {
+test('large values are spread over several pages', async () => {
   const fixture = await StoreFixture.create('volatile memory')
   const { store } = fixture
   const value = Buffer.alloc(1024 * 1024, 'v')
@@ -106,7 +106,7 @@ test('large values do not come all at once', async () => {
   await fixture.dispose()
 })
 
-test('nobody sees changes of keys that he may not read', async () => {
+test('changes are hidden from users without read permission', async () => {
   const fixture = await StoreFixture.create('volatile memory')
   const { store } = fixture
   for (const key of ['a', 'b']) await store.put({ key: bytes(key), value: bytes('1') })
@@ -155,7 +155,7 @@ describe('of a revision with very many changes', () => {
     expect([events.length, truncated, nextBefore]).toEqual([1 + 1000, true, 1003])
   })
 
-  test('the pages before and after it are whole', async () => {
+  test('the pages before and after it are complete', async () => {
     for (const before of [0, 1003]) {
       const { events, truncated } = await fixture.store.changes({ ...keys, before, limit: 1 })
       expect([events.length, truncated]).toEqual([1, false])

@@ -25,7 +25,7 @@ async function withStoreOf(kind: StoreKind, work: Work): Promise<void> {
 for (const kind of storeKinds) {
   const withStore = (work: Work) => withStoreOf(kind, work)
 
-  test(`HashKV answers with the hash and its revision: ${kind}`, () =>
+  test(`HashKV returns the hash and its revision: ${kind}`, () =>
     withStore(async ({ store }) => {
       for (const key of ['a', 'b', 'a', 'c']) await store.put({ key: bytes(key) })
       expect(await store.hashKv({})).toMatchObject({
@@ -43,7 +43,7 @@ for (const kind of storeKinds) {
       })
     }))
 
-  test(`HashKV refuses revisions below the compacted one and above the current one: ${kind}`, () =>
+  test(`HashKV rejects compacted and future revisions: ${kind}`, () =>
     withStore(async ({ store }) => {
       for (const key of ['a', 'b', 'c']) await store.put({ key: bytes(key) })
       await store.compact({ revision: 3 })
@@ -52,7 +52,7 @@ for (const kind of storeKinds) {
       expect(await refusal(store.hashKv({ revision: 5 }))).toBe('future-revision')
     }))
 
-  test(`HashKV answers for the revisions of the last ten compactions as etcd does: ${kind}`, () =>
+  test(`HashKV serves the last ten compaction revisions, as etcd does: ${kind}`, () =>
     withStore(async (fixture) => {
       const { store } = fixture
       const put = (key: string, value: string) =>
@@ -130,7 +130,7 @@ for (const kind of storeKindsOfReads) {
       expect(await hash).toMatchObject({ hashRevision: 1 + keyCount / 100 })
     }))
 
-  test(`a hash ends when it is cancelled or the store is closed: ${kind}`, () =>
+  test(`a hash stops when it is canceled or the store closes: ${kind}`, () =>
     withStore(async ({ store }) => {
       await fill(store)
       const source = new CancelSource()

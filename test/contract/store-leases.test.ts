@@ -93,7 +93,7 @@ for (const kind of storeKinds) {
         expect([String(kvs[0]?.value), kvs[0]?.lease, header?.revision]).toEqual(['1', 0n, 2])
       }))
 
-    test('are deleted with it, or their put is refused, whatever comes first', () =>
+    test('are either deleted or rejected when a put races with revocation', () =>
       withLeases(async ({ store }) => {
         const puts = Array.from({ length: 40 }, (_, index) => {
           if (index === 20) void store.leaseRevoke({ id: 1n })
@@ -109,7 +109,7 @@ for (const kind of storeKinds) {
         expect((await store.range({ key: bytes('k'), rangeEnd: bytes('l') })).count).toBe(0)
       }))
 
-    test('keep-alives during a revocation are answered with the whole TTL or 0, and only 0 after that', () =>
+    test('keep-alives return the full TTL or 0 during a revocation, and 0 afterwards', () =>
       withLeases(async ({ store }) => {
         const answers: number[] = []
         const renewals = Array.from({ length: 200 }, async (_, index) => {

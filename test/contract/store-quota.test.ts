@@ -5,7 +5,7 @@ import { bytes, deleteOp, putOp, refusal, txnOp } from '../support/requests.js'
 import { StoreFixture, storeKinds } from '../support/store-fixture.js'
 
 const nospace = { memberId: 7n, alarm: AlarmType.NOSPACE }
-/** With its key of one byte it counts as 1,000. */
+/** Costs 1,000 bytes of quota with a one-byte key. */
 const value = Buffer.alloc(743)
 
 const put = (store: Store, key: string) => store.put({ key: bytes(key), value })
@@ -25,7 +25,7 @@ for (const kind of storeKinds) {
     }
   }
 
-  test(`a write that would fill the quota is refused, and the next ones too: ${kind}`, () =>
+  test(`a write that would fill the quota is rejected, as are later writes: ${kind}`, () =>
     withQuota({ quotaBytes: 3001 }, async ({ store }) => {
       for (const key of ['a', 'b', 'c']) await put(store, key)
       expect(store.storageStatus()).toMatchObject({ quotaBytes: 3001, quotaUsedBytes: 3000 })
@@ -36,7 +36,7 @@ for (const kind of storeKinds) {
       expect((await store.range({ key: bytes('a') })).kvs).toHaveLength(1)
     }))
 
-  test(`deleted and replaced versions count until a compaction, which lets writes go on: ${kind}`, () =>
+  test(`old versions use quota until a compaction frees it: ${kind}`, () =>
     withQuota({ quotaBytes: 3001 }, async ({ store }) => {
       for (const key of ['a', 'a', 'b']) await put(store, key)
       expect(await refusal(put(store, 'b'))).toBe('no-space')
@@ -60,7 +60,7 @@ for (const kind of storeKinds) {
       expect(store.storageStatus().quotaUsedBytes).toBe(2000)
     }))
 
-  test(`leases count until they end, which lets writes go on: ${kind}`, () =>
+  test(`leases use quota until they are revoked: ${kind}`, () =>
     withQuota({ quotaBytes: 129 }, async ({ store }) => {
       for (const id of [1n, 2n]) await store.leaseGrant({ id, ttl: 60 })
       expect(await refusal(store.leaseGrant({ id: 3n, ttl: 60 }))).toBe('no-space')
@@ -69,7 +69,7 @@ for (const kind of storeKinds) {
       expect(store.storageStatus()).toMatchObject({ quotaUsedBytes: 128, alarms: [] })
     }))
 
-  test(`an alarm that somebody raised by hand stands until it is taken back: ${kind}`, () =>
+  test(`a manually raised alarm stays active until it is disarmed: ${kind}`, () =>
     withQuota({ quotaBytes: 3001 }, async ({ store }) => {
       for (const key of ['a', 'a', 'a']) await put(store, key)
       await store.alarm({ action: AlarmAction.ACTIVATE, ...nospace })
@@ -79,7 +79,7 @@ for (const kind of storeKinds) {
       await put(store, 'b')
     }))
 
-  test(`as in etcd, the quota's own alarm does so with quotaAlarmClears false: ${kind}`, () =>
+  test(`a quota alarm stays active with quotaAlarmClears false, as in etcd: ${kind}`, () =>
     withQuota({ quotaBytes: 3001, quotaAlarmClears: false }, async ({ store }) => {
       for (const key of ['a', 'a', 'a']) await put(store, key)
       expect(await refusal(put(store, 'b'))).toBe('no-space')
@@ -91,7 +91,7 @@ for (const kind of storeKinds) {
 
   if (kind === 'volatile memory') continue
 
-  test(`a quota below what is stored already lets nothing in until there is room: ${kind}`, () =>
+  test(`a quota below current usage blocks writes until space is freed: ${kind}`, () =>
     withQuota({}, async (fixture) => {
       for (const key of ['a', 'b', 'c', 'd']) await put(fixture.store, key)
       expect(fixture.store.storageStatus()).toMatchObject({ quotaBytes: 0, quotaUsedBytes: 0 })
@@ -108,7 +108,7 @@ for (const kind of storeKinds) {
       await put(store, 'a')
     }))
 
-  test(`a full store goes on after a start with a larger quota, or with none: ${kind}`, () =>
+  test(`a full store accepts writes after restarting with a larger quota or none: ${kind}`, () =>
     withQuota({ quotaBytes: 1500 }, async (fixture) => {
       await put(fixture.store, 'a')
       expect(await refusal(put(fixture.store, 'b'))).toBe('no-space')

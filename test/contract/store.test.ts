@@ -25,7 +25,7 @@ for (const kind of storeKinds) {
       }
     }
 
-    test('begins at revision 1, and each request that changes something adds one', () =>
+    test('starts at revision 1 and increments it for each modifying request', () =>
       withStore(async ({ store }) => {
         expect((await store.range({ key: bytes('a') })).header?.revision).toBe(1)
         expect((await store.put({ key: bytes('a') })).header?.revision).toBe(2)
@@ -35,7 +35,7 @@ for (const kind of storeKinds) {
         expect([nothing.deleted, nothing.header?.revision]).toEqual([0, 3])
       }))
 
-    test('starts create_revision and version again when a deleted key is put again', () =>
+    test('resets create_revision and version when a deleted key is re-created', () =>
       withStore(async ({ store }) => {
         await store.put({ key: bytes('a'), value: bytes('1') })
         await store.put({ key: bytes('a'), value: bytes('2') })
@@ -115,7 +115,7 @@ for (const kind of storeKinds) {
         expect((await store.range({ key: bytes('no') })).count).toBe(1)
       }))
 
-    test('answers ranges in a transaction with its own writes', () =>
+    test('lets a transaction read its own writes', () =>
       withStore(async ({ store }) => {
         const all = RequestOp.create({
           requestRange: RangeRequest.create({ key: bytes('a'), rangeEnd: bytes('z') }),
@@ -132,7 +132,7 @@ for (const kind of storeKinds) {
         ])
       }))
 
-    test('refuses each wrong request with its own error, and changes nothing', () =>
+    test('rejects each invalid request with a specific error and changes nothing', () =>
       withStore(async ({ store }) => {
         await store.put({ key: bytes('a') })
         const many = Array.from({ length: 129 }, (_, index) => putOp(`k${index}`, ''))
@@ -181,7 +181,7 @@ for (const kind of storeKinds) {
         )
       }))
 
-    test('cannot read revisions below the compacted one, but that one itself', () =>
+    test('reads the compacted revision but not earlier ones', () =>
       withStore(async ({ store }) => {
         for (const value of ['1', '2', '3'])
           await store.put({ key: bytes('a'), value: bytes(value) })
@@ -268,7 +268,7 @@ for (const kind of storeKinds) {
         expect(await refusal(store.put({ key: bytes('a') }))).toBe('server-stopped')
       }))
 
-    test('answers at once if the caller has cancelled', () =>
+    test('returns immediately if the caller has canceled', () =>
       withStore(async ({ store }) => {
         const signal = AbortSignal.abort()
         expect(await refusal(store.put({ key: bytes('a') }, { signal }))).toBe('request-canceled')

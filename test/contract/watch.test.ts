@@ -46,7 +46,7 @@ for (const kind of storeKinds) {
       try {
         await work(fixture)
         expect(fixture.backgroundErrors).toEqual([])
-        // The hash of a compaction holds a view until it is done, which may be after the answer.
+        // The compaction hash may hold a view until after the response.
         await fixture.hasOpenViews(0)
       } finally {
         await fixture.dispose()
@@ -168,7 +168,7 @@ for (const kind of storeKinds) {
         }))
     }
 
-    test('does not hold up the answer to a put, also if there are 10,000 of them', () =>
+    test('does not delay a put response, even with 10,000 watches', () =>
       withStore(async (fixture) => {
         const { store } = fixture
         let events = 0

@@ -28,7 +28,7 @@ describe('a batch writer', () => {
     expect(syncs).toEqual(new Set([true]))
   })
 
-  test('writes one batch at a time, and then everything that was committed meanwhile', async () => {
+  test('writes one batch at a time and groups later commits into the next', async () => {
     let running = 0
     let most = 0
     let batches = 0
@@ -55,7 +55,7 @@ describe('a batch writer', () => {
     await engine.close()
   })
 
-  test('collects the rows of several turns for a batch if nobody waits for it', async () => {
+  test('batches commits across event loop turns unless a flush is pending', async () => {
     let batches = 0
     const createDatabase = databaseWith(async (proceed) => {
       batches++
@@ -76,7 +76,7 @@ describe('a batch writer', () => {
     await engine.close()
   })
 
-  test('fills a large batch in many turns, while reads and commits go on', async () => {
+  test('yields to reads and commits while filling a large batch', async () => {
     const { engine, gate } = await openGated(folders)
     const many = new Map<string, Buffer | undefined>()
     for (let row = 0; row < 10_000; row++) many.set(`row${row}`, Buffer.from(`${row}`))
@@ -133,7 +133,7 @@ describe('a batch writer', () => {
     }
   })
 
-  test('leaves rows readable that are being written, and newer ones above them', async () => {
+  test('keeps in-flight rows readable, with newer commits taking precedence', async () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: 'first', b: 'first' }), 1)
     await gate.untilBatchWaits()
@@ -198,7 +198,7 @@ async function flushed(engine: LevelEngine, position: number, text: string): Pro
   await engine.flush()
 }
 
-describe('the batch object of LevelDB', () => {
+describe('the LevelDB batch object', () => {
   test('is reused for all batches, and has only the rows of one at a time', async () => {
     const counted = new CountedBatches()
     const folder = await folders.make()

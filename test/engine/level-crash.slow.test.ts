@@ -52,8 +52,8 @@ class History {
 }
 
 /**
- * Opens a folder after a crash. Either it is refused with a clear error, or it holds exactly the
- * rows of its position: read row by row, and by scan. Returns that position.
+ * Opens a directory after a crash and returns its position. It must either fail with a clear error
+ * or hold exactly that position's rows, by lookup and by scan.
  */
 async function openAfterCrash(folder: string, states: readonly State[]): Promise<number | string> {
   let engine: LevelEngine | undefined
@@ -151,7 +151,7 @@ describe('a copy of the folder, as after a crash', () => {
     }
   })
 
-  test('has the rows of an earlier moment, or is refused, if the log ends anywhere', async () => {
+  test('recovers an earlier state or is rejected if the log is truncated anywhere', async () => {
     const { live, states } = await manyBatches(150)
     const random = seededRandom(5)
     const { sizeBytes } = await newestLog(live)
@@ -164,7 +164,7 @@ describe('a copy of the folder, as after a crash', () => {
     expect(positions.some((position) => typeof position === 'number' && position > 10)).toBe(true)
   })
 
-  test('is refused if LevelDB has skipped a damaged batch, however old it is', async () => {
+  test('is rejected if LevelDB skipped a corrupt batch of any age', async () => {
     const { live, states } = await manyBatches(400)
     const { sizeBytes } = await newestLog(live)
     expect(sizeBytes).toBeGreaterThan(4 * 32 * 1024)
@@ -177,7 +177,7 @@ describe('a copy of the folder, as after a crash', () => {
     }
   })
 
-  test('has the right rows, or is refused as damaged, if any byte was changed', async () => {
+  test('has correct rows or is rejected as corrupt if any byte changed', async () => {
     const { live, states } = await manyBatches(300, { writeBufferSizeBytes: 64 * 1024 })
     const names = (await readdir(live)).filter((name) =>
       /^MANIFEST|^CURRENT|\.(ldb|log)$/.test(name),
@@ -197,7 +197,7 @@ describe('a copy of the folder, as after a crash', () => {
     expect(refused).toBeGreaterThan(trials / 6)
   })
 
-  test('verifies a large table in parts, as far as it is asked to', async () => {
+  test('verifies a large table incrementally', async () => {
     const folder = await folders.make()
     const engine = await LevelEngine.open({ folder })
     const values = Array.from(
@@ -215,7 +215,7 @@ describe('a copy of the folder, as after a crash', () => {
     await expect(LevelEngine.open({ folder })).rejects.toThrow('checksum mismatch')
   })
 
-  test('stops the engine later if a table is damaged that is verified only after the start', async () => {
+  test('fails the engine if background verification finds a corrupt table', async () => {
     const { live: folder, states } = await manyBatches(300, { writeBufferSizeBytes: 64 * 1024 })
     const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb')).sort()
     await flip(join(folder, tables[0] ?? ''), 10_000, 1)

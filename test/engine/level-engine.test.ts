@@ -77,7 +77,7 @@ describe('durability', () => {
     await again.close()
   })
 
-  test('a commit with a lower position is refused', async () => {
+  test('a commit with a lower position is rejected', async () => {
     const { engine, gate } = await openGated(folders)
     engine.commit(rows({ a: '1' }), 5)
     expect(() => engine.commit(rows({ a: '2' }), 4)).toThrow('the position must not decrease')
@@ -107,7 +107,7 @@ describe('a read of one row', () => {
 })
 
 describe('closing the engine', () => {
-  test('ends reads that wait for their turn, and does not call the disk failed', async () => {
+  test('aborts queued reads without reporting a disk failure', async () => {
     const engine = await LevelEngine.open({ folder: await folders.make() })
     const keys = Array.from({ length: 2000 }, (_, at) => `key${at}`)
     engine.commit(rows(Object.fromEntries(keys.map((key) => [key, key]))), 1)
@@ -136,7 +136,7 @@ describe('a failed write', () => {
     return { engine, folder }
   }
 
-  test('is reported once; later commits are refused, but reads are not', async () => {
+  test('is reported once and blocks later commits but not reads', async () => {
     const { engine } = await openFailing()
     const failures: Error[] = []
     engine.onFailure((error) => failures.push(error))
@@ -154,7 +154,7 @@ describe('a failed write', () => {
     expect(failures).toHaveLength(1)
   })
 
-  test('because the disk is full leaves commits possible, in memory, so that the log can still be applied', async () => {
+  test('on a full disk still allows in-memory commits, so the log can be applied', async () => {
     const { engine } = await openFailing('IO error: 000005.log: No space left on device')
     engine.commit(rows({ first: 'in memory' }), 2)
     await expect(engine.flush()).rejects.toMatchObject({ code: 'no-space' })

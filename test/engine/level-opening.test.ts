@@ -83,7 +83,7 @@ describe('an engine is not opened in a folder', () => {
     expect(await readdir(folder)).toEqual(['letter.txt'])
   })
 
-  test('with a LevelDB that it has not written', async () => {
+  test('with a foreign LevelDB database', async () => {
     const folder = await folders.make()
     await tamper(folder, (database) => database.put('key', Buffer.from('value')))
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
@@ -93,7 +93,7 @@ describe('an engine is not opened in a folder', () => {
   })
 })
 
-describe('an engine finds out that its folder has lost', () => {
+describe('an engine detects the loss of', () => {
   test('the CURRENT file', async () => {
     const folder = await filled(3)
     await rm(join(folder, 'CURRENT'))
@@ -120,7 +120,7 @@ describe('an engine finds out that its folder has lost', () => {
     }
   })
 
-  test('a recent batch, which leaves over the sequence row that it should have deleted', async () => {
+  test('a recent batch, from the stale sequence row that it leaves', async () => {
     const sequenceRow = (sequence: number) => `\u0100sequence/${orderedNumber(sequence)}`
     const early = await filled(20)
     let stale: Buffer | undefined
@@ -170,7 +170,7 @@ describe('an engine finds out that its folder has lost', () => {
 })
 
 describe('a damaged row', () => {
-  test('is refused in get, view and scan if its value has changed', async () => {
+  test('is rejected by get, view and scan if its value changed', async () => {
     const folder = await filled(3)
     await tamper(folder, async (database) => {
       const stored = Buffer.from((await database.get('row2')) ?? '')
@@ -180,7 +180,7 @@ describe('a damaged row', () => {
     await expectDamage(folder, 'row2')
   })
 
-  test('is refused if it has the value of another row', async () => {
+  test("is rejected if it has another row's value", async () => {
     const folder = await filled(3)
     await tamper(folder, async (database) => {
       await database.put('row2', Buffer.from((await database.get('row1')) ?? ''))

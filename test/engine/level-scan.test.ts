@@ -134,7 +134,7 @@ describe('a scan of LevelDB', () => {
     await engine.close()
   })
 
-  test('goes on after a chunk with fewer rows than it asked for', async () => {
+  test('continues after a short chunk', async () => {
     const engine = await openFilled(new RecordedReads(), 0)
     const value = 'x'.repeat(30_000)
     engine.commit(rows(Object.fromEntries([...'abcdefgh'].map((key) => [key, value]))), 2)

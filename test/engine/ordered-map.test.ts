@@ -72,7 +72,7 @@ describe('an ordered map', () => {
     )
   })
 
-  test('finds the right leaf for a row after deletions beside the last write', () => {
+  test('finds the right leaf after deletions near the last write', () => {
     const name = (index: number) => `k${String(index).padStart(4, '0')}`
     for (let kept = 0; kept < 400; kept += 7) {
       const map = new OrderedMap()
@@ -87,7 +87,7 @@ describe('an ordered map', () => {
     }
   })
 
-  test('does not change with its snapshots, nor they with it', () => {
+  test('is isolated from its snapshots', () => {
     const map = new OrderedMap()
     for (let index = 0; index < 1000; index++) map.set(`k${index}`, emptyBuffer)
     const snapshot = map.snapshot()

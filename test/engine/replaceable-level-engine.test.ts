@@ -61,7 +61,7 @@ describe('replacing all rows', () => {
     expect(await afterCrash(folder)).toEqual({ position: 91, rows: rowsNow })
   })
 
-  test('ends the reclaiming of the old rows without an error', async () => {
+  test('stops reclaiming the old database without an error', async () => {
     const engine = await filled(await folders.make())
     const view = engine.view()
     const reclaiming = engine.reclaim()
@@ -165,19 +165,16 @@ describe('replacing all rows', () => {
     ['is lost', async (folder: string) => rm(join(folder, 'ACTIVE'))],
     ['is damaged', async (folder: string) => writeFile(join(folder, 'ACTIVE'), 'stale-1\n')],
     ['names nothing', async (folder: string) => writeFile(join(folder, 'ACTIVE'), 'state-7\n')],
-  ])(
-    'when the file that names the folder %s, the start is refused and nothing is removed',
-    async (_, damage) => {
-      const folder = await folders.make()
-      const engine = await filled(folder)
-      await engine.replaceBy(await finished(engine))
-      await engine.close()
-      await damage(folder)
-      const before = (await readdir(folder)).sort()
-      await expect(ReplaceableLevelEngine.open({ folder })).rejects.toMatchObject({
-        code: 'data-corrupt',
-      })
-      expect((await readdir(folder)).sort()).toEqual(before)
-    },
-  )
+  ])('fails to open and removes nothing when the ACTIVE file %s', async (_, damage) => {
+    const folder = await folders.make()
+    const engine = await filled(folder)
+    await engine.replaceBy(await finished(engine))
+    await engine.close()
+    await damage(folder)
+    const before = (await readdir(folder)).sort()
+    await expect(ReplaceableLevelEngine.open({ folder })).rejects.toMatchObject({
+      code: 'data-corrupt',
+    })
+    expect((await readdir(folder)).sort()).toEqual(before)
+  })
 })

@@ -77,8 +77,8 @@ function lastsIn(outcome: ApplyOutcome | undefined): Last[] {
 }
 
 /**
- * Carries an action out on the model; answers the command for the state, and adds what its reads
- * find to `lasts`.
+ * Applies an action to the model and returns the equivalent command. Appends read results to
+ * `lasts`.
  */
 function onModel(model: Model, act: Action, lasts: Last[]): Command | undefined {
   switch (act.kind) {
@@ -165,7 +165,7 @@ async function checkHistory(harness: StateHarness, model: Model): Promise<void> 
   const expected: unknown[] = []
   for (let revision = first; revision <= model.revision; revision++) {
     for (const event of model.events.get(revision) ?? []) {
-      // At the compacted revision only what a reader there still needs is promised.
+      // At the compacted revision, only changes that a reader still needs are guaranteed.
       if (revision === model.compacted) continue
       const previous = revision - 1 >= model.compacted ? event.previous : undefined
       expected.push({ ...event, previous, revision })
@@ -176,7 +176,7 @@ async function checkHistory(harness: StateHarness, model: Model): Promise<void> 
 
 for (const engine of ['memory', 'level'] as const) {
   describe(`mvcc over the ${engine} engine`, () => {
-    test('answers every revision, count and past event as the naive model does', async () => {
+    test('matches the naive model for every revision, count and historical event', async () => {
       await fc.assert(
         fc.asyncProperty(fc.array(action, { maxLength: 30 }), async (actions) => {
           const harness = await StateHarness.open(engine)

@@ -1,7 +1,7 @@
 import type { ApplyOutcome, KeyValueState } from '../../src/mvcc/index.js'
 import type { Command } from '../../src/wire/index.js'
 
-/** Applies and commits each command as the next entry. Answers the outcome of the last one. */
+/** Applies and commits each command as the next entry. Returns the last outcome. */
 export async function applyAll(
   state: KeyValueState,
   ...commands: readonly Command[]

@@ -34,7 +34,7 @@ async function filled(kind: 'memory' | 'level'): Promise<StateHarness> {
   return harness
 }
 
-/** What watchers are told, in the words in which history tells it. */
+/** The outcome's watch events, in the format of history events. */
 function told(outcome: ApplyOutcome | undefined): PastEvent[] {
   return (outcome?.events ?? []).map(({ type, kv, prevKv }) => ({
     type: type === EventType.PUT ? 'put' : 'delete',
@@ -46,7 +46,7 @@ function told(outcome: ApplyOutcome | undefined): PastEvent[] {
 }
 
 describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kind) => {
-  test('is one revision in order of keys, told alike to watchers of now and of later', async () => {
+  test('is one revision in key order, with identical live and historical events', async () => {
     const harness = await filled(kind)
     if (kind === 'level') await harness.reopen()
     const [from, to] = [100, 1400]
@@ -62,7 +62,7 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
 
     const all = { key: 'k', rangeEnd: 'l' }
     const left = keys.filter((_, index) => index < from || index >= to)
-    // Read while the disk has none of it, and when it has all.
+    // Read both before and after the rows reach the disk.
     for (const isStored of [false, true]) {
       if (isStored) await harness.reopen()
       expect(await harness.history(revision, revision)).toEqual(expected)
@@ -90,7 +90,7 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
     expect(await together.hash(revision)).toBe(await apart.hash(revision))
   })
 
-  test('sees what its transaction has put, and what follows sees the deletion', async () => {
+  test('sees earlier puts of its transaction and is visible to later operations', async () => {
     const harness = await filled(kind)
     const [old = '', second = ''] = keys
     const outcome = await harness.apply(
@@ -116,7 +116,7 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
     expect(count).toBe(1)
   })
 
-  test('is taken back as a whole when its transaction is refused', async () => {
+  test('is rolled back when its transaction is rejected', async () => {
     const harness = await filled(kind)
     const before = await harness.rowsNaming('')
     const refused = await harness.apply(operation.deleteThenKeepValue(keys[5] as string))
@@ -126,7 +126,7 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
   })
 })
 
-test('a deletion that fits into one turn does not wait for another', async () => {
+test('a small deletion does not yield', async () => {
   let pauses = 0
   const state = await KeyValueState.open(new MemoryEngine(), { pause: async () => void pauses++ })
   let index = 0
@@ -157,7 +157,7 @@ async function snapshotOf(engine: RecordingEngine): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
-test('a crash amid a deletion of many keys leaves nothing of it, and its end takes no longer than that of a small one', async () => {
+test('a large deletion is atomic across a crash, and its final commit stays small', async () => {
   const engine = new RecordingEngine()
   const crashes: number[] = []
   const sent: Buffer[] = []

@@ -15,10 +15,10 @@ const range = fc
 const isIn = ({ start, end }: { start: string; end: string | undefined }, key: string) =>
   start <= key && (end === undefined || key < end)
 
-test('a set covers a range if it has each of its keys, by whichever ranges', () => {
+test('a set covers a range if it contains all of its keys', () => {
   fc.assert(
     fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, asked) => {
-      // Behind the last letter there are more keys, which only a range without an end has.
+      // Only an unbounded range includes keys after the last letter.
       const keys = [...letters, 'z'].filter((key) => isIn(asked, key))
       const hasAll = keys.every((key) => ranges.some((each) => isIn(each, key)))
       expect(new KeySet(ranges).covers(asked)).toBe(hasAll)
@@ -27,7 +27,7 @@ test('a set covers a range if it has each of its keys, by whichever ranges', () 
   )
 })
 
-test('a range whose end stands before its start is covered where it begins', () => {
+test('a reversed range is covered if its start is', () => {
   const set = new KeySet([{ start: 'a', end: 'b' }])
   expect(set.covers({ start: 'ab', end: 'aa' })).toBe(true)
   expect(set.covers({ start: 'b', end: 'a' })).toBe(false)

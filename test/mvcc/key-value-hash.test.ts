@@ -9,7 +9,7 @@ const { put, deleteRange, txn, grant, revoke, compact } = operation
 const noPause = () => Promise.resolve()
 
 for (const kind of ['memory', 'level'] as const) {
-  describe(`the hash of the pairs: ${kind}`, () => {
+  describe(`the key-value hash: ${kind}`, () => {
     async function withState(work: (harness: StateHarness) => Promise<void>): Promise<void> {
       const harness = await StateHarness.open(kind)
       try {
@@ -19,7 +19,7 @@ for (const kind of ['memory', 'level'] as const) {
       }
     }
 
-    test('is what an etcd answered after the same operations', () =>
+    test("matches etcd's hash after the same operations", () =>
       withState(async (harness) => {
         const hashes = async (from: number, to: number) => {
           const found: number[] = []
@@ -56,7 +56,7 @@ for (const kind of ['memory', 'level'] as const) {
         expect(await hashes(11, 11)).toEqual([1256794130])
       }))
 
-    test('leaves a deletion of the compacted revision itself out', () =>
+    test('excludes a deletion at the compacted revision', () =>
       withState(async (harness) => {
         await applyAll(harness, [put('a', '1', 0n), put('b', '1', 0n), deleteRange('a', '')])
         await harness.apply(compact(4))
@@ -69,7 +69,7 @@ for (const kind of ['memory', 'level'] as const) {
         expect(await harness.hash(4)).toBe(expected)
       }))
 
-    test('does not tell how far the removal of compacted rows has come', () =>
+    test('does not depend on sweep progress', () =>
       withState(async (harness) => {
         const random = seededRandom(7)
         let compacted = 0
@@ -94,7 +94,7 @@ for (const kind of ['memory', 'level'] as const) {
         }
       }))
 
-    test('is of one moment, whatever is written while it is made', () =>
+    test('is unaffected by concurrent writes', () =>
       withState(async (harness) => {
         await applyAll(harness, randomCommands(seededRandom(3), 1_200))
         const { revision } = harness.state
@@ -110,7 +110,7 @@ for (const kind of ['memory', 'level'] as const) {
         expect(pauses).toBeGreaterThan(2)
       }))
 
-    test('of everything tells leases and compaction apart, and not how they came about', () =>
+    test('of the full state reflects leases and compaction, but not their history', () =>
       withState(async (harness) => {
         const hash = async () => (await harness.state.hashAll(noPause)).hash
         await applyAll(harness, [put('a', '1', 0n), put('b', '1', 0n)])

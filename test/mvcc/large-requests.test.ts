@@ -29,14 +29,14 @@ async function withLargeValues(count: number) {
 }
 
 describe('a range', () => {
-  test('reads no rows for which there is no memory', async () => {
+  test('reads no rows beyond its memory budget', async () => {
     const { state, view } = await withLargeValues(3)
     const share = new ByteBudget(mebibyte).share()
     expect(() => state.range(RangeRequest.create(everything), share)).toThrow('too many requests')
     expect(view).not.toHaveBeenCalled()
   })
 
-  test('of the past takes as much memory as it did then', async () => {
+  test('at an old revision is charged for the old value sizes', async () => {
     const { state } = await withLargeValues(1)
     const request = RangeRequest.create({ ...everything, revision: 2 })
     const budget = new ByteBudget(4 * mebibyte)
@@ -47,7 +47,7 @@ describe('a range', () => {
     expect(now.sizeBytes).toBe(then.sizeBytes)
   })
 
-  test('of a few large values lets other work go on', async () => {
+  test('of a few large values yields', async () => {
     const { state, pause } = await withLargeValues(9)
     expect((await state.range(RangeRequest.create(everything))).keyValues).toHaveLength(9)
     expect(pause).toHaveBeenCalledTimes(2)
@@ -67,7 +67,7 @@ describe('a range', () => {
 describe('a transaction', () => {
   const txnOf = (success: RequestOp[]) => Command.create({ txn: TxnRequest.create({ success }) })
 
-  test('of many operations lets other work go on, which sees none of it', async () => {
+  test('of many operations yields without exposing partial results', async () => {
     const { state, pause } = await withLargeValues(0)
     const seen: number[] = []
     pause.mockImplementation(async () => {
@@ -77,7 +77,7 @@ describe('a transaction', () => {
     expect([seen, state.keyCount]).toEqual([[0, 0, 0], 4000])
   })
 
-  test('whose response is too large is done, and says so', async () => {
+  test('whose response is too large is applied and reports the error', async () => {
     const { state } = await withLargeValues(1)
     const outcome = await applyAll(
       state,
@@ -96,13 +96,13 @@ describe('a transaction', () => {
     expect(outcome?.response).toHaveProperty('code', 'response-too-large')
   })
 
-  test('of many ranges lets other work go on', async () => {
+  test('of many ranges yields', async () => {
     const { state, pause } = await withLargeValues(0)
     await applyAll(state, txnOf(new Array(16).fill(deleteOp('a', 'b'))))
     expect(pause).toHaveBeenCalledTimes(2)
   })
 
-  test('reads no ranges on a member where nobody waits for them', async () => {
+  test('skips ranges on a member where no caller is waiting', async () => {
     const { state } = await withLargeValues(1)
     const outcome = await state.apply(2, 1, txnOf([rangeOp('k0'), putOp('a', 'v')]), false)
     expect(outcome?.response).toHaveProperty('responses.0.responseRange.kvs.length', 0)
@@ -117,7 +117,7 @@ describe('a transaction', () => {
     expect([...'abcdefghijklmxy'].filter((key) => affected?.has(key)).join('')).toBe('bcdefikx')
   })
 
-  test('compares large values part by part, until one differs', async () => {
+  test('compares large values in chunks and stops at the first mismatch', async () => {
     const { state } = await withLargeValues(9)
     const value = Buffer.alloc(mebibyte, 'v')
     const compare = [Compare.create({ ...everything, target: CompareTarget.VALUE, value })]
@@ -132,7 +132,7 @@ describe('a transaction', () => {
   })
 })
 
-test('a read of the history takes only the previous values that are asked for, and counts their bytes', async () => {
+test('a history read loads only the requested previous values and counts their size', async () => {
   const { state } = await withLargeValues(3)
   await applyAll(state, ...['k0', 'k1', 'k2'].map((key) => operation.deleteRange(key, '')))
   const previousOf = new KeySet([{ start: 'k1', end: undefined }])
@@ -145,7 +145,7 @@ test('a read of the history takes only the previous values that are asked for, a
   expect(nextRevision).toBe(7)
 })
 
-test('the end of a lease affects the keys from its first to its last', async () => {
+test('revoking a lease affects the range from its first to its last key', async () => {
   const { state } = await withLargeValues(0)
   const puts = [...'ebd'].map((key) => operation.put(key, '', 1n))
   const outcome = await applyAll(state, operation.grant(1n), ...puts, operation.revoke(1n))

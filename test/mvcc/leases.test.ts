@@ -53,7 +53,7 @@ class Leases {
   }
 }
 
-/** A transaction that attaches `key`, and then is refused: it wants to keep the value it deleted. */
+/** A transaction that attaches `key` but is rejected for using ignore_value on a key it deleted. */
 function attachInVain(key: string, lease: bigint, deletedKey: string): Command {
   const put = (init: Partial<PutRequest>) =>
     RequestOp.create({ requestPut: PutRequest.create(init) })
@@ -72,7 +72,7 @@ function checkpoint(id: bigint, remainingTtl: number): Command {
 }
 
 describe('a revocation', () => {
-  test('finds its keys also after a restart, and of a lease that is granted again', async () => {
+  test('finds its keys after a restart and after the lease is granted again', async () => {
     const leases = await Leases.open()
     for (const id of [1n, 2n]) await leases.apply(operation.grant(id))
     for (const key of ['a', 'b', 'c']) await leases.apply(operation.put(key, '', 1n))
@@ -86,7 +86,7 @@ describe('a revocation', () => {
     expect(await leases.revoke(2n)).toEqual(['b'])
   })
 
-  test('deletes nothing that a refused transaction had attached', async () => {
+  test('ignores keys attached by a rejected transaction', async () => {
     const leases = await Leases.open()
     await leases.apply(operation.grant(1n))
     await leases.apply(operation.put('b', '', 0n))
@@ -95,7 +95,7 @@ describe('a revocation', () => {
     expect(await leases.revoke(1n)).toEqual([])
   })
 
-  test('of many keys is one revision in order of keys, with pauses for others', async () => {
+  test('of many keys yields, and uses one revision in key order', async () => {
     const leases = await Leases.open()
     await leases.apply(operation.grant(1n))
     const keys = Array.from({ length: 3000 }, (_, index) => `key-${(index * 7919) % 3000}`)
@@ -110,7 +110,7 @@ describe('a revocation', () => {
   })
 })
 
-test('a checkpoint stays until it is taken back, passes over what is gone, and moves no revision', async () => {
+test('a checkpoint persists until cleared, skips missing leases and keeps the revision', async () => {
   const leases = await Leases.open()
   await leases.apply(operation.grant(1n))
   expect(await leases.apply(checkpoint(1n, 20))).toMatchObject({ revision: 1, events: [] })

@@ -7,7 +7,7 @@ export interface ModelEvent {
   readonly previous: string | undefined
 }
 
-/** A store as one would write it on a napkin: every revision is a whole copy of the map. */
+/** A naive store in which every revision is a full copy of the map. */
 export class Model {
   readonly states: Map<string, ModelValue>[] = [new Map(), new Map()]
   readonly events = new Map<number, ModelEvent[]>()
@@ -60,7 +60,7 @@ export class Draft {
       version: (old?.version ?? 0) + 1,
       lease,
     })
-    // A put that makes the key has no value before it, whatever the request deleted.
+    // A put that creates the key has no previous value, even if the request deleted one.
     const isCreate = old === undefined || old.createRevision === this.#revision
     const previous = isCreate ? undefined : this.#before.get(key)?.value
     this.events.push({ type: 'put', key, value, previous })

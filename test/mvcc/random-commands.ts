@@ -21,7 +21,7 @@ export const keys = Array.from({ length: keyCount }, (_, index) => {
   return name
 })
 
-/** Makes commands, of which many are about keys that were just deleted. */
+/** Generates commands, many of which target recently deleted keys. */
 export class Commands {
   readonly #random: Random
   #first = 0
@@ -31,7 +31,7 @@ export class Commands {
     this.#random = random
   }
 
-  /** Those that follow are about few keys, or all. */
+  /** Makes later commands target either a few keys or all of them. */
   narrow(): void {
     const isNarrow = this.#random.below(2) === 0
     this.#first = isNarrow ? this.#random.below(keyCount - 40) : 0
@@ -50,7 +50,7 @@ export class Commands {
     return operation.compact(Math.max(1, revision - this.#random.below(50)))
   }
 
-  /** One that nothing fills; counting it takes what a put replaces. */
+  /** Sets a quota that is never reached, to exercise usage accounting. */
   #setQuota(): Command {
     const setQuota = SetQuota.create({ bytes: this.#random.below(4) === 0 ? 0 : 2 ** 50 })
     return Command.create({ setQuota })

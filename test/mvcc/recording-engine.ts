@@ -2,10 +2,7 @@ import type { ByteString } from '../../src/base/bytes.js'
 import type { Engine, EngineView, RowChanges } from '../../src/engine/index.js'
 import { MemoryEngine } from '../../src/engine/index.js'
 
-/**
- * An engine that notes its commits, so that what a crash leaves can be made of them: a number of
- * whole commits, and nothing of the rest.
- */
+/** Records commits so that a crash can be simulated by replaying a prefix of them. */
 export class RecordingEngine implements Engine {
   readonly kind = 'level'
   readonly failure = undefined
@@ -17,11 +14,11 @@ export class RecordingEngine implements Engine {
   totalBytes = 0
   durablePosition = 0
   congested = false
-  /** Flushing and giving back wait for it. */
+  /** Blocks flush and reclaim until it resolves. */
   hold: Promise<void> | undefined
   readonly #rows = new MemoryEngine()
 
-  /** What is on the disk after the first commits of another one. */
+  /** An engine that contains only these commits. */
   static after(commits: RecordingEngine['commits']): RecordingEngine {
     const engine = new RecordingEngine()
     for (const [changes, position] of commits) engine.commit(changes, position)

@@ -12,10 +12,10 @@ const laterPut = Command.create({
   header: CommandHeader.create({ requiredVersion: '0.9.0' }),
   put: PutRequest.create({ key: bytes('a'), value: bytes('c') }),
 })
-/** Field 2,000 of a command, which nobody has given a meaning yet. */
+/** A command with only the unassigned field 2000. */
 const unheardOf = Command.decode(Buffer.from('827d0161', 'hex'))
 
-describe('a command that cannot be carried out', () => {
+describe('an invalid command', () => {
   const refused: [string, Command][] = [
     ['lease-not-found', operation.put('a', 'b', 5n)],
     ['lease-not-found', operation.revoke(5n)],
@@ -23,7 +23,7 @@ describe('a command that cannot be carried out', () => {
     ['key-not-found', operation.deleteThenKeepValue('x')],
     ['future-revision', operation.compact(99)],
   ]
-  test.each(refused)('is answered with %s and changes nothing', async (code, command) => {
+  test.each(refused)('is rejected with %s and changes nothing', async (code, command) => {
     const state = await KeyValueState.open(new MemoryEngine())
     await state.apply(1, 1, put)
     await state.apply(2, 1, operation.grant(1n))
@@ -37,7 +37,7 @@ describe('a command that cannot be carried out', () => {
 })
 
 describe('applying stops', () => {
-  test('at what is no answer, even if it reads like one', async () => {
+  test("on an internal error, even one with a rejection's code", async () => {
     const engine = new MemoryEngine()
     const state = await KeyValueState.open(engine, { rowCacheBytes: 0 })
     await state.apply(1, 1, put)
@@ -50,7 +50,7 @@ describe('applying stops', () => {
     expect(state.appliedIndex).toBe(1)
   })
 
-  test('at a command of a kind that this program has never heard of', async () => {
+  test('on an unknown kind of command', async () => {
     const state = await KeyValueState.open(new MemoryEngine())
     expect(() => state.apply(1, 1, unheardOf)).toThrow(
       'the log contains a command that this version of metastore does not support: upgrade metastore',
@@ -59,7 +59,7 @@ describe('applying stops', () => {
     expect(state).toMatchObject({ revision: 1, appliedIndex: 0 })
   })
 
-  test('at a command that says which later version it takes', async () => {
+  test('on a command that requires a newer version', async () => {
     const engine = new MemoryEngine()
     const state = await KeyValueState.open(engine, { release: oldRelease })
     expect(() => state.apply(1, 1, laterPut)).toThrow(
@@ -70,7 +70,7 @@ describe('applying stops', () => {
   })
 })
 
-test('a state in which a later version has had its part is not opened by an older one', async () => {
+test('an older release does not open state that requires a newer one', async () => {
   const engine = new MemoryEngine()
   const state = await KeyValueState.open(engine, { release: newRelease })
   await state.apply(1, 1, put)
@@ -85,7 +85,7 @@ test('a state in which a later version has had its part is not opened by an olde
   expect((await KeyValueState.open(engine, { release: newRelease })).revision).toBe(3)
 })
 
-test('no kind of command is said to come with a version later than this one', () => {
+test('no command is registered with a version newer than this release', () => {
   const { introducedIn } = thisRelease
   const tooLate = Object.entries(introducedIn).filter(([, since]) =>
     isOlder(metastoreVersion, since),

@@ -7,13 +7,13 @@ import { cases } from '../support/effort.js'
 import { Commands } from './random-commands.js'
 import { StateHarness } from './state-harness.js'
 
-/** All that others can see of what a command did. */
+/** The observable effects of a command. */
 function seen(outcome: ApplyOutcome | undefined): unknown {
   const events = outcome?.events.map((event) => event.encoded.toString('latin1'))
   return { response: outcome?.response, revision: outcome?.revision, events }
 }
 
-test('a state that is opened again and again answers as one that never was', async () => {
+test('a repeatedly reopened state behaves like one that stayed open', async () => {
   const commands = new Commands(seededRandom(cases(1000)))
   const lasting = await StateHarness.open('memory')
   const reopened = await StateHarness.open('memory')
@@ -35,7 +35,7 @@ test('a state that is opened again and again answers as one that never was', asy
 test.each([
   [2, 'use the metastore version that wrote them'],
   [4, 'upgrade metastore'],
-])('rows of format version %d are refused', async (version, advice) => {
+])('rows of format version %d are rejected', async (version, advice) => {
   const engine = new MemoryEngine()
   engine.commit(new Map([['m', Buffer.alloc(41, version)]]), 1)
   await expect(KeyValueState.open(engine)).rejects.toMatchObject({

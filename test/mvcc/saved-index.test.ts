@@ -49,7 +49,7 @@ class Member {
     await this.clock.complete(this.state.saveIndex(pause, () => true))
   }
 
-  /** Changes go on amid the save, and what is compacted is removed. */
+  /** Saves while writes and sweeps continue. */
   saveAmidChanges(): Promise<void> {
     return this.save(async () => {
       await this.change(5)
@@ -57,7 +57,7 @@ class Member {
     })
   }
 
-  /** All rows that were flushed are there again, and `more` of the later commits. */
+  /** Keeps all flushed rows plus `more` later commits. */
   crash(more: number): void {
     const { commits, unflushed } = this.engine
     this.engine = RecordingEngine.after(commits.slice(0, commits.length - unflushed + more))
@@ -106,7 +106,7 @@ async function contentsOf(state: KeyValueState): Promise<unknown> {
   return { revision, compactedRevision, quota: state.quota, leases, oldest, newest }
 }
 
-/** Holds a state that was just started against one that is made from all rows. */
+/** Compares a freshly started state with one rebuilt from all rows. */
 async function expectSameAsFromRows(member: Member): Promise<void> {
   const engine = copyOf(member.engine)
   const fromRows = await KeyValueState.open(engine)
@@ -131,8 +131,8 @@ async function savedMember(seed = 1): Promise<Member> {
   return member
 }
 
-describe('a saved index of keys', () => {
-  test('gives the state that all rows give, whatever changes while it is saved and later', async () => {
+describe('a saved key index', () => {
+  test('matches a full rebuild despite changes during and after the save', async () => {
     for (let seed = 1; seed <= cases(30); seed++) {
       const member = await savedMember(seed)
       for (let round = 0; round < 3; round++) {
@@ -145,7 +145,7 @@ describe('a saved index of keys', () => {
     }
   })
 
-  test('gives the same state after a crash amid an entry that was applied during the save', async () => {
+  test('recovers from a crash during an entry that was applied during the save', async () => {
     const member = new Member(1)
     await member.start()
     const { state, engine, clock } = member
@@ -167,7 +167,7 @@ describe('a saved index of keys', () => {
     await expectSameAsFromRows(member)
   })
 
-  test('is out of date by what a compaction has removed since', async () => {
+  test('counts compacted changes as unsaved', async () => {
     const member = new Member(1)
     await member.start()
     const { state } = member
@@ -189,7 +189,7 @@ describe('a saved index of keys', () => {
     await expectSameAsFromRows(member)
   })
 
-  test('comes with the state of a backup', async () => {
+  test('is created when a backup is restored', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const [source, member] = [await savedMember(seed), new Member(seed)]
       await member.start()
@@ -222,7 +222,7 @@ describe('a saved index of keys', () => {
     expect(steps).toBeGreaterThan(8)
   })
 
-  test('is believed only whole, and only by the data that it belongs to', async () => {
+  test('is trusted only if intact and described by the same database', async () => {
     const other = await savedMember(2)
     const [name = ''] = await other.clock.complete(other.disk.list(directory))
     const foreign = other.disk.file(`${directory}/${name}`)
@@ -243,7 +243,7 @@ describe('a saved index of keys', () => {
       const { unsavedChanges } = member.state
       const expected = await contentsOf(await KeyValueState.open(copyOf(member.engine)))
       expect(await contentsOf(member.state)).toEqual(expected)
-      // Now rows of deletions go that the file does not know of, so it must not count later either.
+      // Tombstones that the file lacks are now swept, so it must stay invalid.
       file.write(whole, 0)
       await sweep(member.engine, member.state)
       await member.start()
@@ -252,7 +252,7 @@ describe('a saved index of keys', () => {
     }
   })
 
-  test('is not noted where other data has taken the place of its own', async () => {
+  test('is not recorded if the data was replaced during the save', async () => {
     const member = await savedMember()
     const commits = member.engine.commits.length
     await member.clock.complete(member.state.saveIndex(noPause, () => false))

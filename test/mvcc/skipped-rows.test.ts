@@ -125,7 +125,7 @@ test('a hash of an earlier revision is checked too', async () => {
   await expect(state.hashKeyValues(7, noPause)).rejects.toMatchObject(skipped)
 })
 
-test('writes, compaction and sweeping during a snapshot are no gap', async () => {
+test('writes, compaction and sweeping during a snapshot are not reported as gaps', async () => {
   const { state } = await openState()
   const { chunks } = state.captureRows()
   await applyAll(state, operation.deleteRange('a', 'z'), put('f'), operation.compact(11))

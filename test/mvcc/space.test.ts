@@ -9,10 +9,10 @@ const setQuota = (bytes: number, more: Partial<SetQuota> = {}) =>
   Command.create({ setQuota: SetQuota.create({ bytes, memberId: 7n, ...more }) })
 const large = 2 ** 50
 
-/** What a version of the key counts as. */
+/** Quota cost of a key version. */
 const version = (key: string, valueBytes: number) => 256 + key.length + valueBytes
 
-describe.each(['memory', 'level'] as const)('what counts against a quota: %s', (kind) => {
+describe.each(['memory', 'level'] as const)('quota usage: %s', (kind) => {
   async function withState(work: (harness: StateHarness) => Promise<void>): Promise<void> {
     const harness = await StateHarness.open(kind)
     try {
@@ -22,7 +22,7 @@ describe.each(['memory', 'level'] as const)('what counts against a quota: %s', (
     }
   }
 
-  test('are versions of keys until a compaction, and leases', () =>
+  test('includes uncompacted key versions and leases', () =>
     withState(async (harness) => {
       const used = () => harness.state.quota.usedBytes
       await harness.apply(setQuota(10_000))
@@ -41,7 +41,7 @@ describe.each(['memory', 'level'] as const)('what counts against a quota: %s', (
       expect(used()).toBe(0)
     }))
 
-  test('is what is really there, whatever was written, deleted and compacted', () =>
+  test('matches the stored data after random writes, deletions and compactions', () =>
     withState(async (harness) => {
       const random = seededRandom(cases(1000))
       const commands = new Commands(random)
@@ -59,7 +59,7 @@ describe.each(['memory', 'level'] as const)('what counts against a quota: %s', (
       }
     }))
 
-  test('is not shown without a quota, and complete as soon as there is one', () =>
+  test('is reported only with a quota, and is accurate as soon as one is set', () =>
     withState(async (harness) => {
       await harness.apply(operation.put('a', '1', 0n))
       await harness.apply(operation.put('a', 'x'.repeat(5000), 0n))
@@ -75,7 +75,7 @@ describe.each(['memory', 'level'] as const)('what counts against a quota: %s', (
       expect(harness.state.quota).toMatchObject({ bytes: 0, usedBytes: 0 })
     }))
 
-  test('raises an alarm that ends when the refused write has room, or a tenth is free', () =>
+  test('raises an alarm that clears when the rejected write fits or 10% is free', () =>
     withState(async (harness) => {
       const alarms = () => harness.state.alarms.list()
       const codeOf = async (command: Command) => {

@@ -209,7 +209,7 @@ export class StateHarness {
     }
   }
 
-  /** What all puts in the history count as against a quota. */
+  /** Quota cost of all puts in the history. */
   async versionBytes(): Promise<number> {
     const view = this.#engine.view()
     const scan = view.scan({ gte: 'h', lt: 'i' })
@@ -234,14 +234,14 @@ export class StateHarness {
     return (await this.#state.hashKeyValues(revision, () => Promise.resolve())).hash
   }
 
-  /** `between` runs whenever the sweeper lets other work go on. */
+  /** `between` runs whenever the sweeper yields. */
   async sweep(between: () => Promise<void> = () => Promise.resolve()): Promise<void> {
     const sweeper = new Sweeper(this.#engine, this.#state, between)
     await sweeper.sweep()
     await sweeper.close()
   }
 
-  /** What a restart does: LevelDB's rows are there, a memory engine is filled from a snapshot. */
+  /** Simulates a restart. LevelDB keeps its rows; a memory engine is restored from a snapshot. */
   async reopen(): Promise<void> {
     if (this.#folder !== undefined) {
       await this.#engine.close()

@@ -52,7 +52,7 @@ async function busyHistory(): Promise<Driven> {
 }
 
 describe('sweeping', () => {
-  test('goes on after a crash at any step, and ends as if there had been none', async () => {
+  test('resumes after a crash at any step with the same result', async () => {
     const whole = await busyHistory()
     const before = whole.engine.commits.length
     await whole.sweeper().sweep()
@@ -94,7 +94,7 @@ describe('sweeping', () => {
     expect(driven.engine.mostUnflushed).toBeLessThan(20)
   })
 
-  test('gives way after every chunk', async () => {
+  test('yields after every chunk', async () => {
     const driven = await busyHistory()
     let turns = 0
     await driven
@@ -105,7 +105,7 @@ describe('sweeping', () => {
     expect(turns).toBeGreaterThan(8500 / 256)
   })
 
-  test('one that is asked for while another gives space back is carried out too', async () => {
+  test('handles a request made while space is being reclaimed', async () => {
     const driven = await Driven.on(new RecordingEngine())
     const put = operation.put('a', 'x', 0n)
     await driven.apply(put, put, put, operation.compact(3))
@@ -122,7 +122,7 @@ describe('sweeping', () => {
     expect(driven.state.canSweep).toBe(false)
   })
 
-  test('that is closed says so to who waits for it', async () => {
+  test('rejects waiting callers when closed', async () => {
     const driven = await busyHistory()
     const sweeper = driven.sweeper()
     const swept = sweeper.sweep()
@@ -133,11 +133,11 @@ describe('sweeping', () => {
   })
 })
 
-describe('giving space back', () => {
+describe('reclaiming space', () => {
   const mebibyte = 2 ** 20
   const put = operation.put('a', 'x'.repeat(mebibyte), 0n)
 
-  /** Removes three changes of a mebibyte in each round; answers how often space was given back. */
+  /** Removes three 1 MiB changes per round and returns the reclaim counts. */
   async function givenBack(rounds: number, totalBytes: number): Promise<number[]> {
     const driven = await Driven.on(new RecordingEngine())
     const sweeper = driven.sweeper()
@@ -152,7 +152,7 @@ describe('giving space back', () => {
     return counts
   }
 
-  test('follows when the rows removed are a quarter of all', async () => {
+  test('starts once a quarter of the rows are removed', async () => {
     const counts = await givenBack(6, 60 * mebibyte)
     expect([counts[2], counts[5]]).toEqual([0, 1])
   })
@@ -168,7 +168,7 @@ describe('giving space back', () => {
     expect(driven.engine.reclaims).toBe(times)
   })
 
-  test('waits until it is worth the work', async () => {
+  test('waits for the minimum amount of waste', async () => {
     const counts = await givenBack(3, 1)
     expect([counts[1], counts[2]]).toEqual([0, 1])
   })

@@ -5,7 +5,7 @@ import { watchRequest } from '../support/requests.js'
 import { WatchSetup } from './watch-setup.js'
 
 describe('creating a watch', () => {
-  test('is answered with `created` and the current revision, before any event', async () => {
+  test('responds with `created` and the current revision before any event', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     const { sink } = setup.watch({ startRevision: 2 })
@@ -38,13 +38,13 @@ describe('creating a watch', () => {
     expect(sink.news().map((line) => line.split(' ')[0])).toEqual(['0', '2', '1', '3', '-7', '4'])
   })
 
-  test('does not mind equal ids on other streams', () => {
+  test('allows the same id on different streams', () => {
     const setup = new WatchSetup()
     expect(setup.watch({ watchId: 5 }).sink.news()).toEqual(['5 @1 created'])
     expect(setup.watch({ watchId: 5 }).sink.news()).toEqual(['5 @1 created'])
   })
 
-  test('with a duplicate id is refused, and the first watch goes on', () => {
+  test('with a duplicate id is rejected without affecting the first watch', () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.watch({ watchId: 5 })
     stream.create(watchRequest({ watchId: 5, key: 'b' }))
@@ -61,14 +61,14 @@ describe('creating a watch', () => {
     ['b', 'a'],
     ['b', 'b'],
     ['b\0', 'b'],
-  ])('with the empty range from %j to %j is refused', (key, rangeEnd) => {
+  ])('with the empty range from %j to %j is rejected', (key, rangeEnd) => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ key, rangeEnd, watchId: 9 })
     expect(sink.news()).toEqual(['-1 @1 created canceled because mvcc: watcher range is empty'])
     expect(setup.hub.watcherCount).toBe(0)
   })
 
-  test('with a negative start revision is refused as compacted', () => {
+  test('with a negative start revision is rejected as compacted', () => {
     const { sink } = new WatchSetup().watch({ startRevision: -5 })
     expect(sink.news()).toEqual([
       '-1 @1 created canceled because etcdserver: mvcc: required revision has been compacted',
@@ -114,7 +114,7 @@ describe('a watch that starts in the future', () => {
 })
 
 describe('cancelling a watch', () => {
-  test('is answered with `canceled`, and no event follows', () => {
+  test('responds with `canceled` and sends no further events', () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.watch()
     stream.cancel(0n)
@@ -122,7 +122,7 @@ describe('cancelling a watch', () => {
     expect(sink.news()).toEqual(['0 @1 created', '0 @1 canceled'])
   })
 
-  test('has no answer if the id is unknown', () => {
+  test('is ignored if the id is unknown', () => {
     const { sink, stream } = new WatchSetup().watch()
     stream.cancel(0n)
     stream.cancel(0n)
@@ -216,7 +216,7 @@ describe('closing', () => {
     expect(setup.clock.timerCount).toBe(0)
   })
 
-  test('the hub closes every stream, and no other can be opened; closing it twice does no harm', async () => {
+  test('the hub is idempotent, closes every stream and rejects new ones', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     setup.history.hold()

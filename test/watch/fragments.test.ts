@@ -53,7 +53,7 @@ describe('a watch that asked for fragments', () => {
     ])
   })
 
-  test('gets several revisions of the past in fragments of one response', async () => {
+  test('gets several historical revisions as fragments of one response', async () => {
     const setup = new WatchSetup({ fragmentBytes, responseBytes: 2 * fragmentBytes })
     for (const key of ['a', 'b', 'c', 'd', 'e']) setup.put(key, large)
     const { sink } = setup.watch({ rangeEnd: 'z', startRevision: 2, fragment: true })

@@ -124,7 +124,7 @@ class ModelWatch {
     return key <= kv.byteKey && (rangeEnd === '\0' || kv.byteKey < rangeEnd)
   }
 
-  /** Right where it is there; missing only if not asked for, if there was none, or if compacted. */
+  /** `prevKv` must be correct, and may be absent only if unrequested, nonexistent or compacted. */
   private checkPrevious(seen: readonly Event[], history: ModelHistory): void {
     const original = new Map(
       history.batches.flatMap(({ events }) => events.map((event) => [textOf(event), event])),
@@ -147,7 +147,7 @@ class ModelWatch {
     expect(new Set(revisions).size).toBe(revisions.length)
   }
 
-  /** When the stream heard that it is up to a revision, every event up to there had been sent. */
+  /** A progress notification must follow all events up to its revision. */
   private checkProgress(responses: readonly WatchResponse[], expected: readonly Event[]): void {
     for (const [index, { watchId, header, created }] of responses.entries()) {
       if (watchId !== -1n || created || index < this.createdAt) continue

@@ -32,7 +32,7 @@ describe('a synced watch', () => {
     expect(sink.news().slice(2)).toEqual(['0 @3: put b=1 at 3, delete c at 3, put a=1 at 3'])
   })
 
-  test('gets a revision of very many events by way of the history, before what follows', async () => {
+  test('gets a very large revision from history, before later events', async () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ key: 'a', rangeEnd: 'z' })
     const changes = Array.from({ length: 10_001 }, (_, at) => ({ put: `a${at}`, value: '' }))
@@ -50,7 +50,7 @@ describe('a synced watch', () => {
     expect([events[0], events.at(-1)]).toEqual(['put a0= at 2', 'put b=1 at 3'])
   })
 
-  test('stays synced beside very many events of other keys, so that no compaction can end it', () => {
+  test('stays synced during a large revision of other keys, so compaction cannot cancel it', () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ key: 'a' })
     setup.watch({ key: 'b7' })
@@ -124,7 +124,7 @@ describe('a synced watch', () => {
 })
 
 describe('a watch hub', () => {
-  test('refuses revisions that are out of order', () => {
+  test('rejects out-of-order revisions', () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     for (const revision of [2, 4]) {
@@ -134,7 +134,7 @@ describe('a watch hub', () => {
     }
   })
 
-  test('sends the events that a snapshot has brought without publishing them', async () => {
+  test('delivers unpublished events after a snapshot is installed', async () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ prevKv: true })
     setup.put('a', '1')
@@ -151,7 +151,7 @@ describe('a watch hub', () => {
     ])
   })
 
-  test('does not end a watch after a snapshot if it needs no compacted events', async () => {
+  test('keeps a watch after a snapshot if it needs no compacted events', async () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch()
     for (const value of ['1', '2', '3']) setup.put('b', value)
@@ -265,7 +265,7 @@ describe('events for many watchers', () => {
     expect(countServed(sinks)).toBeLessThan(12)
   })
 
-  test('that are published meanwhile follow in one response', async () => {
+  test('are batched into one response if published during delivery', async () => {
     const { setup, turns, sinks } = manyWatchers(4, 2)
     for (const value of ['1', '2', '3']) setup.put('a', value)
     await turns.take(10)
@@ -354,7 +354,7 @@ describe('events for many watchers', () => {
   })
 })
 
-describe('events of the past for many watchers', () => {
+describe('historical events for many watchers', () => {
   test('are read once, and sent in several turns of the event loop', async () => {
     const turns = new Turns()
     const setup = new WatchSetup({ costPerTurn: 100, nextTurn: turns.next })

@@ -35,6 +35,6 @@ test('an event for 1,000 watchers takes little time for each of them', async () 
   while (CountingSink.events < 500_000) await settled()
   const eachUs = ((performance.now() - startMs) * 1000) / CountingSink.events
   expect(CountingSink.events).toBe(500_000)
-  // About 0.1 us on an idle machine; the bound leaves room for a busy one.
+  // The bound allows for a busy machine.
   expect(eachUs).toBeLessThan(2)
 })

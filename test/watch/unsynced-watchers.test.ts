@@ -61,7 +61,7 @@ describe('a watch from an old revision', () => {
     expect(Math.max(...setup.history.reads.map(({ maxRows }) => maxRows))).toBeLessThanOrEqual(512)
   })
 
-  test('gets a revision with many events as one response, amid which others go on', async () => {
+  test('gets a large revision in one response without blocking other work', async () => {
     const request = { rangeEnd: 'b', startRevision: 2 }
     let turns = 0
     let later: RecordingSink | undefined
@@ -194,7 +194,7 @@ describe('many watches from old revisions', () => {
     expect(all.eventsOf(0n).length).toBe(20_000)
   })
 
-  test('read previous values only of keys for which one of them wants these', async () => {
+  test('read previous values only for keys that need them', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     for (const prevKv of [false, true]) {
@@ -232,7 +232,7 @@ describe('many watches from old revisions', () => {
     expect(sink.eventsOf(0n)).toEqual(['put b=2 at 3 (was 1)'])
   })
 
-  test('get previous values also if only a later one wants these', async () => {
+  test('get previous values even if only a later watch requests them', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2']) setup.put('a', value)
     const { sink, stream } = setup.open()
@@ -256,7 +256,7 @@ describe('a compaction', () => {
     return setup
   }
 
-  test('ends a watch that starts before the compacted revision, after `created`', async () => {
+  test('cancels a watch that starts before the compacted revision, after `created`', async () => {
     const setup = setupWithHistory()
     setup.history.compact(4)
     const { sink, stream } = setup.watch({ startRevision: 3 })
@@ -266,7 +266,7 @@ describe('a compaction', () => {
     expect(sink.news()).toEqual(['0 @6 created', compacted, '1 @7 created'])
   })
 
-  test('ends all such watches of a slow client when it reads again, however many they are', async () => {
+  test('cancels all such watches of a slow client when it resumes', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.open()
     for (let count = 0; count < 1000; count++) stream.create(watchRequest({}))
@@ -297,7 +297,7 @@ describe('a compaction', () => {
     ])
   })
 
-  test('does not end a watch that starts at the compacted revision', async () => {
+  test('does not cancel a watch that starts at the compacted revision', async () => {
     const setup = setupWithHistory()
     setup.history.compact(4)
     const { sink } = setup.watch({ startRevision: 4, prevKv: true })
@@ -308,7 +308,7 @@ describe('a compaction', () => {
     ])
   })
 
-  test('ends a watch that needs older events, which are just being read', async () => {
+  test('cancels a watch whose older events are being read', async () => {
     const setup = setupWithHistory()
     setup.history.hold()
     const { sink } = setup.watch({ startRevision: 2 })
@@ -322,7 +322,7 @@ describe('a compaction', () => {
     expect(setup.readErrors).toEqual([])
   })
 
-  test('ends a watch that needs older events when its slow client reads again', async () => {
+  test('cancels a watch that needs older events when its slow client resumes', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.watch()
     sink.makeRoom(1)
@@ -335,7 +335,7 @@ describe('a compaction', () => {
     expect(sink.news()).toEqual([compacted])
   })
 
-  test('does not end a synced watch', async () => {
+  test('does not cancel a synced watch', async () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch()
     for (let revision = 2; revision <= 6; revision++) setup.put('b', `${revision}`)
@@ -400,7 +400,7 @@ describe('a client that reads too slowly', () => {
     expect(setup.history.reads.length).toBe(1)
   })
 
-  test('makes those of its watches unsynced that have events', async () => {
+  test('unsyncs only its watches that have events', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.open()
     for (const key of ['a', 'b', 'c']) stream.create(watchRequest({ key }))
@@ -430,7 +430,7 @@ describe('a client that reads too slowly', () => {
     for (let id = 0n; id < 5n; id++) expect(sink.eventsOf(id)).toEqual(expected)
   })
 
-  test('goes on at the next revision after a pause', async () => {
+  test('resumes at the next revision after a pause', async () => {
     const setup = new WatchSetup({ responseBytes: 1000 })
     for (let count = 0; count < 4; count++) setup.put('a', 'x'.repeat(900))
     const { sink, stream } = setup.watch({ startRevision: 1 })
@@ -460,7 +460,7 @@ describe('a client that reads too slowly', () => {
     expect(setup.history.reads.length).toBeLessThan(3)
   })
 
-  test('still gets the answers to its requests', () => {
+  test('still gets responses to its requests', () => {
     const { sink, stream } = new WatchSetup().watch()
     sink.makeRoom(0)
     stream.create(watchRequest({}))

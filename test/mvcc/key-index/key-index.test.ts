@@ -20,7 +20,7 @@ interface Found {
   readonly sub: number
 }
 
-/** The plainest index: each key with all of its changes. */
+/** Reference implementation: each key with all of its changes. */
 class PlainIndex {
   readonly changes = new Map<string, Version[]>()
 
@@ -73,7 +73,7 @@ class PlainIndex {
   }
 }
 
-/** Few, so that they are changed often; among them are such as begin with others, and long ones. */
+/** A small set, so that keys change often. Includes long keys and keys that prefix others. */
 const someKeys = fc.oneof(
   fc.constantFrom(
     '',
@@ -97,7 +97,7 @@ type Operation =
   | { readonly kind: 'put'; readonly key: string; readonly lease: bigint; readonly bytes: number }
   | { readonly kind: 'delete'; readonly key: string; readonly end: string | undefined }
   | { readonly kind: 'compact'; readonly back: number; readonly limit: number }
-  /** The index is made anew from its image of some revisions ago, and the changes since then. */
+  /** Rebuilds the index from an older image plus the later changes. */
   | { readonly kind: 'restore'; readonly back: number }
 
 const someOperation: fc.Arbitrary<Operation> = fc.oneof(
@@ -236,8 +236,8 @@ class Pair {
   }
 }
 
-describe('the index of keys', () => {
-  test('finds, counts and forgets what the plainest index does', () => {
+describe('the key index', () => {
+  test('matches the reference implementation for lookups, counts and compaction', () => {
     fc.assert(
       fc.property(
         fc.array(someOperation, { minLength: 1, maxLength: 1000, size: 'max' }),
@@ -267,7 +267,7 @@ describe('the index of keys', () => {
     )
   })
 
-  test('knows each of a million versions of one key, and forgets them', () => {
+  test('tracks and discards a million versions of one key', () => {
     const index = new KeyIndex()
     const key = bytes('hot')
     const changes = 2_000_002
@@ -289,7 +289,7 @@ describe('the index of keys', () => {
     expect(index.past.main(index.versionAt(record, 50_001))).toBe(50_000)
   })
 
-  test('uses the memory of forgotten keys again, also for keys of other lengths', () => {
+  test('reuses the memory of discarded keys, even for other key lengths', () => {
     const index = new KeyIndex()
     for (let main = 2; main < 400; main += 2) {
       const key = Buffer.alloc(100_000 + 4 * main)
@@ -301,7 +301,7 @@ describe('the index of keys', () => {
     expect(index.records.memoryBytes).toBeLessThan(300_000)
   })
 
-  test('a walk sees its revision however much is changed between its steps', () => {
+  test('a walk is unaffected by changes between its steps', () => {
     const index = new KeyIndex()
     const put = (key: number, main: number) =>
       index.put(bytes(String(key).padStart(6, '0')), { main, sub: 0, lease: 0n, valueBytes: 1 })
