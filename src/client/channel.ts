@@ -7,20 +7,20 @@ import { hasCode, MetastoreError } from '../base/errors.js'
 import { type CallEnd, ClientConnection } from '../rpc/client-connection.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../wire/index.js'
 
-/** After this time without an answer, the next server is tried. */
+/** Connection timeout, after which the next server is tried. */
 const connectTimeoutMs = 3000
 /** etcd closes the connections of clients that ping more often. */
 const pingIntervalMs = 5000
-/** In effect no limit. */
+/** Effectively unlimited. */
 const maxReceiveBytes = 2 ** 31 - 1
-/** A member without a leader refuses calls with this metadata at once, so that another member can be asked. */
+/** Makes a leaderless member reject requests immediately, so the client can fail over. */
 const callMetadata = { hasleader: 'true' }
 const authenticatePath = '/etcdserverpb.Auth/Authenticate'
 
 const firstRetryDelayMs = 20
 const maxRetryDelayMs = 1000
 
-/** A server, and how to connect to it over TLS; `tls` undefined: it speaks plain text. */
+/** A server address. An undefined `tls` means plaintext. */
 export interface ServerAddress extends Address {
   readonly tls: ConnectionOptions | undefined
 }
@@ -30,7 +30,7 @@ export interface Login {
   readonly password: string
 }
 
-/** A connection, and what is said with each call on it: that a leader is needed, and who calls. */
+/** A connection and the metadata sent with each request: `hasleader` and the auth token. */
 export interface Link {
   readonly connection: ClientConnection
   readonly metadata: Readonly<Record<string, string>>
@@ -40,22 +40,22 @@ export interface ChannelOptions {
   /** At least one. */
   readonly addresses: readonly ServerAddress[]
   readonly clock: Clock
-  /** Undefined: calls are made without a user, or with the one of the client's certificate. */
+  /** If undefined, requests are anonymous or authenticated by the client certificate. */
   readonly login: Login | undefined
-  /** How long calls and watches look for a server, as long as none has ever been reached. */
+  /** How long requests and watches retry if no server has ever been reached. */
   readonly firstContactTimeoutMs: number
 }
 
-/** A connection to one of several servers, made when a call needs it. */
+/** A lazily established connection to one of several servers. */
 export class Channel {
   readonly #addresses: readonly ServerAddress[]
   readonly #clock: Clock
   readonly #login: Login | undefined
   readonly #firstContactTimeoutMs: number
-  /** Of the connections on which somebody has begun to log in. */
+  /** Connections on which authentication has started. */
   readonly #links = new WeakMap<ClientConnection, Promise<Link>>()
   readonly #connections = new Set<ClientConnection>()
-  /** Counts up; its remainder is the place of the next server to try. */
+  /** Modulo the address count, the index of the next server to try. */
   #attempts = 0
   #current: ClientConnection | undefined
   #connecting: Promise<ClientConnection> | undefined
@@ -70,30 +70,28 @@ export class Channel {
     this.#firstContactTimeoutMs = firstContactTimeoutMs
   }
 
-  /**
-   * How long to wait after so many failures in a row: not at all until each server has been tried, then longer each
-   * time.
-   */
+  /** No delay until every server has been tried, then exponential backoff. */
   retryDelayMs(failures: number): number {
     const rounds = failures - this.#addresses.length
     return rounds < 0 ? 0 : Math.min(firstRetryDelayMs * 2 ** rounds, maxRetryDelayMs)
   }
 
-  /** Whether to try no longer, after an error, what began at `startMs`: there may be no server at these addresses. */
+  /** Whether to give up on an operation started at `startMs` because no server was ever reached. */
   isHopeless(error: unknown, startMs: number): boolean {
     const isLate = this.#clock.nowMs() - startMs >= this.#firstContactTimeoutMs
     const wereAllTried = this.#attempts >= this.#addresses.length
     return isLate && wereAllTried && !this.#wasReached && hasCode(error, 'unreachable')
   }
 
-  /** Whether a call was refused because of its token. On the next connection there is a new one. */
+  /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
   needsLogin(error: unknown): boolean {
     const isRefused = hasCode(error, 'invalid-auth-token', 'auth-revision-old', 'user-name-empty')
     return isRefused && this.#login !== undefined
   }
 
   /**
-   * The present connection, or one attempt to connect to the next server and to log in there.
+   * Returns the current connection, or makes one attempt to connect and authenticate to the next
+   * server.
    * @throws MetastoreError `unreachable`, `client-closed`, `login-failed`, or the signal's reason
    */
   async connect(signal: CancelSignal): Promise<Link> {
@@ -117,7 +115,7 @@ export class Channel {
     return abortable(this.#connecting, signal)
   }
 
-  /** Makes no further calls on a connection; the next one goes to the next server. */
+  /** Stops using a connection, so the next request goes to the next server. */
   retire(connection: ClientConnection): void {
     connection.close()
     if (this.#current !== connection) return
@@ -171,21 +169,20 @@ async function logIn(connection: ClientConnection, { user, password }: Login): P
   const request = AuthenticateRequest.encode({ name: user, password })
   try {
     const link = { connection, metadata: callMetadata }
-    // Never canceled: whoever needs the connection waits for the same log-in.
+    // Never canceled, because all users of the connection share this login.
     const response = await callUnary(link, authenticatePath, request, new CancelSource())
     const { token } = AuthenticateResponse.decode(response)
     return { connection, metadata: { ...callMetadata, token } }
   } catch (error) {
-    // As etcd's clients do: the same program works before users are turned on, and after.
+    // Like etcd's clients, work both before and after authentication is enabled.
     if (hasCode(error, 'auth-not-enabled')) return { connection, metadata: callMetadata }
     throw error
   }
 }
 
 /**
- * Sends a request and resolves with the response.
- * @throws MetastoreError what the server answered; `unreachable` when nothing was sent; `connection-lost`; or the
- *   signal's reason
+ * @throws MetastoreError the server's error, `unreachable` if nothing was sent, `connection-lost`,
+ * or the signal's reason
  */
 export function callUnary(
   { connection, metadata }: Link,
@@ -221,7 +218,7 @@ export function callUnary(
   })
 }
 
-/** Clients of etcd tell errors apart by their texts. */
+/** etcd clients identify errors by message. */
 const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
   Object.entries(errorCatalogue).map(([code, { message }]) => [
     message as string,
@@ -229,7 +226,7 @@ const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
   ]),
 )
 
-/** For errors with other texts, by gRPC's status codes. */
+/** Fallback by gRPC status code for unknown messages. */
 const codesByStatus: ReadonlyMap<number, ErrorCode> = new Map([
   [1, 'request-canceled'],
   [4, 'deadline-exceeded'],
@@ -237,7 +234,6 @@ const codesByStatus: ReadonlyMap<number, ErrorCode> = new Map([
   [14, 'connection-lost'],
 ])
 
-/** The error with which a call ended. */
 export function errorOf({ code: status, message, refused }: CallEnd): MetastoreError {
   if (refused) return new MetastoreError('unreachable', message)
   if (status === 0)
@@ -246,7 +242,7 @@ export function errorOf({ code: status, message, refused }: CallEnd): MetastoreE
   return new MetastoreError(code, message)
 }
 
-/** The error with which a watch was refused. Its reason is such as `rpc error: code = … desc = …`. */
+/** Parses a watch cancel reason such as `rpc error: code = … desc = …`. */
 export function errorOfRefusal(reason: string): MetastoreError {
   const message = reason.replace(/^rpc error: code = \w+ desc = /, '')
   return new MetastoreError(codesByText.get(message) ?? 'watch-canceled', message)

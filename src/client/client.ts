@@ -27,20 +27,20 @@ import {
   type ValueCodec,
 } from './values.js'
 
-/** A key, what it holds, and the revision of the store at which it was last put. */
+/** A key, its value and the revision of its last modification. */
 export interface Entry<Value> {
   readonly key: string
   readonly value: Value
   readonly revision: number
 }
 
-/** What happened to a key. */
+/** A watch event. */
 export type Change<Value> =
   | {
       readonly type: 'put'
       readonly key: string
       readonly value: Value
-      /** The revision of the store that the change made. */
+      /** The revision of the change. */
       readonly revision: number
     }
   | {
@@ -51,45 +51,49 @@ export type Change<Value> =
     }
 
 export interface ClientCallOptions {
-  /** Aborting rejects the call; a write that has been sent may still take place. */
+  /** Aborting rejects the call. A write that was already sent may still be applied. */
   readonly signal?: CancelSignal | undefined
 }
 
 export interface WriteOptions extends ClientCallOptions {
   /**
-   * Write only if the key's revision is still this one, as `getEntry` told it; 0: if there is no such key.
-   * Otherwise the call fails with the code `revision-mismatch`, and nothing is written.
+   * Write only if the key still has this revision, as returned by `getEntry`. Use 0 to require that
+   * the key does not exist. Otherwise the call fails with `revision-mismatch` and nothing is
+   * written.
    */
   readonly ifRevision?: number | undefined
 }
 
 export interface PutOptions extends WriteOptions {
-  /** The key is deleted after this time, unless it is put again. The server makes it 2 s at least. */
+  /**
+   * Deletes the key after this time unless it is written again. The server enforces a minimum of 2
+   * seconds.
+   */
   readonly ttlSeconds?: number | undefined
 }
 
 export interface WatchOptions {
-  /** The first revision of interest, which may lie in the past. Default: from now on. */
+  /** The revision to start from, which can be a past one. Defaults to the next revision. */
   readonly from?: number | undefined
-  /** Aborting ends the loop over the changes. */
+  /** Aborting stops the iteration. */
   readonly signal?: CancelSignal | undefined
 }
 
 export interface LockOptions {
   /**
-   * How long others wait when this process crashes while it owns the lock or leads. Default: 15. The server makes it
-   * 2 at least.
+   * How long others wait if this process crashes while holding the lock or leadership. Defaults to
+   * 15. The server enforces a minimum of 2.
    */
   readonly ttlSeconds?: number | undefined
-  /** Aborting ends the wait. The next in the queue no longer waits for this call when it rejects. */
+  /** Aborting cancels the wait. The caller has left the queue by the time the call rejects. */
   readonly signal?: CancelSignal | undefined
 }
 
-/** What a {@link Client} needs. */
+/** The dependencies of a {@link Client}. */
 export interface ClientConnection {
   readonly calls: StoreCalls
   readonly clock: Clock
-  /** Keeps the process alive while a call is under way. */
+  /** Keeps the process alive while a request is in flight. */
   readonly processRef: ProcessRef
   /** Idempotent. */
   close(): Promise<void>
@@ -98,9 +102,9 @@ export interface ClientConnection {
 const defaultTtlSeconds = 15
 
 /**
- * A small client, the same on an embedded store and over the network. Keys are texts, and so are values
- * unless {@link json} or {@link bytes} say otherwise. What fails, fails with a MetastoreError, whose `code` names
- * the error; arguments of the wrong kind with a TypeError.
+ * A small client with the same API for embedded and remote stores. Keys are strings, and so are
+ * values unless you use {@link json} or {@link bytes}. Failures are MetastoreErrors identified by
+ * `code`. Invalid arguments cause a TypeError.
  */
 export class Client<Value = string> implements AsyncDisposable {
   readonly #connection: ClientConnection
@@ -113,36 +117,42 @@ export class Client<Value = string> implements AsyncDisposable {
     this.#values = values
   }
 
-  /** The same client for values that are kept as JSON. What others have put is not checked against `T`. */
+  /**
+   * Returns a view of this client that stores values as JSON. Values are not validated against `T`.
+   */
   json<T = unknown>(): Client<T> {
     return new Client(this.#connection, jsonValues<T>())
   }
 
-  /** The same client for values that are bytes. */
+  /** Returns a view of this client for binary values. */
   bytes(): Client<Uint8Array> {
     return new Client(this.#connection, byteValues)
   }
 
-  /** The value of a key; undefined: there is no such key. */
+  /** Returns the value of a key, or undefined if the key does not exist. */
   async get(key: string, options?: ClientCallOptions): Promise<Value | undefined> {
     return (await this.getEntry(key, options))?.value
   }
 
-  /** A key with its revision, which {@link put} and {@link delete} take as `ifRevision`. */
+  /**
+   * Returns a key with its revision, which {@link put} and {@link delete} accept as `ifRevision`.
+   */
   async getEntry(key: string, options: ClientCallOptions = {}): Promise<Entry<Value> | undefined> {
     checkOptions(options, 'signal')
     const { kvs } = await this.#calls.range({ key: textBytes(key, 'the key') }, options)
     return kvs[0] === undefined ? undefined : this.#entryOf(kvs[0])
   }
 
-  /** Every key that starts with `prefix`, in byte order; an empty prefix: all keys. */
+  /**
+   * Returns all keys that start with `prefix`, in byte order. An empty prefix matches every key.
+   */
   async list(prefix: string, options: ClientCallOptions = {}): Promise<Entry<Value>[]> {
     checkOptions(options, 'signal')
     const { kvs } = await this.#calls.range(keysWith(prefix), options)
     return kvs.map((keyValue) => this.#entryOf(keyValue))
   }
 
-  /** Answers the revision that the put made, which is now that of the key. */
+  /** Returns the new revision. */
   async put(key: string, value: Value, options: PutOptions = {}): Promise<number> {
     checkOptions(options, 'ttlSeconds', 'ifRevision', 'signal')
     const { ttlSeconds, signal } = options
@@ -155,7 +165,7 @@ export class Client<Value = string> implements AsyncDisposable {
     try {
       return await this.#put(key, { ...request, lease: id }, options)
     } catch (error) {
-      // After other errors the key may be there, and needs its lease.
+      // After any other error the key may have been written, so keep its lease.
       if (hasCode(error, 'revision-mismatch', 'key-not-provided', 'request-too-large')) {
         await this.#calls.leaseRevoke({ id }, { signal })
       }
@@ -163,7 +173,7 @@ export class Client<Value = string> implements AsyncDisposable {
     }
   }
 
-  /** Answers whether there was such a key. */
+  /** Returns whether the key existed. */
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkOptions(options, 'ifRevision', 'signal')
     const { signal, ifRevision } = options
@@ -176,37 +186,40 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   /**
-   * The changes of every key that starts with `prefix`, in order, none left out and none repeated, also when
-   * the connection is lost or the leader changes. The watch begins now: it sees whatever is written by calls
-   * that begin after this one has returned. It ends when the loop over it is left, by `signal`, or with the
-   * client. The loop throws an error with the code `compacted` when the store no longer has the changes that
-   * come next. When the loop is slow, the server waits, and changes do not pile up in this process.
+   * Watches all keys that start with `prefix`. Changes arrive in order, without gaps or duplicates,
+   * even across reconnects and leader changes. The watch starts immediately and sees every write
+   * issued after this call returns. It stops when the loop exits, `signal` aborts or the client
+   * closes. The loop throws `compacted` if the next changes have been compacted. A slow consumer
+   * applies backpressure to the server.
    */
   watch(prefix: string, options?: WatchOptions): Subscription<Change<Value>> {
     return this.#watch(keysWith(prefix), options)
   }
 
-  /** The same for one key alone. */
+  /** Like {@link watch}, for a single key. */
   watchKey(key: string, options?: WatchOptions): Subscription<Change<Value>> {
     return this.#watch({ key: textBytes(key, 'the key') }, options)
   }
 
   /**
-   * Waits for the lock `name` and owns it until it is released, which the end of an `await using` block does.
-   * Clients get it in the order in which they came, those of etcd too: `etcdctl lock`, the Go client and the Lock service
-   * use the same keys.
+   * Acquires the lock `name` and holds it until it is released, for example at the end of an `await
+   * using` block. Waiters are served in FIFO order. Compatible with `etcdctl lock`, the Go client
+   * and the Lock service.
    */
   async lock(name: string, options?: LockOptions): Promise<Lock> {
     return new Lock(await this.#acquire(name, Buffer.alloc(0), options))
   }
 
-  /** Waits until this client leads the election `name`. `value` is what {@link leader} then answers to others. */
+  /**
+   * Waits until this client wins the election `name`. Other clients read `value` with
+   * {@link leader}.
+   */
   async elect(name: string, value: Value, options?: LockOptions): Promise<Leadership<Value>> {
     const ownership = await this.#acquire(name, this.#values.encode(value), options)
     return new Leadership(ownership, this.#values)
   }
 
-  /** The value of the leader of an election. Undefined: there is no leader. */
+  /** Returns the leader's value, or undefined if the election has no leader. */
   async leader(name: string, options: ClientCallOptions = {}): Promise<Value | undefined> {
     checkOptions(options, 'signal')
     const { first } = await readFirst(this.#calls, textBytes(name, 'the name'), options)
@@ -214,8 +227,8 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   /**
-   * The value of the leader now, and each time that the leader or its value changes. The loop goes on while there is
-   * no leader.
+   * Yields the current leader's value, then again whenever the leader or its value changes. Keeps
+   * waiting while there is no leader.
    */
   leaders(name: string, options: ClientCallOptions = {}): Subscription<Value> {
     checkOptions(options, 'signal')
@@ -231,8 +244,8 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   /**
-   * Closes a client that `connect` made, and ends its calls. The client of an embedded server ends with the server.
-   * Idempotent.
+   * Closes a client created by `connect` and cancels pending calls. An embedded server's client
+   * closes with the server. Idempotent.
    */
   close(): Promise<void> {
     return this.#connection.close()
@@ -342,14 +355,14 @@ function keysWith(prefix: string): KeyRange {
 }
 
 export interface SubscriptionOptions {
-  /** Ends the source of the items. Idempotent. */
+  /** Stops the item source. Idempotent. */
   readonly stop: () => void
-  /** Keeps the process alive while somebody waits for the next item. */
+  /** Keeps the process alive while waiting for the next item. */
   readonly processRef: ProcessRef
   readonly signal: CancelSignal | undefined
 }
 
-/** Items for a `for await` loop, as they come. Leaving the loop ends the subscription. */
+/** A stream of items for a `for await` loop. Exiting the loop closes the subscription. */
 export class Subscription<T> implements AsyncIterableIterator<T>, AsyncDisposable {
   readonly #items: AsyncGenerator<T, undefined>
   readonly #options: SubscriptionOptions
@@ -371,7 +384,7 @@ export class Subscription<T> implements AsyncIterableIterator<T>, AsyncDisposabl
     return this.#options.processRef.during(this.#items.next())
   }
 
-  /** Ends the subscription; a loop that waits for the next item ends too. Idempotent. */
+  /** Closes the subscription and terminates any waiting loop. Idempotent. */
   return(): Promise<IteratorResult<T, undefined>> {
     this.#end()
     return this.#items.return(undefined)
@@ -392,7 +405,7 @@ export class Subscription<T> implements AsyncIterableIterator<T>, AsyncDisposabl
         yield item
       }
     } catch (error) {
-      // To close the server, the client or the subscription is no error of the loop.
+      // Closing the server, client or subscription terminates the loop normally.
       if (!this.#isEnded && !hasCode(error, 'server-stopped', 'client-closed')) throw error
     } finally {
       this.#end()

@@ -10,30 +10,33 @@ import { checkOptions } from './values.js'
 
 export interface ConnectOptions {
   /**
-   * The longest that a call may take, with all retries; and how long a watch looks for a server at the beginning.
-   * Default: 10,000, but some 3,000 as long as no server has ever been reached.
+   * Timeout for each call, including retries, and for a watch's initial connection. Defaults to
+   * 10,000, or about 3,000 if no server has ever been reached.
    */
   readonly timeoutMs?: number
-  /** For servers with users. With {@link password}. Default: the common name of the certificate, if one is given. */
+  /**
+   * The user to authenticate as. Requires {@link password}. Defaults to the client certificate's
+   * common name, if any.
+   */
   readonly user?: string
   readonly password?: string
-  /** For endpoints that speak TLS. Default: for those that begin with `https://`, what Node trusts. */
+  /** TLS settings. By default, `https://` endpoints are verified against Node's trusted CAs. */
   readonly tls?: ClientTlsOptions
 }
 
-/** Certificates and a key, as PEM. */
+/** PEM-encoded certificates and private key. */
 export interface ClientTlsOptions {
-  /** The authorities that sign the servers' certificates. Default: those that Node knows. */
+  /** CA certificates for verifying servers. Defaults to Node's trusted CAs. */
   readonly ca?: string | Buffer
-  /** The client's certificate, for servers that ask for one. With {@link key}. */
+  /** The client certificate for mutual TLS. Requires {@link key}. */
   readonly cert?: string | Buffer
   readonly key?: string | Buffer
 }
 
 const defaultTimeoutMs = 10_000
 /**
- * A wrong address is to be told before a test ends by its own time limit, which is 5 s in Vitest and Jest; and a server
- * that is started beside its client is to be waited for.
+ * Short enough to report a wrong address within the 5 s test timeout of Vitest and Jest, and long
+ * enough for a server that is still starting.
  */
 const defaultFirstContactTimeoutMs = 3000
 const defaultPort = 2379
@@ -62,7 +65,8 @@ export function connect(
 }
 
 /**
- * The calls of etcd's API to the same servers. Its owner closes it. It keeps no process alive.
+ * Returns a low-level etcd API client. The caller must close it. It does not keep the process
+ * alive.
  * @throws MetastoreError `configuration-invalid`
  */
 export function connectStore(endpoints: readonly string[], options: ConnectOptions): RemoteStore {
@@ -126,7 +130,7 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
 }
 
 /**
- * Reads `host:port`, with or without a scheme before it. The default port is 2379.
+ * Parses `host:port` with an optional scheme. The default port is 2379.
  * @throws MetastoreError `configuration-invalid`
  */
 function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): ServerAddress {

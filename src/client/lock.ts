@@ -1,7 +1,7 @@
 import type { Ownership } from '../concurrency/index.js'
 import type { ValueCodec } from './values.js'
 
-/** A lock that this client owns. */
+/** A lock held by this client. */
 export class Lock implements AsyncDisposable {
   readonly #ownership: Ownership
 
@@ -9,17 +9,23 @@ export class Lock implements AsyncDisposable {
     this.#ownership = ownership
   }
 
-  /** Its key in the store, such as `jobs/694d8f1a2b3c4d5e`. */
+  /** The lock's key, such as `jobs/694d8f1a2b3c4d5e`. */
   get key(): string {
     return this.#ownership.key.toString()
   }
 
-  /** Aborts as soon as somebody else may own the lock. Hand it to the work that needs the lock. */
+  /**
+   * Aborts as soon as another client might hold the lock. Pass it to the work that the lock
+   * protects.
+   */
   get lost(): AbortSignal {
     return this.#ownership.lost
   }
 
-  /** The next in the queue gets the lock: at once, or after `ttlSeconds` where no server can be reached. Idempotent. */
+  /**
+   * Passes the lock to the next waiter immediately, or after `ttlSeconds` if no server is
+   * reachable. Idempotent.
+   */
   release(): Promise<void> {
     return this.#ownership.release()
   }
@@ -29,7 +35,7 @@ export class Lock implements AsyncDisposable {
   }
 }
 
-/** An election that this client leads. */
+/** This client's leadership of an election. */
 export class Leadership<Value> implements AsyncDisposable {
   readonly #ownership: Ownership
   readonly #values: ValueCodec<Value>
@@ -39,17 +45,20 @@ export class Leadership<Value> implements AsyncDisposable {
     this.#values = values
   }
 
-  /** Aborts as soon as somebody else may lead. */
+  /** Aborts as soon as another client might be the leader. */
   get lost(): AbortSignal {
     return this.#ownership.lost
   }
 
-  /** Changes the leader's value. @throws MetastoreError `not-elected` when the lead is lost */
+  /**
+   * Updates the leader's value.
+   * @throws MetastoreError `not-elected` if leadership was lost
+   */
   async proclaim(value: Value): Promise<void> {
     await this.#ownership.proclaim(this.#values.encode(value))
   }
 
-  /** The next candidate leads, as with {@link Lock.release}. Idempotent. */
+  /** Passes leadership to the next candidate, like {@link Lock.release}. Idempotent. */
   resign(): Promise<void> {
     return this.#ownership.release()
   }

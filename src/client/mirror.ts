@@ -29,25 +29,28 @@ export interface KeyRange {
 export interface MirrorOptions {
   readonly source: RemoteStore
   readonly destination: RemoteStore
-  /** What is copied. The other keys of the destination stay as they are. */
+  /** The range to copy. Other destination keys are left untouched. */
   readonly range: KeyRange
-  /** Whether there may be such keys at the destination when the copy begins. Those that the source lacks are deleted. */
+  /**
+   * Whether the destination may already have keys in the range. Keys missing from the source are
+   * deleted.
+   */
   readonly mayOverwrite: boolean
-  /** The most operations that the destination takes in one transaction. */
+  /** The destination's limit on operations per transaction. */
   readonly maxOperations: number
   readonly clock: Clock
-  /** Ends the mirror. */
+  /** Stops the mirror. */
   readonly signal: CancelSignal
   readonly onProgress: (progress: MirrorProgress) => void
 }
 
 export type MirrorProgress =
   | { readonly kind: 'copying'; readonly keys: number }
-  /** How many revisions of the source are not here yet. */
+  /** `behind` is the number of source revisions not yet copied. */
   | { readonly kind: 'following'; readonly behind: number }
-  /** A server does not answer, and is asked again. `error` says why. */
+  /** A server is not responding, and the request is being retried. */
   | { readonly kind: 'waiting'; readonly error: Error }
-  /** Everything is compared and copied once more. `error` says why. */
+  /** The full comparison and copy is restarting. */
   | { readonly kind: 'restarting'; readonly error: Error }
 
 const listBrokers = {
@@ -59,15 +62,15 @@ const listBrokers = {
 const firstPageKeys = 100
 const maxPageKeys = 10_000
 const pageBytes = 4 * 1024 * 1024
-/** Of one transaction. Servers take 1.5 MiB unless told otherwise. */
+/** Per transaction. Servers accept 1.5 MiB by default. */
 const maxBatchBytes = 1024 * 1024
 const retryDelayMs = 1000
 const sourceCheckIntervalMs = 1000
 
 /**
- * Keeps the keys of one store equal to those of another one. It compares all of them first, and follows the changes from
- * there. A transaction of the source is never split, as long as the destination takes one of that size. When the mirror
- * is behind, several may become one.
+ * Replicates keys from one store to another: a full comparison first, then a watch. Source
+ * transactions are never split if they fit the destination's limits, but may be merged when the
+ * mirror lags.
  */
 export class Mirror {
   readonly #options: MirrorOptions
@@ -75,9 +78,9 @@ export class Mirror {
   /** The clusters whose keys under `__metastore/` are known to be topic metadata. */
   readonly #withTopics = new Set<RemoteStore>()
   #sourceCluster: bigint | undefined
-  /** The last revision of the source that was heard of. */
+  /** The latest known source revision. */
   #sourceRevision = 0
-  /** Up to this revision of the source everything is here, or in the batch. */
+  /** Changes up to this source revision are copied or batched. */
   #copiedRevision = 0
 
   constructor(options: MirrorOptions) {
@@ -86,9 +89,9 @@ export class Mirror {
   }
 
   /**
-   * Resolves after the signal has aborted.
-   * @throws MetastoreError `unreachable` if a server cannot be reached at the beginning, `configuration-invalid` if there
-   *   are keys at the destination, and what the servers refuse
+   * Resolves after the signal aborts.
+   * @throws MetastoreError `unreachable` if a server is down at startup, `configuration-invalid` if
+   * the destination has keys, or any server error
    */
   async run(): Promise<void> {
     const { signal, onProgress } = this.#options
@@ -121,7 +124,7 @@ export class Mirror {
     }
   }
 
-  /** Makes all keys equal to those of one revision. */
+  /** Syncs the destination to a single source revision. */
   async #copy(): Promise<void> {
     const { source, destination, range, onProgress } = this.#options
     const { header } = await this.#read(source, { ...range, countOnly: true })
@@ -149,7 +152,7 @@ export class Mirror {
     await this.#batch.flush()
   }
 
-  /** In order. `revision` 0: as they are when each page is read. */
+  /** Yields keys in order. Revision 0 reads each page at the latest revision. */
   async *#keys(store: RemoteStore, revision: number): AsyncGenerator<KeyValue, void> {
     let { key } = this.#options.range
     for (let limit = firstPageKeys; ; ) {
@@ -171,7 +174,7 @@ export class Mirror {
     }
   }
 
-  /** Makes all later changes, until the signal aborts. */
+  /** Applies subsequent changes until the signal aborts. */
   async #follow(): Promise<void> {
     const { source, range, signal, onProgress } = this.#options
     const startRevision = this.#copiedRevision + 1
@@ -196,8 +199,8 @@ export class Mirror {
   }
 
   /**
-   * The operations that make the changes of one revision. If they are too many, deletions of neighbours become one
-   * operation: the source may have deleted any number of keys at once.
+   * Converts one revision's events to operations. If there are too many, adjacent deletions are
+   * merged into range deletions, since the source can delete any number of keys at once.
    */
   async #changing(all: readonly Event[]): Promise<RequestOp[]> {
     const { maxOperations, source } = this.#options
@@ -240,8 +243,8 @@ export class Mirror {
   }
 
   /**
-   * Asks again and again which revision the source is at. After a restore from a backup the watch would wait for
-   * revisions that come much later, so it ends then.
+   * Polls the source's revision and stops the watch after a restore, when it would otherwise wait
+   * for far-future revisions.
    */
   #checkSource(watch: Watch): { close(): void } {
     const { clock, source, range, signal } = this.#options
@@ -249,7 +252,7 @@ export class Mirror {
       const request = { key: range.key, keysOnly: true }
       const header = await source.range(request, { signal }).then(
         (response) => response.header,
-        // The watch tells what is wrong, if it cannot go on either.
+        // The watch reports the error if it is affected too.
         () => undefined,
       )
       if (header !== undefined && !this.#isSameSource(header)) {
@@ -277,13 +280,13 @@ export class Mirror {
     return this.#insist(() => store.range(request, { signal: this.#options.signal }))
   }
 
-  /** What it writes can be written twice, because nobody else writes there. */
+  /** Safe to retry, because the mirror is the only writer. */
   async #write(success: readonly RequestOp[]): Promise<void> {
     const { destination, signal } = this.#options
     await this.#insist(() => destination.txn({ success }, { signal, repeatable: true }))
   }
 
-  /** Calls again as long as a server cannot be reached or does not keep up. */
+  /** Retries while the server is unreachable or overloaded. */
   async #insist<T>(call: () => Promise<T>): Promise<T> {
     const { clock, signal, onProgress } = this.#options
     for (;;) {
@@ -300,13 +303,13 @@ export class Mirror {
   }
 }
 
-/** Collects operations that one transaction can hold. */
+/** Batches operations into transactions. */
 class Batch {
   readonly #maxOperations: number
   readonly #write: (operations: readonly RequestOp[]) => Promise<void>
   #operations: RequestOp[] = []
   #bytes = 0
-  /** A transaction may change a key once only. */
+  /** A transaction can modify each key only once. */
   readonly #keys = new Set<string>()
 
   constructor(maxOperations: number, write: (operations: readonly RequestOp[]) => Promise<void>) {
@@ -314,7 +317,7 @@ class Batch {
     this.#write = write
   }
 
-  /** Adds operations that belong together. They are written now or later, after those before them. */
+  /** Adds a group of related operations, preserving write order. */
   async add(operations: readonly RequestOp[]): Promise<void> {
     const bytes = operations.reduce((sum, operation) => sum + sizeOf(operation), 0)
     const keys = operations.map(keyOf)
@@ -329,7 +332,7 @@ class Batch {
       this.#keys.add(keys[at] ?? '')
     }
     this.#bytes += bytes
-    // What follows could change a key in the midst of a range that is deleted here.
+    // A later operation could overlap the deleted range.
     if (keys.includes(undefined)) await this.flush()
   }
 
@@ -359,7 +362,7 @@ function operationOf({ type, kv }: Event): RequestOp {
   return type === EventType.PUT ? put(kv.key, kv.value) : deletion(kv.key)
 }
 
-/** The only key that an operation changes. Undefined: it may change several. */
+/** Returns the key an operation modifies, or undefined for a range. */
 function keyOf({ requestPut, requestDeleteRange }: RequestOp): string | undefined {
   if (requestDeleteRange !== undefined && requestDeleteRange.rangeEnd.length > 0) return undefined
   return (requestPut ?? requestDeleteRange)?.key.toString('latin1')
@@ -379,7 +382,7 @@ function* byRevision(events: readonly Event[]): Generator<readonly Event[]> {
   }
 }
 
-/** Changes in the order of their keys: each put alone, and deletions that no put stands between together. */
+/** Sorts changes by key and groups consecutive deletions. Each put is its own group. */
 function runsOf(changes: readonly Event[]): Event[][] {
   const runs: Event[][] = []
   const sorted = changes.toSorted((left, right) => Buffer.compare(left.kv.key, right.kv.key))

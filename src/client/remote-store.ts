@@ -41,7 +41,7 @@ import {
 } from './channel.js'
 
 export interface RemoteStoreOptions extends ChannelOptions {
-  /** The longest that a call may take, with all retries. */
+  /** Timeout for each request, including retries. */
   readonly timeoutMs: number
 }
 
@@ -52,8 +52,8 @@ interface Method<Request, Response> {
 }
 
 /**
- * The calls of a store, made to servers on the network. Reads, and writes that certainly had no effect, are
- * sent again, to the next server, until they succeed or time out.
+ * Store operations over the network. Reads, and writes known to have had no effect, are retried on
+ * the next server until they succeed or time out.
  */
 export class RemoteStore implements StoreCalls {
   readonly #clock: Clock
@@ -87,7 +87,7 @@ export class RemoteStore implements StoreCalls {
     return this.#write(methods.txn, request, options)
   }
 
-  /** Sent again when an answer is lost: a lease that nobody knows of ends by itself. */
+  /** Retried if the response is lost; an orphaned lease simply expires. */
   leaseGrant(
     request: Partial<LeaseGrantRequest>,
     options?: CallOptions,
@@ -95,7 +95,7 @@ export class RemoteStore implements StoreCalls {
     return this.#write(methods.leaseGrant, request, { ...options, repeatable: true })
   }
 
-  /** Sent again when an answer is lost. Then it may fail with `lease-not-found`. */
+  /** Retried if the response is lost, so it may fail with `lease-not-found`. */
   leaseRevoke(
     request: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
@@ -103,7 +103,7 @@ export class RemoteStore implements StoreCalls {
     return this.#write(methods.leaseRevoke, request, { ...options, repeatable: true })
   }
 
-  /** In the protocol this is a stream, here of one request. */
+  /** Sends a single request on the keep-alive stream. */
   leaseKeepAlive(
     request: Partial<LeaseKeepAliveRequest>,
     options?: CallOptions,
@@ -111,7 +111,7 @@ export class RemoteStore implements StoreCalls {
     return this.#read(methods.leaseKeepAlive, request, options)
   }
 
-  /** Any other call with one request and one response. */
+  /** Makes any other unary request. */
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Partial<Request>,
@@ -132,7 +132,7 @@ export class RemoteStore implements StoreCalls {
     return watch
   }
 
-  /** Calls under way fail with `client-closed`, and watches end. Idempotent. */
+  /** Fails pending requests with `client-closed` and stops all watches. Idempotent. */
   close(): void {
     const error = new MetastoreError('client-closed')
     this.#closing.abort(error)
@@ -182,7 +182,7 @@ export class RemoteStore implements StoreCalls {
     }
   }
 
-  /** Sends the request until it is answered, or fails in a way in which it must not or need not be sent again. */
+  /** Retries until the request succeeds or fails with a non-retryable error. */
   async #retry(
     path: string,
     request: Buffer,
@@ -210,7 +210,7 @@ export class RemoteStore implements StoreCalls {
   }
 
   async #connect(signal: CancelSignal): Promise<Link> {
-    // A watch sees what is written after it was created, so it has to be at its server first.
+    // Wait for pending watches to be created, so they see this write.
     for (const watch of this.#watches) {
       if (!watch.isCreated) await abortable(watch.created, signal)
     }
@@ -221,7 +221,7 @@ export class RemoteStore implements StoreCalls {
     try {
       return await callUnary(link, path, request, signal)
     } catch (error) {
-      // The next call goes to another server when this one has no leader or does not answer.
+      // Fail over if this server has no leader or is not responding.
       const isOfNoUse = hasCode(error, 'no-leader', 'deadline-exceeded', 'request-timed-out')
       if (isOfNoUse || this.#channel.needsLogin(error)) this.#channel.retire(link.connection)
       throw error
@@ -229,7 +229,7 @@ export class RemoteStore implements StoreCalls {
   }
 }
 
-/** A call that times out because no server could be reached says so. */
+/** Reports a timeout as `unreachable` if no server could be reached. */
 function errorOfTimeout(reason: unknown, unreachable: MetastoreError | undefined): unknown {
   const isLate = hasCode(reason, 'deadline-exceeded', 'request-timed-out')
   return isLate && unreachable !== undefined ? unreachable : reason
@@ -270,7 +270,7 @@ interface RemoteWatchOptions {
   readonly onClosed: () => void
 }
 
-/** One watch that continues at the next server, without gap or repeat, when its connection is lost. */
+/** A watch that resumes on the next server after a disconnect, without gaps or duplicates. */
 class RemoteWatch implements WatchControl {
   /** Resolves when a server has created the watch, or the watch is closed. */
   readonly created: Promise<void>
@@ -279,7 +279,7 @@ class RemoteWatch implements WatchControl {
   #resolveCreated: () => void = () => {}
   #isCreated = false
   #call: ClientCall | undefined
-  /** The first revision that has not been received. 0: the one after the watch's creation. */
+  /** The next revision to receive, or 0 to start at the watch's creation. */
   #nextRevision = 0
   #failures = 0
 
@@ -315,7 +315,7 @@ class RemoteWatch implements WatchControl {
     this.#options.onClosed()
   }
 
-  /** Closes the watch and tells its listener why. */
+  /** Closes the watch and reports the error to its listener. */
   end(error: MetastoreError): void {
     if (this.#closed.aborted) return
     this.close()
@@ -328,7 +328,7 @@ class RemoteWatch implements WatchControl {
     while (!this.#closed.aborted) {
       const error = await this.#watchAtNextServer(request)
       if (this.#closed.aborted) return
-      // A server that stops may say that the watch is canceled, which nobody here asked for.
+      // A server that is shutting down may cancel the watch; retry in that case.
       const isRefused = !isTemporary(error) && !hasCode(error, 'watch-canceled', 'request-canceled')
       const isOver = isRefused && !channel.needsLogin(error)
       if (isOver || channel.isHopeless(error, startMs)) {
@@ -340,7 +340,7 @@ class RemoteWatch implements WatchControl {
     }
   }
 
-  /** Resolves with the error that ended the watch there. */
+  /** Resolves with the error that terminated the watch on that server. */
   async #watchAtNextServer(request: Partial<WatchCreateRequest>): Promise<unknown> {
     const { channel } = this.#options
     try {
@@ -391,7 +391,7 @@ class RemoteWatch implements WatchControl {
     const last = events.at(-1)
     if (last !== undefined) this.#nextRevision = last.kv.modRevision + 1
     else if (!canceled && (!created || this.#nextRevision === 0)) {
-      // The header of a response without events says up to where there were none.
+      // An empty response is a progress notification up to the header's revision.
       this.#nextRevision = (header?.revision ?? 0) + 1
     }
     this.#resolveCreated()

@@ -8,10 +8,10 @@ import { type ConnectOptions, remoteStoreOptions } from './connect.js'
 const path = '/etcdserverpb.Maintenance/Snapshot'
 
 /**
- * A backup by the first server that can be reached: the pieces of a file, and at last its SHA-256. The server sends no
- * faster than they are taken.
- * @throws MetastoreError `configuration-invalid`, `unreachable`, `connection-lost`, what the server answers; or the
- *   signal's reason
+ * Streams a snapshot from the first reachable server, with backpressure: the file in chunks, then
+ * its SHA-256.
+ * @throws MetastoreError `configuration-invalid`, `unreachable`, `connection-lost`, the server's
+ * error, or the signal's reason
  */
 export async function* readSnapshot(
   endpoints: readonly string[],
@@ -56,7 +56,7 @@ function requestSnapshot({ connection, metadata }: Link): Readable {
       done(error)
     },
   })
-  // A member that has lost its leader can still be saved.
+  // A leaderless member can still be backed up.
   const call = connection.call(
     path,
     { ...metadata, hasleader: 'false' },

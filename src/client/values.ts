@@ -4,7 +4,7 @@ import { MetastoreError, messageOf } from '../base/errors.js'
 import { excerpt } from '../base/quoting.js'
 import { isUint8Array } from '../base/realm.js'
 
-/** Turns the values of a client into bytes and back. */
+/** Encodes and decodes client values. */
 export interface ValueCodec<Value> {
   /** @throws TypeError for a value of another type */
   encode(value: Value): Buffer
@@ -67,8 +67,8 @@ function isWhole(value: unknown, least: number): boolean {
 }
 
 /**
- * Plain JavaScript checks no types, so a wrong option would be ignored or misread without an error.
- * @throws TypeError that names an option which is not among `known`, or whose value is wrong
+ * Validates options for plain JavaScript callers, whose mistakes would otherwise go unnoticed.
+ * @throws TypeError for an unknown option or an invalid value
  */
 export function checkOptions(options: unknown, ...known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
@@ -87,7 +87,7 @@ export function checkOptions(options: unknown, ...known: readonly string[]): voi
   }
 }
 
-/** @throws TypeError that names `what`, for anything but text, and for text that UTF-8 cannot encode */
+/** @throws TypeError if `text` is not a string or cannot be encoded as UTF-8 */
 export function textBytes(text: unknown, what: string, hint = ''): Buffer {
   if (typeof text !== 'string') {
     throw new TypeError(

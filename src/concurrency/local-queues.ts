@@ -11,41 +11,44 @@ import { dequeue, enqueue, keyOf, oldest, proclaim, type QueueKey, queueRange } 
 import type { CallOptions, StoreCalls } from './store-calls.js'
 import { Watch } from './watch.js'
 
-/** Keys of one queue in memory, the oldest ones. Younger ones are read when these are deleted. */
+/** Only a queue's oldest keys are cached. Newer ones are read once those are deleted. */
 const defaultMaxKeys = 10_000
 
-/** The time to live of the lease that a caller without one gets, as in etcd. The caller has to keep it alive. */
+/** TTL of the lease granted to a caller without one, as in etcd. The caller must keep it alive. */
 const leaseTtlSeconds = 60
 
 export interface AcquireRequest {
   readonly name: Buffer
-  /** 0: the server grants a lease. */
+  /** If 0, the server grants a lease. */
   readonly lease: bigint
-  /** Undefined: no value. If the lease already has a key in the queue, its value is kept. */
+  /** If undefined and the lease is already queued, the existing value is kept. */
   readonly value: Buffer | undefined
 }
 
 export interface Acquired {
   readonly own: QueueKey
-  /** The header of the response after which the key is in the queue. */
+  /** The header of the enqueue response. */
   readonly enqueuedHeader: ResponseHeader | undefined
   /** The header of the response that shows that the key is first. */
   readonly header: ResponseHeader | undefined
 }
 
-/** Calls for the same key: a client may cancel one and make the next before the server has ended the first. */
+/**
+ * Concurrent requests for one key: a client may cancel and retry before the server has finished the
+ * first request.
+ */
 interface SharedKey {
   calls: number
   /**
-   * The key to delete when the last of the calls fails. Undefined: there is none, or the lease already owns the
-   * lock with it.
+   * The key to delete if the last request fails. Undefined if there is none or it already holds the
+   * lock.
    */
   pending: QueueKey | undefined
 }
 
 /**
- * Acquires locks and leads for the callers of a server. Each queue is read and watched once for all who wait in it: if
- * each caller looked for the key before its own, n callers would read n times n keys.
+ * Acquires locks and leaderships for a server's clients. All waiters share one read and watch per
+ * queue, because looking up each predecessor would read O(n²) keys.
  */
 export class LocalQueues {
   readonly #calls: StoreCalls
@@ -59,9 +62,9 @@ export class LocalQueues {
   }
 
   /**
-   * Resolves when the lease owns the lock or leads. Before it rejects, it deletes the key.
-   * @throws MetastoreError `lease-not-found`; `session-expired` as soon as the lease ends or somebody else deletes the
-   *   key; what the signal's reason says; and the errors of the store
+   * Resolves when the lease holds the lock or leadership. Deletes the key before rejecting.
+   * @throws MetastoreError `lease-not-found`, `session-expired` if the lease expires or the key is
+   * deleted, the signal's reason, or a store error
    */
   async acquire(request: AcquireRequest, options: CallOptions = {}): Promise<Acquired> {
     if (request.lease !== 0n) return this.#acquire(request, options)
@@ -99,7 +102,7 @@ export class LocalQueues {
   ): Promise<Acquired> {
     const { value } = request
     const put = { ...request, value: value ?? emptyBuffer }
-    // Without the signal: a canceled put may still take place, and leave a key that nobody deletes.
+    // Omit the signal: a canceled put could still be applied and orphan the key.
     const { own, isNew, value: held, header } = await enqueue(this.#calls, put, options)
     if (isNew) shared.pending = own
     if (value !== undefined && !held.equals(value)) {
@@ -111,7 +114,7 @@ export class LocalQueues {
     } finally {
       if (waiter.hasWaited) shared.pending = own
     }
-    // This member may be behind, and the lease may have ended since.
+    // This member may be lagging, and the lease may have expired.
     const current = waiter.hasWaited ? await this.#confirm(own, { ...options, signal }) : header
     shared.pending = undefined
     return { own, enqueuedHeader: header, header: current }
@@ -141,7 +144,7 @@ export class LocalQueues {
   }
 }
 
-/** A key that cannot be deleted now is deleted when its lease ends, as are the keys of clients that crash. */
+/** A key that cannot be deleted now is removed when its lease expires. */
 function leftToLease(): void {}
 
 class Waiter {
@@ -167,7 +170,7 @@ class Waiter {
   }
 }
 
-/** The state of a queue while somebody waits in it. */
+/** The state of a queue that has waiters. */
 class WatchedQueue {
   readonly #calls: StoreCalls
   readonly #name: Buffer
@@ -176,9 +179,9 @@ class WatchedQueue {
   readonly #waiters = new Map<ByteString, Set<Waiter>>()
   /** The oldest keys with their create revisions, in that order. */
   #keys = new Map<ByteString, number>()
-  /** False if there are younger keys that are not in memory. */
+  /** False if newer keys are not cached. */
   #isComplete = false
-  /** A key that was created up to this revision and is not among them was deleted. */
+  /** An uncached key created at or before this revision has been deleted. */
   #knownRevision = 0
 
   constructor(calls: StoreCalls, name: Buffer, maxKeys: number) {
@@ -199,7 +202,7 @@ class WatchedQueue {
     this.#settle(waiter.key)
   }
 
-  /** The last one closes the queue. */
+  /** Removing the last waiter closes the queue. */
   delete(waiter: Waiter): void {
     const others = this.#waiters.get(waiter.key)
     others?.delete(waiter)
@@ -217,10 +220,10 @@ class WatchedQueue {
     }
   }
 
-  /** Answers the revision of what was read. */
+  /** Returns the revision of the read. */
   async #read(): Promise<number> {
     const range = { ...queueRange(this.#name), ...oldest, limit: this.#maxKeys, keysOnly: true }
-    // Without asking the leader: this member has applied the keys of those who wait here.
+    // A serializable read suffices: this member has applied its own waiters' keys.
     const request = { ...range, serializable: true }
     const { header, kvs, more } = await this.#calls.range(request, { signal: this.#closed })
     const revision = header?.revision ?? 0
@@ -231,7 +234,7 @@ class WatchedQueue {
     return revision
   }
 
-  /** Ends when the queue has to be read again. */
+  /** Returns when the queue must be reloaded. */
   async #watchFrom(startRevision: number): Promise<void> {
     const watch = new Watch(
       this.#calls,
@@ -267,7 +270,7 @@ class WatchedQueue {
     if (this.#isComplete) this.#knownRevision = kv.modRevision - 1
   }
 
-  /** Settles those who wait with this key, if it is first or was deleted. */
+  /** Settles this key's waiters if it is first or was deleted. */
   #settle(key: ByteString): void {
     const [firstRevision = Number.POSITIVE_INFINITY] = this.#keys.values()
     for (const waiter of this.#waiters.get(key) ?? []) {

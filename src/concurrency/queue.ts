@@ -19,9 +19,9 @@ import type { CallOptions, StoreCalls } from './store-calls.js'
 import { Watch } from './watch.js'
 
 /**
- * Locks and elections are queues of keys, laid out as etcd's own recipes do it, so that all clients see each
- * other. Whoever wants the lock or the lead puts `<name>/<its lease in hexadecimal digits>`, which is deleted with
- * the lease. The key with the lowest create revision is first: its lease owns the lock, or leads.
+ * Locks and elections are key queues with the same layout as etcd's recipes, so all clients
+ * interoperate. Each contender puts `<name>/<lease ID in hex>`, attached to its lease. The key with
+ * the lowest create revision holds the lock or leadership.
  */
 export interface QueueKey {
   readonly name: Buffer
@@ -38,9 +38,9 @@ export interface EnqueueRequest {
 
 export interface Enqueued {
   readonly own: QueueKey
-  /** False: the lease was in the queue before. */
+  /** False if the lease was already queued. */
   readonly isNew: boolean
-  /** What the key holds: another value than the one asked for when the lease was in the queue before. */
+  /** The stored value, which may differ from the requested one if the lease was already queued. */
   readonly value: Buffer
   readonly header: ResponseHeader | undefined
 }
@@ -50,8 +50,8 @@ export function keyOf({ name, lease }: Pick<EnqueueRequest, 'name' | 'lease'>): 
 }
 
 /**
- * Puts a key at the end of the queue. A lease that is in the queue already keeps its key as it is.
- * @throws MetastoreError `lease-not-found`, and what the store refuses
+ * Appends a key to the queue. A lease that is already queued keeps its key.
+ * @throws MetastoreError `lease-not-found`, or a store error
  */
 export async function enqueue(
   calls: StoreCalls,
@@ -62,7 +62,7 @@ export async function enqueue(
   const request = {
     compare: [isCreatedAt(key, 0)],
     success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })],
-    // Nobody looks at the second read. It is there so that whoever may not read the queue is refused at once.
+    // The second read only serves to reject callers without read permission immediately.
     failure: [readOf({ key }), readOf({ ...queueRange(name), limit: 1, keysOnly: true })],
   }
   const repeatable = { ...options, repeatable: true }
@@ -74,9 +74,8 @@ export async function enqueue(
 }
 
 /**
- * Resolves when the key is first. It waits for the deletion of the key right before it alone, so that each release
- * wakes one client and not all.
- * @throws MetastoreError `session-expired` when the key was deleted, as it is when its lease ends
+ * Resolves when the key is first. Watches only its predecessor, to avoid a thundering herd.
+ * @throws MetastoreError `session-expired` if the key was deleted, for example by lease expiry
  */
 export async function waitUntilFirst(
   calls: StoreCalls,
@@ -100,7 +99,7 @@ export async function proclaim(
   value: Buffer,
   options?: CallOptions,
 ): Promise<ResponseHeader | undefined> {
-  // Without the lease the key would stay when its owner is gone.
+  // Keep the lease, or the key would outlive its owner.
   const put = PutRequest.create({ key, value, lease, ignoreLease: lease === 0n })
   const request = {
     compare: [isCreatedAt(key, createRevision)],
@@ -126,12 +125,12 @@ export async function dequeue(
 }
 
 export interface First {
-  /** Up to which the queue was read to know this. */
+  /** The revision at which this was observed. */
   readonly revision: number
   readonly keyValue: KeyValue
 }
 
-/** The first key of a queue, which holds what its owner or leader has said; undefined: the queue is empty. */
+/** Reads the first key of a queue. `first` is undefined if the queue is empty. */
 export async function readFirst(
   calls: StoreCalls,
   name: Buffer,
@@ -142,7 +141,10 @@ export async function readFirst(
   return { header, first: kvs[0] }
 }
 
-/** The first key of a queue, now and whenever another one is first or its value changes. Ends when `signal` aborts. */
+/**
+ * Yields the first key of a queue, then again whenever it or its value changes, until `signal`
+ * aborts.
+ */
 export async function* watchFirst(
   calls: StoreCalls,
   name: Buffer,
@@ -162,7 +164,7 @@ export async function* watchFirst(
   }
 }
 
-/** Ends when another key may be first. */
+/** Returns when another key may be first. */
 async function* changesOf(watch: Watch, first: KeyValue | undefined): AsyncGenerator<First, void> {
   try {
     for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
@@ -177,7 +179,7 @@ async function* changesOf(watch: Watch, first: KeyValue | undefined): AsyncGener
   }
 }
 
-/** In one read: whether the own key is still there, and the one right before it. */
+/** Atomically checks that our key still exists and reads its predecessor. */
 async function readBefore(
   calls: StoreCalls,
   { name, key, createRevision }: QueueKey,
@@ -198,7 +200,9 @@ async function readBefore(
   return { header, before: found }
 }
 
-/** Resolves when a key was deleted at `fromRevision` or later, or when compacted history no longer tells. */
+/**
+ * Resolves when the key is deleted at or after `fromRevision`, or that history has been compacted.
+ */
 async function deletionOf(
   calls: StoreCalls,
   key: Buffer,
@@ -219,7 +223,6 @@ async function deletionOf(
 export const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND }
 const youngest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }
 
-/** All keys of a queue. */
 export function queueRange(name: Buffer): { readonly key: Buffer; readonly rangeEnd: Buffer } {
   return prefixRange(`${toByteString(name)}/`)
 }
@@ -228,7 +231,7 @@ function readOf(request: Partial<RangeRequest>): RequestOp {
   return RequestOp.create({ requestRange: RangeRequest.create(request) })
 }
 
-/** Revision 0: there is no such key. */
+/** Revision 0 means the key does not exist. */
 function isCreatedAt(key: Buffer, createRevision: number): Compare {
   return Compare.create({
     key,

@@ -41,12 +41,12 @@ class Session {
     return session
   }
 
-  /** Aborts when the lease has ended, or may have ended. {@link close} does not abort it. */
+  /** Aborts when the lease has or may have expired, but not on {@link close}. */
   get lost(): AbortSignal {
     return this.#lost.signal
   }
 
-  /** Ends the session because its lease or a key of it is gone. */
+  /** Marks the session as lost because its lease or key is gone. */
   lose(message: string): void {
     if (this.#ended.signal.aborted) return
     this.#stop()
@@ -61,7 +61,7 @@ class Session {
     try {
       await this.#calls.leaseRevoke({ id: this.lease })
     } catch (error) {
-      // Where no server can be reached, the lease ends by itself after its time to live.
+      // If no server is reachable, the lease expires after its TTL.
       const isGone = hasCode(error, 'lease-not-found', 'client-closed')
       if (!isGone && !(error instanceof MetastoreError && error.status === 'Unavailable'))
         throw error
@@ -73,7 +73,7 @@ class Session {
     this.#expiry?.cancel()
   }
 
-  /** Counted from when the request was sent, the lease ends here before it ends at the server. */
+  /** Measured from the send time, so the lease expires locally before it does on the server. */
   #renewed(sentAtMs: number, ttlSeconds: number): void {
     this.#ttlMs = ttlSeconds * 1000
     this.#expiry?.cancel()
@@ -94,7 +94,7 @@ class Session {
         if (ttl > 0) this.#renewed(sentAtMs, ttl)
         else this.lose('the lease expired or was revoked')
       } catch {
-        // The next renewal may succeed before the lease ends.
+        // The next renewal may succeed before the lease expires.
       }
     }
   }
@@ -109,7 +109,7 @@ export interface OwnershipOptions {
   readonly signal: CancelSignal | undefined
 }
 
-/** A lock that a client owns, or its lead in an election, with a session of its own. */
+/** A held lock or leadership, with its own session. */
 export class Ownership {
   readonly key: Buffer
   readonly #calls: StoreCalls
@@ -125,8 +125,8 @@ export class Ownership {
   }
 
   /**
-   * Resolves when the client owns the lock or leads. When that fails or `signal` aborts, its key is deleted first.
-   * @throws MetastoreError `session-expired` when the lease ended while it waited
+   * Resolves once acquired. On failure or abort, deletes the key before rejecting.
+   * @throws MetastoreError `session-expired` if the lease expired while waiting
    */
   static async acquire(options: OwnershipOptions): Promise<Ownership> {
     const { calls, signal } = options
@@ -143,7 +143,7 @@ export class Ownership {
     }
   }
 
-  /** Aborts when somebody else is the owner or may be; not by {@link release}. */
+  /** Aborts when another client is or might be the owner, but not on {@link release}. */
   get lost(): AbortSignal {
     return this.#session.lost
   }
@@ -159,7 +159,7 @@ export class Ownership {
     await this.#session.close()
   }
 
-  /** Others can delete the key, which ends the ownership before the lease. */
+  /** Another client can delete the key while the lease is still alive. */
   async #watchKey(): Promise<void> {
     const { key, createRevision } = this.#own
     const request = { key, startRevision: createRevision + 1, filters: [FilterType.NOPUT] }
@@ -168,7 +168,7 @@ export class Ownership {
       if ((await this.#watch.next()) !== undefined)
         this.#session.lose('the lock or election key was deleted, or its lease expired')
     } catch {
-      // Without the watch, the lease still tells.
+      // If the watch fails, lease expiry still detects the loss.
     } finally {
       this.#watch?.close()
     }

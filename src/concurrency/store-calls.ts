@@ -22,16 +22,15 @@ import type {
 
 export interface CallOptions {
   readonly signal?: CancelSignal | undefined
-  /**
-   * The request may be sent twice with the same effect as once, so a client may repeat it when the response is
-   * lost.
-   */
+  /** The request is idempotent, so it can be retried if the response is lost. */
   readonly repeatable?: boolean
-  /** The caller whose permissions count. Only for stores in the same process. Default: the program itself. */
+  /**
+   * The caller whose permissions apply (in-process stores only). Defaults to the embedding program.
+   */
   readonly caller?: Caller | undefined
 }
 
-/** Where the responses of a watch go. */
+/** Receives watch responses. */
 export interface WatchListener {
   /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
   send(response: WatchResponse): boolean
@@ -47,7 +46,7 @@ export interface WatchControl {
   close(): void
 }
 
-/** The calls of a store that locks, elections and clients need. The store is in this process or on the network. */
+/** The store operations used by locks, elections and clients, in-process or remote. */
 export interface StoreCalls {
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
@@ -69,9 +68,9 @@ export interface StoreCalls {
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse>
   /**
-   * The watch sees what is written by calls that begin after its `create`. When a connection is lost, it continues
-   * without gap or repeat.
-   * @throws MetastoreError when the store or client is closed
+   * The watch sees every write issued after `create`, and resumes after a disconnect without gaps
+   * or duplicates.
+   * @throws MetastoreError if the store or client is closed
    */
   watch(listener: WatchListener, options?: Pick<CallOptions, 'caller'>): WatchControl
 }

@@ -4,10 +4,10 @@ import { quote } from '../base/quoting.js'
 import type { Event, WatchCreateRequest, WatchResponse } from '../wire/index.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 
-/** Events that wait here for their reader. With more, the store holds further ones back. */
+/** Buffer limit, above which backpressure is applied. */
 const maxWaitingBytes = 1024 * 1024
 
-/** The events of one watch, for one reader that takes them at its own pace. Its owner closes it. */
+/** A pull-based watch with a single reader. The owner must close it. */
 export class Watch implements WatchListener {
   readonly #control: WatchControl
   readonly #request: Partial<WatchCreateRequest>
@@ -21,8 +21,8 @@ export class Watch implements WatchListener {
   #wake: () => void = () => {}
 
   /**
-   * Begins at once: whatever is written by a call that begins after this is seen. Aborting `signal` closes it.
-   * @throws MetastoreError when nobody can serve a watch any more
+   * Starts immediately and sees every later write. Aborting `signal` closes it.
+   * @throws MetastoreError if the store or client is closed
    */
   constructor(
     calls: StoreCalls,
@@ -38,8 +38,9 @@ export class Watch implements WatchListener {
   }
 
   /**
-   * The next events, all of one or more revisions. Undefined: the watch was closed. For one reader at a time.
-   * @throws MetastoreError `compacted` when the next events are no longer in the store, and what else ended the watch
+   * Returns the events of one or more whole revisions, or undefined once closed. Must not be called
+   * concurrently.
+   * @throws MetastoreError `compacted`, or any other error that terminated the watch
    */
   async next(): Promise<readonly Event[] | undefined> {
     while (this.#waiting.length === 0 && !this.#isEnded) {
@@ -60,7 +61,7 @@ export class Watch implements WatchListener {
     return events
   }
 
-  /** Whether {@link next} has an answer at once. */
+  /** Whether events are buffered for {@link next}. */
   get hasWaiting(): boolean {
     return this.#waiting.length > 0
   }
@@ -87,7 +88,7 @@ export class Watch implements WatchListener {
     return !this.#isHeldBack
   }
 
-  /** The reader gets the events that came before, and then the error. */
+  /** Buffered events are delivered before the error. */
   ended(error: MetastoreError): void {
     if (this.#isEnded) return
     this.#failure = error

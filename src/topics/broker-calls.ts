@@ -3,19 +3,22 @@ import { MetastoreError } from '../base/errors.js'
 import type { PeerReceiver, Transport } from '../node/index.js'
 import { BrokerRequest } from '../wire/index.js'
 
-/** The group id under which brokers ask each other. No partition has it. */
+/** Reserved group ID for broker-to-broker requests. */
 export const brokerCallsId = 2n
-/** Reads that wait have a group id of their own, because the requests of a group are limited and appends must get through. */
+/**
+ * Long-poll reads use a separate group ID so they cannot exhaust the per-group request limit and
+ * block appends.
+ */
 export const waitingReadsId = 3n
 
 export type BrokerRequestHandler = (request: BrokerRequest, signal: CancelSignal) => Promise<Buffer>
 
-/** Requests from one broker to another one. */
+/** Broker-to-broker requests. */
 export class BrokerCalls implements PeerReceiver {
   readonly #transport: Transport
   readonly #handle: BrokerRequestHandler
 
-  /** `handle` answers what others ask of this member. */
+  /** `handle` serves incoming requests. */
   constructor(transport: Transport, handle: BrokerRequestHandler) {
     this.#transport = transport
     this.#handle = handle
@@ -23,9 +26,8 @@ export class BrokerCalls implements PeerReceiver {
   }
 
   /**
-   * Resolves with the response of another member. If it rejects with `no-leader`, that member may have done what it was
-   * asked all the same.
-   * @throws MetastoreError the error of that member; `no-leader` if it cannot be reached
+   * Sends a request to another member. After `no-leader`, the request may still have been executed.
+   * @throws MetastoreError the member's error, or `no-leader` if it is unreachable
    */
   ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     const payload = BrokerRequest.encode(BrokerRequest.create(request))

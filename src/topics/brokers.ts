@@ -49,13 +49,13 @@ export class Brokers {
     return RegisterBrokerResponse.create({ header })
   }
 
-  /** Makes all members brokers that have a vote. */
+  /** Registers all voting members as brokers. */
   async registerAll(options?: CallOptions): Promise<void> {
     const voters = await this.#voters(options)
     await Promise.all(voters.map(({ id, name }) => this.#add(id, name, options)))
   }
 
-  /** The members that {@link registerAll} makes brokers. */
+  /** The members that {@link registerAll} would register. */
   async voters(options?: CallOptions): Promise<bigint[]> {
     return (await this.#voters(options)).map(({ id }) => id)
   }
@@ -89,7 +89,7 @@ export class Brokers {
       ),
       asKeeper,
     )
-    // A topic was created or changed meanwhile.
+    // Retry if a topic was created or changed concurrently.
     return succeeded
       ? UnregisterBrokerResponse.create({ header })
       : this.unregister(request, options)

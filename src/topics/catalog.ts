@@ -37,10 +37,10 @@ import { range } from './requests.js'
 const defaultTopics = 100
 const maxTopics = 1000
 
-/** What names a topic: its name, its id, or both. */
+/** Identifies a topic by name, ID or both. */
 export interface TopicName {
   readonly name: string
-  /** 0: whatever id it has. */
+  /** 0 matches any ID. */
   readonly topicId: number
 }
 
@@ -50,7 +50,7 @@ export interface FoundTopic {
   readonly topic: Topic
 }
 
-/** The topics, read from the state of the member that is asked. */
+/** Reads topic metadata from the local member. */
 export class Catalog {
   readonly #store: ReplicatedStore
 
@@ -59,8 +59,8 @@ export class Catalog {
   }
 
   /**
-   * Who may read or write the key of a topic may read its records or change it.
-   * @throws MetastoreError `permission-denied` and what else is wrong with the caller
+   * Permissions on a topic's metadata key govern access to the topic and its records.
+   * @throws MetastoreError `permission-denied` or an authentication error
    */
   require(access: 'read' | 'write', name: string, options: CallOptions | undefined): void {
     this.#store.auth.require({ access, keys: singleKey(toByteString(topicKey(name))) }, options)
@@ -110,7 +110,7 @@ export class Catalog {
     return ListReassignmentsResponse.create({ header, topics })
   }
 
-  /** What a topic would look like. */
+  /** Describes a topic without storing it. */
   async preview(
     record: TopicRecord,
     options: CallOptions,
@@ -141,7 +141,7 @@ export class Catalog {
     return ListTopicsResponse.create({ header, topics, more })
   }
 
-  /** With the rights of the program. Undefined: there is no such topic. */
+  /** Bypasses permission checks. Returns undefined if the topic does not exist. */
   async find(
     { name, topicId }: TopicName,
     linearizable: boolean,
@@ -185,7 +185,7 @@ function summaryOf({ name, id: topicId, replicationFactor, partitions, config }:
   }
 }
 
-/** `leaders`: the records of those that are known. */
+/** `leaders` holds the metadata keys of the known leaders. */
 function describeTopic(
   record: TopicRecord,
   leaders: readonly KeyValue[],

@@ -18,9 +18,9 @@ export interface HealerOptions {
   readonly onError: (what: string, error: unknown) => void
 }
 
-/** A broker that is no member. */
+/** A broker that is not a cluster member. */
 interface LostBroker {
-  /** It never was one: the records were restored from the snapshot of another cluster. */
+  /** It was never a member: the metadata was restored from another cluster's snapshot. */
   readonly isForeign: boolean
   /** The member that has its name now. */
   readonly successor: bigint | undefined
@@ -28,7 +28,7 @@ interface LostBroker {
 
 type LostBrokers = ReadonlyMap<bigint, LostBroker>
 
-/** On the leader of the cluster: gives the partitions of brokers that are no members to others. */
+/** Runs on the cluster leader and reassigns the partitions of lost brokers. */
 export function startHealer(options: HealerOptions): BackgroundTask {
   const { store, clock, onError } = options
   return new BackgroundTask(async (signal) => {
@@ -50,7 +50,7 @@ async function heal(
   const members = await store.members()
   const lostIds = known.filter((id) => !members.some((member) => member.id === id))
   if (lostIds.length === 0) return
-  // A member leaves the list a moment before it counts as removed. After a linearizable read it does.
+  // A member leaves the list just before it is marked removed. A linearizable read closes that gap.
   const listed = await brokers.list({ linearizable: true }, options)
   // A member without a name has never started.
   const voters = members.filter(({ isLearner, name }) => !isLearner && name !== '')
@@ -98,7 +98,7 @@ function describeLost(
   )
 }
 
-/** The brokers that are left and the successors; all voters, if those are too few for the topics. */
+/** Returns the remaining brokers and successors, plus all voters if those are too few. */
 function brokersAfter(
   lost: LostBrokers,
   left: readonly bigint[],
@@ -112,7 +112,7 @@ function brokersAfter(
   return [...ids]
 }
 
-/** Undefined: nothing can be done now. */
+/** Returns undefined if nothing can be done yet. */
 function healTopic(
   topic: TopicRecord,
   lost: LostBrokers,
@@ -136,7 +136,7 @@ function healTopic(
   return withMoves(withReplicas(topic, placed), targets)
 }
 
-/** Puts other brokers in the places of the lost ones, as far as there are any. `turn` spreads the partitions over them. */
+/** Replaces lost brokers where possible. `turn` spreads partitions across the candidates. */
 export function substitute(
   replicas: readonly bigint[],
   lost: LostBrokers,

@@ -7,11 +7,10 @@ import type { Metadata } from './metadata.js'
 import { brokerKey, onlineKey } from './records.js'
 import { exists, put, txn } from './requests.js'
 
-/** A heartbeat that fails is repeated after this time. */
 const retryDelayMs = 200
-/** A member that stops does not wait longer for the end of its lease. */
+/** Limits how long shutdown waits for the lease to be revoked. */
 const revokeTimeoutMs = 500
-/** How many heartbeats there are while a lease lives: one or two may be lost. */
+/** Heartbeats per lease TTL, so that one or two can be lost. */
 const beatsPerLease = 3
 
 export interface HeartbeatOptions {
@@ -23,20 +22,20 @@ export interface HeartbeatOptions {
   readonly onError: (what: string, error: unknown) => void
 }
 
-/** Says that this member is online, with a lease that it renews, as long as it is a broker. */
+/** Keeps this broker marked as online by renewing a lease. */
 export class Heartbeat {
   readonly #options: HeartbeatOptions
   readonly #closing = new CancelSource()
   readonly #ended: Promise<void>
   #lease = 0n
 
-  /** Begins at once. */
+  /** Starts immediately. */
   constructor(options: HeartbeatOptions) {
     this.#options = options
     this.#ended = this.#run()
   }
 
-  /** Ends the lease, so that nobody waits for a heartbeat that never comes. Idempotent. */
+  /** Revokes the lease, so the broker goes offline without waiting for expiry. Idempotent. */
   async close(): Promise<void> {
     if (this.#closing.aborted) return this.#ended
     this.#closing.abort(new MetastoreError('server-stopped'))
@@ -54,7 +53,7 @@ export class Heartbeat {
         await this.#untilNext()
       } catch (error) {
         if (this.#closing.aborted) return
-        // The lease has ended while this member was cut off: the next round grants another one.
+        // The lease expired while this member was partitioned. The next iteration grants a new one.
         if (hasCode(error, 'lease-not-found')) this.#lease = 0n
         else onError('sending the broker heartbeat', error)
         await pause(clock, retryDelayMs, this.#closing)
@@ -81,7 +80,7 @@ export class Heartbeat {
     if (ttl <= 0) throw new MetastoreError('lease-not-found')
   }
 
-  /** Waits for the time of the next heartbeat, or until somebody says that this member is no broker, or not online. */
+  /** Waits until the next heartbeat is due, or this member is unregistered or marked offline. */
   async #untilNext(): Promise<void> {
     const { metadata, memberId, clock, leaseSeconds } = this.#options
     const wait = new CancelSource()
@@ -102,7 +101,7 @@ export class Heartbeat {
     const { store, clock } = this.#options
     const late = new CancelSource()
     const timer = clock.schedule(revokeTimeoutMs, () => late.abort(undefined))
-    // It ends by itself when it is not renewed.
+    // If this fails, the lease simply expires.
     await store.leaseRevoke({ id: lease }, { signal: late }).catch(() => {})
     timer.cancel()
   }

@@ -24,14 +24,14 @@ import { partitionOf, topicIdOf } from './records.js'
 import { startCleaner } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
 
-/** With these a response stays below the 4 MiB that gRPC clients take by default. */
+/** Keeps responses below the default 4 MiB limit of gRPC clients. */
 const maxReadBytes = 3 * 1024 * 1024
 const maxReadRecords = 100_000
 
-/** The ways to the other members. */
+/** Transports to the other members. */
 export interface BrokerNetwork {
   transport(groupId: bigint): Transport
-  /** Whether there is a connection to the member. That it is lost may not be known yet. */
+  /** Whether the member is connected. A disconnect may not have been detected yet. */
   isConnected(memberId: bigint): boolean
 }
 
@@ -43,12 +43,12 @@ export interface LocalBrokerOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly counts: TopicCounts
-  /** A broker without a heartbeat for so long is offline. */
+  /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
   readonly onError: (what: string, error: unknown) => void
 }
 
-/** All that a member runs for topics. One that is no broker follows the records too, to find the leaders of partitions. */
+/** A member's topic runtime. Non-brokers also watch the metadata, to locate partition leaders. */
 export class LocalBroker {
   readonly memberId: bigint
   readonly metadata: Metadata
@@ -60,7 +60,7 @@ export class LocalBroker {
   readonly #heartbeat: Heartbeat
   readonly #cleaner: BackgroundTask
 
-  /** Begins at once. It owns `groups` from here on, and closes them. */
+  /** Starts immediately and takes ownership of `groups`. */
   constructor(options: LocalBrokerOptions) {
     const { memberId, store, clock, groups, network, onError } = options
     this.memberId = memberId
@@ -88,17 +88,14 @@ export class LocalBroker {
     return memberId === this.memberId || this.#network.isConnected(memberId)
   }
 
-  /**
-   * Asks a broker, which may be this member itself. See {@link BrokerCalls.ask}.
-   * @throws MetastoreError the error of that member; `no-leader` if it cannot be reached
-   */
+  /** Sends a request to a broker, possibly this member. See {@link BrokerCalls.ask}. */
   ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     if (memberId === this.memberId) return this.#answer(request, signal)
     const calls = (request.read?.waitMs ?? 0) > 0 ? this.#waitingReads : this.#calls
     return calls.ask(memberId, request, signal)
   }
 
-  /** Goes offline, and stops all partitions. Their data stays. Idempotent. */
+  /** Goes offline and stops all partitions, keeping their data. Idempotent. */
   async close(): Promise<void> {
     await this.#heartbeat.close()
     await this.#calls.close()
@@ -129,7 +126,8 @@ export class LocalBroker {
   async #read(groupId: bigint, request: ReadRequest, signal: CancelSignal): Promise<ReadResponse> {
     const { groups } = this
     const { waitMs, maxRecords, maxBytes, earliest } = request
-    // A leader whose disk is full cannot ask the others. It is read until another one is recorded.
+    // A leader with a full disk cannot confirm leadership. It serves reads until a new leader is
+    // recorded.
     if (groups.status(groupId)?.isRetired !== true)
       await groups.confirmLeadership(groupId, { signal })
     const firstOffset = groups.status(groupId)?.firstOffset ?? 0

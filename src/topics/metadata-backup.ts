@@ -9,18 +9,18 @@ import { EventType } from '../wire/index.js'
 import { rangeMetadata } from './metadata-reads.js'
 import type { TopicCounts } from './topic-counts.js'
 
-/** How often a member looks whether it leads. */
+/** How often a member checks whether it is the leader. */
 const checkMs = 5_000
 const pageRecords = 1000
 const allRecords = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
 export interface RecordChange {
   readonly key: Buffer
-  /** Undefined: the record is deleted. */
+  /** Undefined if the key was deleted. */
   readonly value: Buffer | undefined
 }
 
-/** Where the copy of the records is written to. */
+/** The destination of the metadata backup. */
 export interface BackupDatabase {
   clear(): Promise<void>
   write(changes: readonly RecordChange[]): Promise<void>
@@ -36,8 +36,8 @@ export interface MetadataBackupOptions {
 }
 
 /**
- * Copies the records of brokers and topics to a second database, as long as this member leads the cluster. Nothing waits
- * for the copy, and nothing is read from it. It begins anew with each leadership and after each error.
+ * Asynchronously copies broker and topic metadata to a write-only second database while this member
+ * is the cluster leader. The copy restarts on each election and after each error.
  */
 export function startMetadataBackup(options: MetadataBackupOptions): BackgroundTask {
   const { store, clock, counts, onError } = options
@@ -78,7 +78,7 @@ async function copyWhileLeading(
   }
 }
 
-/** Answers the revision of the copy. */
+/** Returns the revision of the copy. */
 async function copyAll(
   store: ReplicatedStore,
   database: BackupDatabase,

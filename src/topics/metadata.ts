@@ -26,22 +26,21 @@ export interface MetadataOptions {
 }
 
 export interface KnownLeader extends Leader {
-  /** The revision of the record. */
   readonly modRevision: number
 }
 
 /**
- * The records of brokers and topics as this member has applied them, in memory: read once, and then kept up to date by a
- * watch. For decisions of this member; callers of the API are answered from the store.
+ * An in-memory cache of broker and topic metadata, kept current by a watch. Used for local
+ * decisions; API requests read from the store.
  */
 export class Metadata {
   /** Members that host partitions. */
   readonly brokers = new Set<bigint>()
-  /** Those whose heartbeat has not ended. */
+  /** Brokers with a live heartbeat. */
   readonly online = new Set<bigint>()
   /** By name. */
   readonly topics = new Map<string, TopicRecord>()
-  /** By the names of their keys without the folder, such as `orders/0`. */
+  /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
   readonly #options: MetadataOptions
   readonly #closing = new CancelSource()
@@ -50,13 +49,13 @@ export class Metadata {
   /** Whether the prefix was reserved before the last full read. If not, events are of user keys. */
   #isReserved = false
 
-  /** Begins to read. Nothing is known before {@link until} resolves for the first time. */
+  /** Starts loading. The cache is empty until {@link until} first resolves. */
   constructor(options: MetadataOptions) {
     this.#options = options
     void this.#follow()
   }
 
-  /** All records up to this revision are known; 0: they have not been read yet. */
+  /** The revision the cache is current to, or 0 before the first load. */
   get revision(): number {
     return this.#revision
   }
@@ -65,15 +64,15 @@ export class Metadata {
     return this.#leaders.get(`${topic}/${partition}`)
   }
 
-  /** `listener` is called after every change, until the function that is returned is called. */
+  /** Calls `listener` after every change. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
   /**
-   * Resolves when `holds` does, which is asked after every change.
-   * @throws the reason of `signal`; MetastoreError `server-stopped`
+   * Resolves when `holds` returns true, checking after every change.
+   * @throws the signal's reason, or MetastoreError `server-stopped`
    */
   until(holds: () => boolean, signal: CancelSignal = this.#closing): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -101,7 +100,7 @@ export class Metadata {
     this.#closing.abort(new MetastoreError('server-stopped'))
   }
 
-  /** Reads everything anew when the watch ends, for example because its history is compacted. */
+  /** Reloads everything if the watch stops, for example after compaction. */
   async #follow(): Promise<void> {
     const { clock, onError } = this.#options
     while (!this.#closing.aborted) {
@@ -116,7 +115,7 @@ export class Metadata {
     }
   }
 
-  /** Waits until this member has applied all that was acknowledged: it must not act on what has long changed. */
+  /** Uses a linearizable read, so this member never acts on long-stale metadata. */
   async #read(): Promise<void> {
     const { store } = this.#options
     this.#isReserved = store.isPrefixReserved

@@ -11,7 +11,7 @@ import { putTopic } from './requests.js'
 import { within } from './within.js'
 
 const retryDelayMs = 200
-/** How long a broker may take to start its new replicas before it is asked again. */
+/** How long to wait for a broker to start its new replicas before retrying. */
 const startTimeoutMs = 5_000
 
 export interface MoverOptions {
@@ -36,18 +36,18 @@ interface Move {
   readonly target: readonly bigint[]
 }
 
-/** One try to do the moves that one revision of a topic's record names. */
+/** One attempt at the moves in one revision of a topic's metadata. */
 interface Attempt {
   readonly topic: TopicRecord
   readonly signal: CancelSource
-  /** By broker: whether its replicas run. Each is asked once for all partitions. */
+  /** Whether each broker has started its replicas. One request covers all partitions. */
   readonly starts: Map<bigint, Promise<boolean>>
 }
 
-/** Changes the replicas of the moving partitions that this member leads, and records where they have ended up. */
+/** Reassigns the moving partitions that this member leads, and records the result. */
 export class Mover {
   readonly #options: MoverOptions
-  /** At most one for each topic, by its name. */
+  /** At most one per topic, keyed by name. */
   readonly #attempts = new Map<string, Attempt>()
   #isClosed = false
 
@@ -55,7 +55,7 @@ export class Mover {
     this.#options = options
   }
 
-  /** Called when records or leaders have changed. */
+  /** Called when metadata or leaders change. */
   compare(): void {
     const { topics } = this.#options.metadata
     for (const [name, { topic, signal }] of this.#attempts) {
@@ -94,7 +94,7 @@ export class Mover {
     const { store } = this.#options
     const { topic, signal } = attempt
     const options = { caller: topicKeeper, signal }
-    // A leader that acted on a record from before its term could give votes to replicas that are being deleted.
+    // Acting on metadata from before this term could promote replicas that are being deleted.
     const { kvs } = await store.range({ key: topicKey(topic.name), keysOnly: true }, options)
     if (kvs[0]?.modRevision !== topic.modRevision) return
     const moved = new Map<number, readonly bigint[]>()
@@ -109,7 +109,7 @@ export class Mover {
     if (moved.size > 0) await store.txn(putTopic(withReplicas(topic, moved)), options)
   }
 
-  /** False: a later attempt goes on with it, here or on the next leader. */
+  /** Returns false if a later attempt must continue the move, here or on the next leader. */
   async #move({ groupId, term, target }: Move, attempt: Attempt): Promise<boolean> {
     const { groups, memberId, metadata } = this.#options
     const options = { signal: attempt.signal }
@@ -121,14 +121,14 @@ export class Mover {
       await groups.changeReplicas(groupId, target, options)
       return true
     }
-    // A leader never removes itself: without it, the others might not hear that the change is complete.
+    // A leader never removes itself, because the others might not learn that the change committed.
     await groups.changeReplicas(groupId, [...present, ...added], options)
     const successor = target.find((id) => metadata.online.has(id))
     if (successor !== undefined) await groups.transferLeadership(groupId, successor, options)
     return false
   }
 
-  /** A broker that does not know the record yet may still have a replica from before, which it is going to delete. */
+  /** A broker with stale metadata may still run an old replica that it is about to delete. */
   #hasStarted(broker: bigint, { topic, signal, starts }: Attempt): Promise<boolean> {
     const { clock, ask } = this.#options
     const started = { topicId: topic.id, revision: topic.modRevision }

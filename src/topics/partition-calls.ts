@@ -8,14 +8,14 @@ import { AppendRequest, AppendResponse, ReadRequest, ReadResponse } from '../wir
 import type { LocalBroker } from './local-broker.js'
 import { groupIdOf } from './records.js'
 
-/** How long a call may look for the leader of its partition, and wait for it. */
+/** Timeout for locating the partition leader and getting its response. */
 const timeoutMs = 10_000
 const retryDelayMs = 20
 const maxWaitMs = 30_000
-/** A reader that follows asks the leader anew after this time: there may be another one. */
+/** A following reader re-resolves the leader at this interval. */
 const followWaitMs = 5_000
 
-/** Errors of a member that does not lead a partition, or no longer. */
+/** Errors indicating that the member is not the partition leader. */
 const leaderIsElsewhere: readonly ErrorCode[] = [
   'not-leader',
   'no-leader',
@@ -24,35 +24,33 @@ const leaderIsElsewhere: readonly ErrorCode[] = [
   'server-stopped',
 ]
 
-/** After these, an append may be done or not. */
+/** Errors after which the outcome of an append is unknown. */
 const mayBeDone: readonly ErrorCode[] = [
   'no-leader',
-  // A replica that stops says it, also when its topic is deleted.
+  // Returned by a stopping replica, including on topic deletion.
   'server-stopped',
   'leader-changed',
   'request-timed-out',
 ]
 
-/** A partition as callers name it. */
 interface PartitionName {
   readonly topic: string
   readonly partition: number
 }
 
-/** The partition of one call. */
 interface CalledPartition extends PartitionName {
-  /** Set when the name is first looked up, so that the call never goes on with a later topic of that name. */
+  /** Pinned on first lookup, so a request never continues on a re-created topic. */
   topicId?: number
 }
 
 interface PartitionCallsParts {
   readonly broker: LocalBroker
   readonly clock: Clock
-  /** Makes the records known here that were written before the call. */
+  /** Waits until the local cache has all previously written metadata. */
   readonly refresh: (topic: string, options: CallOptions) => Promise<void>
 }
 
-/** Appends to partitions and reads from them, wherever their leaders are. */
+/** Routes appends and reads to partition leaders. */
 export class PartitionCalls {
   readonly #parts: PartitionCallsParts
 
@@ -61,9 +59,9 @@ export class PartitionCalls {
   }
 
   /**
-   * An append of a producer is sent again until it is done. Of others, nobody could tell whether they are done already.
-   * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `sequence-out-of-order`; `leader-failed` leaves open
-   *   whether the records are appended
+   * Retries only appends with a producer ID, since others cannot be deduplicated.
+   * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `sequence-out-of-order`, or
+   * `leader-failed` (outcome unknown)
    */
   async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
     const append = AppendRequest.create({ ...request, topic: '', partition: 0 })
@@ -90,7 +88,7 @@ export class PartitionCalls {
     return this.#read({ topic: request.topic, partition: request.partition }, request, options)
   }
 
-  /** Goes on reading until the signal aborts, or the topic is deleted. Yields also when no record came for a while. */
+  /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
   async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
     const called = { topic: request.topic, partition: request.partition }
     let { offset } = request
@@ -117,7 +115,7 @@ export class PartitionCalls {
     return ReadResponse.decode(response)
   }
 
-  /** Asks whoever leads the partition, and the next one if that has changed, within a limited time. */
+  /** Sends a request to the partition leader, following leader changes until the timeout. */
   async #askLeader(
     name: CalledPartition,
     options: CallOptions,
@@ -154,7 +152,7 @@ export class PartitionCalls {
     })
   }
 
-  /** The replica here knows better than the record, which comes later, as long as it hears from its group. */
+  /** A connected local replica is more current than the metadata. */
   #leaderOf({ topic, partition }: PartitionName, groupId: bigint): bigint {
     const { groups, metadata } = this.#parts.broker
     const status = groups.status(groupId)

@@ -33,8 +33,8 @@ function checkName(name: string): void {
 }
 
 /**
- * The brokers of each partition, the preferred leader first. `load`: how many partitions prefer a broker already; the
- * one with the fewest comes first. From there on partitions go round.
+ * Assigns brokers to partitions round-robin, preferred leader first, starting with the least loaded
+ * broker. `load` counts the partitions that already prefer each broker.
  */
 export function placePartitions(
   { partitions, replicationFactor }: Omit<TopicSpec, 'name'>,

@@ -7,10 +7,9 @@ import type { LocalBroker } from './local-broker.js'
 import { allHostsOf, type TopicRecord } from './records.js'
 import { within } from './within.js'
 
-/** How long brokers may take to say how their replicas are. */
 const timeoutMs = 2_000
 
-/** Asks all brokers of a topic how the Raft groups of its partitions are. */
+/** Collects the Raft status of a topic's partitions from all its brokers. */
 export async function describeQuorum(
   topic: TopicRecord,
   broker: LocalBroker,

@@ -19,7 +19,7 @@ import { createdAt, modifiedAt, put, txn } from './requests.js'
 import type { TopicCounts } from './topic-counts.js'
 
 const retryDelayMs = 200
-/** The time between two comparisons. Changes that come meanwhile are looked at together. */
+/** Minimum interval between passes, which batches changes. */
 const pauseMs = 5
 
 export interface ReconcilerOptions extends MoverOptions {
@@ -36,8 +36,8 @@ interface Assignment {
 }
 
 /**
- * Brings what runs on this member in line with the records: starts and removes replicas, and records that this member
- * leads. It compares the two after every change, so it does not matter what was missed while the member was down.
+ * Reconciles local replicas with the metadata and records local leadership. It compares full state
+ * after every change, so events missed during downtime do not matter.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions
@@ -49,7 +49,7 @@ export class Reconciler {
   /** Groups whose leader is being recorded. */
   readonly #recording = new Set<bigint>()
   readonly #mover: Mover
-  /** Why groups could not be started. */
+  /** Start errors by group. */
   readonly #failures = new Map<bigint, unknown>()
   #isDue = false
   #isRetryDue = false
@@ -71,9 +71,8 @@ export class Reconciler {
   }
 
   /**
-   * Resolves when the partitions of a topic that are assigned to this member run. `revision`: what has to be known here
-   * before.
-   * @throws MetastoreError why one of them cannot start; the reason of `signal`
+   * Resolves when the metadata has reached `revision` and the topic's local partitions are running.
+   * @throws MetastoreError a partition's start error, or the signal's reason
    */
   started(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
     return this.#until(() => {
@@ -94,7 +93,7 @@ export class Reconciler {
     }, signal)
   }
 
-  /** Starts and removes nothing more. Idempotent. */
+  /** Stops reconciling. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MetastoreError('server-stopped'))
     for (const release of this.#releases) release()
@@ -102,7 +101,7 @@ export class Reconciler {
     await this.#running
   }
 
-  /** Resolves when `holds` does, which is asked after everything that was done here. */
+  /** Resolves when `holds` returns true, checking after every pass. */
   #until(holds: () => boolean, signal: CancelSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
@@ -140,7 +139,7 @@ export class Reconciler {
       this.#isDue = false
       if (this.#options.metadata.revision > 0) await this.#compare()
       for (const listener of [...this.#listeners]) listener()
-      // A topic with a thousand partitions brings thousands of changes, and each comparison looks at all partitions.
+      // A large topic causes thousands of changes, and each pass scans all partitions.
       await pause(this.#options.clock, pauseMs, this.#closing)
     }
   }
@@ -181,7 +180,10 @@ export class Reconciler {
     return assignments
   }
 
-  /** A restored partition that names brokers of another cluster waits until it is given others: they would never vote. */
+  /**
+   * A restored partition that lists another cluster's brokers waits for reassignment, since they
+   * would never vote.
+   */
   async #startAll(missing: readonly (readonly [bigint, Assignment])[]): Promise<void> {
     const { store } = this.#options
     const members = new Set((await store.members()).map(({ id }) => id))
@@ -207,7 +209,10 @@ export class Reconciler {
     }
   }
 
-  /** A group that is newer than the known revision is not of a deleted topic. It is put aside, so that no later look deletes it. */
+  /**
+   * A group newer than the known revision cannot belong to a deleted topic. It is quarantined so
+   * that later passes keep it.
+   */
   async #remove(id: bigint): Promise<void> {
     const { groups, metadata, logger, counts } = this.#options
     if (groups.has(id)) counts.groupsRunning--
@@ -235,14 +240,14 @@ export class Reconciler {
     if ((known?.term === term && known.leaderId === memberId) || this.#recording.has(id)) return
     this.#recording.add(id)
     const key = leaderKey(topic.name, partition)
-    // Where somebody else has written meanwhile, the records have changed, and are looked at again.
+    // A concurrent write fails these conditions and triggers another pass.
     const conditions = [
       createdAt(topicKey(topic.name), topic.id),
       modifiedAt(key, known?.modRevision ?? 0),
     ]
     const request = txn(conditions, [put(key, encodeLeader({ leaderId: memberId, term }))])
     const signal = this.#closing
-    // Either this member leads no longer, or the record is from before a restore, after which terms begin anew.
+    // Either this member lost leadership, or the metadata predates a restore, which resets terms.
     const isInDoubt = known !== undefined && known.term >= term
     const confirmed = isInDoubt ? groups.confirmLeadership(id, { signal }) : Promise.resolve()
     confirmed
@@ -254,7 +259,7 @@ export class Reconciler {
       )
   }
 
-  /** Tries again after a while. */
+  /** Reports the error and schedules a retry. */
   #failed(what: string, error: unknown): void {
     if (this.#closing.aborted) return
     const { clock, onError } = this.#options

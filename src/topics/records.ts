@@ -2,14 +2,14 @@ import { toHexId } from '../base/ids.js'
 import { reservedPrefix } from '../base/reserved-keys.js'
 import type { KeyValue } from '../wire/index.js'
 
-/** Where the records of each kind are. */
+/** Key prefixes for each kind of metadata. */
 export const folders = {
   /** The members that host partitions. */
   brokers: `${reservedPrefix}brokers/`,
-  /** A key for each broker that is online. It hangs on the lease that is the broker's heartbeat. */
+  /** One key per online broker, attached to its heartbeat lease. */
   online: `${reservedPrefix}online/`,
   topics: `${reservedPrefix}topics/`,
-  /** Who leads the partitions of each topic. */
+  /** Partition leaders. */
   leaders: `${reservedPrefix}leaders/`,
 } as const
 
@@ -25,7 +25,7 @@ export function topicKey(name: string): Buffer {
   return Buffer.from(`${folders.topics}${name}`)
 }
 
-/** What the keys of {@link leaderKey} of one topic begin with. */
+/** The prefix of a topic's leader keys. */
 export function leadersOf(name: string): string {
   return `${folders.leaders}${name}/`
 }
@@ -53,16 +53,17 @@ export interface TopicRecord {
   readonly name: string
   /** The revision at which the topic was created. */
   readonly id: number
-  /** The revision of the last change of the record. */
   readonly modRevision: number
   readonly replicationFactor: number
-  /** The brokers of each partition. The first one leads where it can. */
+  /** The brokers of each partition, preferred leader first. */
   readonly partitions: readonly (readonly bigint[])[]
   /** The brokers that a partition is moving to, by partition. */
   readonly moves: ReadonlyMap<number, readonly bigint[]>
-  /** Former targets of a move under way, by partition. They may vote already, so they stay until the move ends. */
+  /**
+   * Former targets of an ongoing move. They may already be voters, so they stay until it completes.
+   */
   readonly leaving: ReadonlyMap<number, readonly bigint[]>
-  /** What is not the default. */
+  /** Non-default settings. */
   readonly config: ReadonlyMap<string, number>
 }
 
@@ -81,7 +82,10 @@ export function allHostsOf(topic: TopicRecord): bigint[] {
   return [...new Set(topic.partitions.flatMap((_, partition) => hostsOf(topic, partition)))]
 }
 
-/** With partitions moving to `targets`. A move is taken back by one to where the partition was. */
+/**
+ * Returns the topic with partitions moving to `targets`. Moving to the original brokers cancels a
+ * move.
+ */
 export function withMoves(topic: TopicRecord, targets: TopicRecord['moves']): TopicRecord {
   const moves = new Map(topic.moves)
   const leaving = new Map(topic.leaving)
@@ -98,7 +102,7 @@ export function withMoves(topic: TopicRecord, targets: TopicRecord['moves']): To
   return { ...topic, moves, leaving }
 }
 
-/** With partitions on these brokers and no others: their moves have ended. */
+/** Returns the topic with these partitions' moves completed. */
 export function withReplicas(topic: TopicRecord, replicas: TopicRecord['moves']): TopicRecord {
   const others = (all: TopicRecord['moves']) =>
     new Map([...all].filter(([partition]) => !replicas.has(partition)))
@@ -106,7 +110,7 @@ export function withReplicas(topic: TopicRecord, replicas: TopicRecord['moves'])
   return { ...topic, partitions, moves: others(topic.moves), leaving: others(topic.leaving) }
 }
 
-/** The values are JSON, so that people and programs can read what a watch brings. Ids are as in etcdctl. */
+/** Stored as JSON so that watch events are readable. IDs are hexadecimal, as in etcdctl. */
 interface StoredTopic {
   readonly replicationFactor: number
   readonly partitions: readonly (readonly string[])[]
@@ -179,7 +183,7 @@ function encode(value: object): Buffer {
 
 const partitionBits = 16n
 
-/** The Raft group of a partition. No later topic has the same, because no later one is created at the same revision. */
+/** A partition's Raft group ID. Never reused, because topic IDs are create revisions. */
 export function groupIdOf(topicId: number, partition: number): bigint {
   return (BigInt(topicId) << partitionBits) | BigInt(partition)
 }

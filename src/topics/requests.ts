@@ -11,7 +11,6 @@ import {
 } from '../wire/index.js'
 import { allHostsOf, brokerKey, encodeTopic, type TopicRecord, topicKey } from './records.js'
 
-/** The `operations` are done together, if all conditions hold. */
 export function txn(
   conditions: readonly Compare[],
   operations: readonly RequestOp[],
@@ -19,7 +18,9 @@ export function txn(
   return { compare: conditions, success: operations }
 }
 
-/** Writes the record, unless it has changed since it was read, or one of its brokers is none any more. */
+/**
+ * Writes the metadata unless it changed since it was read or one of its brokers was unregistered.
+ */
 export function putTopic(topic: TopicRecord): Partial<TxnRequest> {
   const key = topicKey(topic.name)
   const brokers = allHostsOf(topic).map((id) => exists(brokerKey(id)))
@@ -31,13 +32,13 @@ export function exists(key: Buffer): Compare {
   return Compare.create({ key, target, createRevision: 0, result: CompareResult.GREATER })
 }
 
-/** 0: the key does not exist. */
+/** Revision 0 means the key does not exist. */
 export function createdAt(key: Buffer, createRevision: number): Compare {
   const target = CompareTarget.CREATE
   return Compare.create({ key, target, createRevision, result: CompareResult.EQUAL })
 }
 
-/** 0: the key does not exist. */
+/** Revision 0 means the key does not exist. */
 export function modifiedAt(key: Buffer, modRevision: number): Compare {
   const target = CompareTarget.MOD
   return Compare.create({ key, target, modRevision, result: CompareResult.EQUAL })

@@ -7,13 +7,13 @@ import type { PartitionGroups, Retention } from '../partitions/index.js'
 import type { Metadata } from './metadata.js'
 import { groupIdOf, type TopicRecord } from './records.js'
 
-/** How often leaders look for records that need not be kept any more. */
+/** How often leaders enforce retention. */
 const intervalMs = 10_000
 
 const names = ['retention.ms', 'retention.bytes'] as const
 
 /**
- * The number that a configuration is set to; undefined: its default.
+ * Parses a topic setting. Returns undefined for the default.
  * @throws MetastoreError `invalid-topic`
  */
 export function readConfig(name: string, value: string): number | undefined {
@@ -33,7 +33,7 @@ export interface CleanerOptions {
   readonly onError: (what: string, error: unknown) => void
 }
 
-/** Removes records from the partitions that this member leads, as the configuration of their topics says. */
+/** Enforces retention on the partitions that this member leads. */
 export function startCleaner(options: CleanerOptions): BackgroundTask {
   const { metadata, clock } = options
   return new BackgroundTask(async (closing) => {

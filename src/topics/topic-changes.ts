@@ -40,9 +40,9 @@ import { readConfig } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
 import { within } from './within.js'
 
-/** How long a call may wait for brokers and leaders, in all. */
+/** Total time a request may wait for brokers and leaders. */
 const callTimeoutMs = 30_000
-/** A partition takes no records while its leadership moves, so only so many move at a time. */
+/** Partitions reject appends during a leadership transfer, so transfers are batched. */
 const leadersPerBatch = 32
 /** How long one batch may take. */
 const moveTimeoutMs = 5_000
@@ -61,7 +61,7 @@ export interface TopicChangesParts {
   readonly counts: TopicCounts
 }
 
-/** Creates and deletes topics as a whole: first their records, then all their partitions on all brokers. */
+/** Creates and deletes topics: first the metadata, then the partitions on every broker. */
 export class TopicChanges {
   readonly #parts: TopicChangesParts
 
@@ -70,9 +70,9 @@ export class TopicChanges {
   }
 
   /**
-   * Resolves when all partitions have leaders, or after 30 s.
-   * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`; or why a partition cannot start: then
-   *   nothing is left of the topic
+   * Resolves when all partitions have leaders, or after 30 s. Rolls back if a partition cannot
+   * start.
+   * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`, `partition-failed`
    */
   async create(
     request: CreateTopicRequest,
@@ -91,7 +91,7 @@ export class TopicChanges {
     const planned = await this.#plan(request, options)
     if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
     const record = await this.#addRecord(planned, options)
-    // Somebody else has created the topic meanwhile, or a broker is none any more.
+    // The topic was created concurrently, or a broker was unregistered.
     if (record === undefined) return this.create(request, options, deadlineMs)
     this.#parts.counts.created++
     try {
@@ -117,8 +117,8 @@ export class TopicChanges {
   }
 
   /**
-   * Adds partitions, and resolves as {@link create} does. One that cannot start is a warning, and stays: the others may
-   * have records already, and the ids of their groups must never be used again.
+   * Adds partitions and resolves like {@link create}. A start failure only produces a warning:
+   * other partitions may already have records, and group IDs must never be reused.
    * @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-few-brokers`
    */
   async createPartitions(
@@ -206,7 +206,7 @@ export class TopicChanges {
     return found.record
   }
 
-  /** Answers the revision of the new record; undefined: nothing was done, because the records have changed. */
+  /** Returns the new revision, or undefined if the metadata changed concurrently. */
   async #replace(record: TopicRecord, options: CallOptions): Promise<number | undefined> {
     const { succeeded, header } = await this.#parts.store.txn(putTopic(record), {
       ...options,
@@ -232,7 +232,9 @@ export class TopicChanges {
     return { ...empty, name, replicationFactor, partitions }
   }
 
-  /** If there are no brokers at all, all members become brokers. Waits a little for those that have just started. */
+  /**
+   * Registers all voters if there are no brokers yet. Waits briefly for new brokers to come online.
+   */
   async #onlineBrokers(
     { replicationFactor, dryRun }: Pick<TopicSpec, 'replicationFactor'> & { dryRun: boolean },
     options: CallOptions,
@@ -248,7 +250,7 @@ export class TopicChanges {
       await brokers.registerAll(options)
       needed = voters.length
     }
-    // A broker that is no member any more seems online until its lease ends.
+    // A removed member appears online until its lease expires.
     const members = (await store.members()).map(({ id }) => id)
     const online = () => members.filter((id) => metadata.brokers.has(id) && metadata.online.has(id))
     if (isFirst || metadata.brokers.size >= needed) {
@@ -259,7 +261,7 @@ export class TopicChanges {
     return online()
   }
 
-  /** Answers the record as it is now; undefined: nothing was done, because the records have changed. */
+  /** Returns the stored metadata, or undefined if it changed concurrently. */
   async #addRecord(planned: TopicRecord, options: CallOptions): Promise<TopicRecord | undefined> {
     const id = await this.#replace(planned, options)
     return id === undefined ? undefined : { ...planned, id, modRevision: id }
@@ -320,7 +322,7 @@ export class TopicChanges {
     return this.#parts.clock.nowMs() + callTimeoutMs
   }
 
-  /** Rejects when a broker cannot start its partitions. One that does not answer may do it later. */
+  /** Rejects if a broker cannot start its partitions. Unreachable brokers may start them later. */
   #startFailure(
     { id, modRevision, name, partitions }: TopicRecord,
     signal: CancelSignal,
@@ -360,7 +362,7 @@ export class TopicChanges {
     }
   }
 
-  /** Undefined: nothing was done, because the record has changed. */
+  /** Returns undefined if the metadata changed concurrently. */
   async #delete(
     record: TopicRecord,
     names: ReadonlyMap<bigint, string>,
@@ -389,7 +391,10 @@ export class TopicChanges {
     })
   }
 
-  /** Asks all brokers of the topic side by side. Answers those that have not stopped its partitions, and why. */
+  /**
+   * Queries the topic's brokers in parallel. Returns an error for each that has not stopped its
+   * partitions.
+   */
   async #untilStopped(
     record: TopicRecord,
     revision: number,
@@ -422,7 +427,7 @@ function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec:
 }
 
 /**
- * Answers the ids of the brokers; if none is named, of those where the partition was.
+ * Returns the target broker IDs, or the current replicas if none are given.
  * @throws MetastoreError `invalid-topic`
  */
 function targetOf(

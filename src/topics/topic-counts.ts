@@ -1,9 +1,9 @@
 import { doubled, Histogram } from '../base/histogram.js'
 
-/** From 10 ms, each bound twice the last one. */
+/** Exponential buckets starting at 10 ms. */
 const waitSeconds = doubled(0.01, 12)
 
-/** What a member has done for topics since its start. `/metrics` reads it. */
+/** Topic counters since startup, exported at `/metrics`. */
 export class TopicCounts {
   created = 0
   deleted = 0
@@ -11,8 +11,7 @@ export class TopicCounts {
   groupsRunning = 0
   groupsStarted = 0
   groupsStopped = 0
-  /** How often the backup of the records failed. */
   backupFailures = 0
-  /** How long the partitions of new topics took until all had leaders. */
+  /** Time until all partitions of a new topic have leaders. */
   readonly leaderWaits = new Histogram(waitSeconds)
 }

@@ -33,18 +33,18 @@ import type { TopicCounts } from './topic-counts.js'
 export interface TopicsOptions {
   readonly store: ReplicatedStore
   readonly network: BrokerNetwork
-  /** Called once there are topics or brokers: from then on partitions may run here. */
+  /** Called once topics or brokers exist. */
   readonly openGroups: () => Promise<PartitionGroups>
-  /** Opens the database for {@link startMetadataBackup}. Undefined: there is no backup. */
+  /** Opens the database for {@link startMetadataBackup}. Undefined disables the backup. */
   readonly openBackup?: (() => Promise<BackupDatabase>) | undefined
   readonly clock: Clock
   readonly logger: Logger
   readonly counts: TopicCounts
-  /** A broker without a heartbeat for so long is offline. */
+  /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
 }
 
-/** What works as long as there are records. */
+/** Components that run once topic metadata exists. */
 interface Work {
   readonly broker: LocalBroker
   readonly backup: BackgroundTask | undefined
@@ -53,7 +53,7 @@ interface Work {
   readonly partitions: PartitionCalls
 }
 
-/** Brokers, topics and their records, as one member serves them. A cluster without any of them does nothing for them. */
+/** Serves brokers, topics and records on one member. Inactive until topics are used. */
 export class Topics {
   readonly brokers: Brokers
   readonly catalog: Catalog
@@ -62,7 +62,7 @@ export class Topics {
   #work: Promise<Work> | undefined
   #isClosed = false
 
-  /** Begins to work as soon as there are records. Another member may write the first ones. */
+  /** Starts as soon as metadata exists, which another member may write first. */
   constructor(options: TopicsOptions) {
     this.#options = options
     const { store, clock } = options
@@ -137,7 +137,7 @@ export class Topics {
     }
   }
 
-  /** This member is offline as a broker from now on, and its partitions stop. Idempotent. */
+  /** Takes this broker offline and stops its partitions. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true
     const work = await this.#work?.catch(() => undefined)
@@ -146,7 +146,7 @@ export class Topics {
     await work?.broker.close()
   }
 
-  /** Like a watch, a call that runs needs no token any more, but a user who still has the right. */
+  /** Like a watch, a running request outlives its token but still requires read permission. */
   #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
     if (caller.hasAllRights === true) return
     this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })

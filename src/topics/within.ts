@@ -2,7 +2,7 @@ import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 
-/** Waits so long at most until `work` is done. False: it was not, and its signal is aborted. */
+/** Runs `work` with a timeout. On timeout, aborts its signal and returns false. */
 export async function within(
   clock: Clock,
   timeoutMs: number,
