@@ -26,7 +26,7 @@ import { PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import { answerRequest, RecordSender, receiveRecords, type TransferQueue } from './catch-up.js'
 import { Idleness } from './idleness.js'
-import { defaultTimeoutMs, Leadership } from './leadership.js'
+import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import type { ReadRecords, Records } from './records.js'
@@ -117,7 +117,7 @@ export class Replica {
   readonly #raft: Raft
   readonly #idleness: Idleness
   readonly #campaigns: Campaigns
-  readonly #leadership: Leadership
+  readonly #leadership: PartitionLeader
   readonly #appends = new PendingAppends()
   readonly #reads = new PendingRequests<PendingRequest<void>>({
     count: maxWaitingReads,
@@ -154,7 +154,7 @@ export class Replica {
       send([{ type: 'heartbeat-response', from: memberId, to, term: raft.term, readRound: 0 }])
     }
     this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
-    this.#leadership = new Leadership({ raft, clock, onWork: () => this.#wake() })
+    this.#leadership = new PartitionLeader({ raft, clock, onWork: () => this.#wake() })
     transport.start({
       receive: (message) => this.#guard(() => this.#receive(message)),
       connected: () => {},

@@ -24,7 +24,7 @@ import {
   folders,
   idIn,
   onlineKey,
-} from './records.js'
+} from './metadata-schema.js'
 import { allModifiedUpTo, createdAt, put, range, remove, txn } from './requests.js'
 
 /** The members that host partitions. */

@@ -21,7 +21,6 @@ import {
 } from '../wire/index.js'
 import { brokerRanges, readBrokers } from './brokers.js'
 import { rangeMetadata, readMetadata } from './metadata-reads.js'
-import { topicNotFound } from './partition-calls.js'
 import {
   decodeLeader,
   decodeTopic,
@@ -29,9 +28,10 @@ import {
   type Leader,
   leadersOf,
   nameIn,
-  type TopicRecord,
+  type TopicMetadata,
   topicKey,
-} from './records.js'
+} from './metadata-schema.js'
+import { topicNotFound } from './partition-calls.js'
 import { range } from './requests.js'
 
 const defaultTopics = 100
@@ -46,7 +46,7 @@ export interface TopicName {
 
 export interface FoundTopic {
   readonly header: ResponseHeader | undefined
-  readonly record: TopicRecord
+  readonly stored: TopicMetadata
   readonly topic: Topic
 }
 
@@ -86,7 +86,7 @@ export class Catalog {
       throw new MetastoreError('invalid-topic', 'a topic name or ID is required')
     }
     const found = await this.find(wanted, linearizable, options)
-    this.require(access, found?.record.name ?? wanted.name, options)
+    this.require(access, found?.stored.name ?? wanted.name, options)
     if (found === undefined) throw topicNotFound(wanted.name || `with ID ${wanted.topicId}`)
     return found
   }
@@ -101,8 +101,8 @@ export class Catalog {
     const { header, kvs } = await rangeMetadata(this.#store, range, options)
     const moving = kvs.map(decodeTopic).filter(({ moves }) => moves.size > 0)
     const topics = await Promise.all(
-      moving.map(async (record) => {
-        const { topic } = await this.preview(record, options)
+      moving.map(async (stored) => {
+        const { topic } = await this.preview(stored, options)
         const partitions = topic.partitions.filter(({ movingTo }) => movingTo.length > 0)
         return Topic.create({ ...topic, partitions })
       }),
@@ -112,7 +112,7 @@ export class Catalog {
 
   /** Describes a topic without storing it. */
   async preview(
-    record: TopicRecord,
+    stored: TopicMetadata,
     options: CallOptions,
   ): Promise<Pick<FoundTopic, 'header' | 'topic'>> {
     const { header, responses } = await readMetadata(this.#store, brokerRanges(true), {
@@ -120,7 +120,7 @@ export class Catalog {
       caller: topicKeeper,
     })
     const [registered = [], online = []] = responses.map((each) => each.responseRange?.kvs)
-    return { header, topic: describeTopic(record, [], readBrokers(registered, online)) }
+    return { header, topic: describeTopic(stored, [], readBrokers(registered, online)) }
   }
 
   async list(
@@ -169,16 +169,16 @@ export class Catalog {
       (each) => each.responseRange?.kvs,
     )
     if (kv === undefined || (topicId !== 0 && kv.createRevision !== topicId)) return undefined
-    const record = decodeTopic(kv)
+    const stored = decodeTopic(kv)
     return {
       header,
-      record,
-      topic: describeTopic(record, leaders, readBrokers(registered, online)),
+      stored,
+      topic: describeTopic(stored, leaders, readBrokers(registered, online)),
     }
   }
 }
 
-function summaryOf({ name, id: topicId, replicationFactor, partitions, config }: TopicRecord) {
+function summaryOf({ name, id: topicId, replicationFactor, partitions, config }: TopicMetadata) {
   return {
     ...{ name, topicId, replicationFactor, partitionCount: partitions.length },
     config: [...config].map(([key, value]) => TopicConfig.create({ name: key, value: `${value}` })),
@@ -187,7 +187,7 @@ function summaryOf({ name, id: topicId, replicationFactor, partitions, config }:
 
 /** `leaders` holds the metadata keys of the known leaders. */
 function describeTopic(
-  record: TopicRecord,
+  stored: TopicMetadata,
   leaders: readonly KeyValue[],
   brokers: readonly Broker[],
 ): Topic {
@@ -196,13 +196,13 @@ function describeTopic(
   const brokerWith = (id: bigint) => brokerOf.get(id) ?? Broker.create({ brokerId: id })
   const nobody: Leader = { leaderId: 0n, term: 0 }
   return Topic.create({
-    ...summaryOf(record),
-    partitions: record.partitions.map((replicas, partition) =>
+    ...summaryOf(stored),
+    partitions: stored.partitions.map((replicas, partition) =>
       Partition.create({
         ...(leaderOf.get(partition) ?? nobody),
         partition,
         replicas: replicas.map(brokerWith),
-        movingTo: (record.moves.get(partition) ?? []).map(brokerWith),
+        movingTo: (stored.moves.get(partition) ?? []).map(brokerWith),
       }),
     ),
   })

@@ -5,7 +5,13 @@ import type { CallOptions, MemberInfo, ReplicatedStore } from '../store/index.js
 import type { Broker } from '../wire/index.js'
 import type { Brokers } from './brokers.js'
 import type { Metadata } from './metadata.js'
-import { allHostsOf, hostsOf, type TopicRecord, withMoves, withReplicas } from './records.js'
+import {
+  allHostsOf,
+  hostsOf,
+  type TopicMetadata,
+  withMoves,
+  withReplicas,
+} from './metadata-schema.js'
 import { putTopic } from './requests.js'
 
 const intervalMs = 1_000
@@ -103,7 +109,7 @@ function brokersAfter(
   lost: LostBrokers,
   left: readonly bigint[],
   voters: readonly MemberInfo[],
-  topics: readonly TopicRecord[],
+  topics: readonly TopicMetadata[],
 ): bigint[] {
   const ids = new Set([...left, ...[...lost.values()].flatMap(({ successor }) => successor ?? [])])
   if (ids.size === 0 || topics.some(({ replicationFactor }) => replicationFactor > ids.size)) {
@@ -114,11 +120,11 @@ function brokersAfter(
 
 /** Returns undefined if nothing can be done yet. */
 function healTopic(
-  topic: TopicRecord,
+  topic: TopicMetadata,
   lost: LostBrokers,
   living: readonly bigint[],
   online: ReadonlySet<bigint>,
-): TopicRecord | undefined {
+): TopicMetadata | undefined {
   const placed = new Map<number, readonly bigint[]>()
   const targets = new Map<number, readonly bigint[]>()
   for (const [partition, replicas] of topic.partitions.entries()) {

@@ -4,7 +4,7 @@ import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Store } from '../store/index.js'
 import type { Metadata } from './metadata.js'
-import { brokerKey, onlineKey } from './records.js'
+import { brokerKey, onlineKey } from './metadata-schema.js'
 import { exists, put, txn } from './requests.js'
 
 const retryDelayMs = 200

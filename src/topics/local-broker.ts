@@ -19,8 +19,8 @@ import {
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import { Heartbeat } from './heartbeat.js'
 import { Metadata } from './metadata.js'
+import { partitionOf, topicIdOf } from './metadata-schema.js'
 import { Reconciler } from './reconciler.js'
-import { partitionOf, topicIdOf } from './records.js'
 import { startCleaner } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
 

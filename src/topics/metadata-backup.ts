@@ -11,10 +11,10 @@ import type { TopicCounts } from './topic-counts.js'
 
 /** How often a member checks whether it is the leader. */
 const checkMs = 5_000
-const pageRecords = 1000
-const allRecords = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
+const pageKeys = 1000
+const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
-export interface RecordChange {
+export interface MetadataChange {
   readonly key: Buffer
   /** Undefined if the key was deleted. */
   readonly value: Buffer | undefined
@@ -23,7 +23,7 @@ export interface RecordChange {
 /** The destination of the metadata backup. */
 export interface BackupDatabase {
   clear(): Promise<void>
-  write(changes: readonly RecordChange[]): Promise<void>
+  write(changes: readonly MetadataChange[]): Promise<void>
   close(): Promise<void>
 }
 
@@ -85,8 +85,8 @@ async function copyAll(
   signal: CancelSignal,
 ): Promise<number> {
   await database.clear()
-  for (let { key } = allRecords, revision = 0; ; ) {
-    const page = { ...allRecords, key, revision, limit: pageRecords, serializable: true }
+  for (let { key } = metadataRange, revision = 0; ; ) {
+    const page = { ...metadataRange, key, revision, limit: pageKeys, serializable: true }
     const { header, kvs, more } = await rangeMetadata(store, page, { signal })
     revision ||= header?.revision ?? 0
     await database.write(kvs)
@@ -102,7 +102,7 @@ async function follow(
   signal: CancelSignal,
   revision: number,
 ): Promise<void> {
-  const request = { ...allRecords, startRevision: revision + 1 }
+  const request = { ...metadataRange, startRevision: revision + 1 }
   const watch = new Watch(store, request, { signal, caller: topicKeeper })
   try {
     for (;;) {

@@ -13,11 +13,11 @@ import {
   folders,
   idIn,
   type Leader,
-  type TopicRecord,
-} from './records.js'
+  type TopicMetadata,
+} from './metadata-schema.js'
 
 const retryDelayMs = 100
-const allRecords = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
+const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
 export interface MetadataOptions {
   readonly store: ReplicatedStore
@@ -39,7 +39,7 @@ export class Metadata {
   /** Brokers with a live heartbeat. */
   readonly online = new Set<bigint>()
   /** By name. */
-  readonly topics = new Map<string, TopicRecord>()
+  readonly topics = new Map<string, TopicMetadata>()
   /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
   readonly #options: MetadataOptions
@@ -119,7 +119,7 @@ export class Metadata {
   async #read(): Promise<void> {
     const { store } = this.#options
     this.#isReserved = store.isPrefixReserved
-    const { header, kvs } = await rangeMetadata(store, allRecords, { signal: this.#closing })
+    const { header, kvs } = await rangeMetadata(store, metadataRange, { signal: this.#closing })
     this.brokers.clear()
     this.online.clear()
     this.topics.clear()
@@ -132,7 +132,7 @@ export class Metadata {
     const { store } = this.#options
     if (store.isPrefixReserved !== this.#isReserved) return
     const options = { signal: this.#closing, caller: topicKeeper }
-    const request = { ...allRecords, startRevision: this.#revision + 1 }
+    const request = { ...metadataRange, startRevision: this.#revision + 1 }
     const watch = new Watch(store, request, options)
     try {
       for (;;) {

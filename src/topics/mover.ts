@@ -6,7 +6,7 @@ import type { PartitionGroups } from '../partitions/index.js'
 import type { Store } from '../store/index.js'
 import type { BrokerRequest } from '../wire/index.js'
 import type { Metadata } from './metadata.js'
-import { groupIdOf, type TopicRecord, topicKey, withReplicas } from './records.js'
+import { groupIdOf, type TopicMetadata, topicKey, withReplicas } from './metadata-schema.js'
 import { putTopic } from './requests.js'
 import { within } from './within.js'
 
@@ -38,7 +38,7 @@ interface Move {
 
 /** One attempt at the moves in one revision of a topic's metadata. */
 interface Attempt {
-  readonly topic: TopicRecord
+  readonly topic: TopicMetadata
   readonly signal: CancelSource
   /** Whether each broker has started its replicas. One request covers all partitions. */
   readonly starts: Map<bigint, Promise<boolean>>
@@ -70,7 +70,7 @@ export class Mover {
       signal.abort(new MetastoreError('server-stopped'))
   }
 
-  #begin(topic: TopicRecord | undefined): void {
+  #begin(topic: TopicMetadata | undefined): void {
     if (topic === undefined || this.#isClosed || this.#attempts.has(topic.name)) return
     const { groups, metadata, clock } = this.#options
     const moves = [...topic.moves].flatMap(([partition, target]) => {

@@ -6,7 +6,7 @@ import { excerpt } from '../base/quoting.js'
 import type { CallOptions } from '../store/index.js'
 import { AppendRequest, AppendResponse, ReadRequest, ReadResponse } from '../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
-import { groupIdOf } from './records.js'
+import { groupIdOf } from './metadata-schema.js'
 
 /** Timeout for locating the partition leader and getting its response. */
 const timeoutMs = 10_000

@@ -4,14 +4,14 @@ import { toHexId } from '../base/ids.js'
 import type { CallOptions } from '../store/index.js'
 import { DescribeQuorumResponse, type ReplicaStatus } from '../wire/index.js'
 import type { LocalBroker } from './local-broker.js'
-import { allHostsOf, type TopicRecord } from './records.js'
+import { allHostsOf, type TopicMetadata } from './metadata-schema.js'
 import { within } from './within.js'
 
 const timeoutMs = 2_000
 
 /** Collects the Raft status of a topic's partitions from all its brokers. */
 export async function describeQuorum(
-  topic: TopicRecord,
+  topic: TopicMetadata,
   broker: LocalBroker,
   clock: Clock,
   options: CallOptions,

@@ -5,16 +5,16 @@ import { MetastoreError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import type { ReplicatedStore } from '../store/index.js'
-import { Mover, type MoverOptions } from './mover.js'
 import {
   encodeLeader,
   groupIdOf,
   hostsOf,
   leaderKey,
-  type TopicRecord,
+  type TopicMetadata,
   topicIdOf,
   topicKey,
-} from './records.js'
+} from './metadata-schema.js'
+import { Mover, type MoverOptions } from './mover.js'
 import { createdAt, modifiedAt, put, txn } from './requests.js'
 import type { TopicCounts } from './topic-counts.js'
 
@@ -30,7 +30,7 @@ export interface ReconcilerOptions extends MoverOptions {
 
 /** A partition with a replica on this member. */
 interface Assignment {
-  readonly topic: TopicRecord
+  readonly topic: TopicMetadata
   readonly partition: number
   readonly replicas: readonly bigint[]
 }

@@ -9,7 +9,13 @@ import {
   RequestOp,
   type TxnRequest,
 } from '../wire/index.js'
-import { allHostsOf, brokerKey, encodeTopic, type TopicRecord, topicKey } from './records.js'
+import {
+  allHostsOf,
+  brokerKey,
+  encodeTopic,
+  type TopicMetadata,
+  topicKey,
+} from './metadata-schema.js'
 
 export function txn(
   conditions: readonly Compare[],
@@ -21,7 +27,7 @@ export function txn(
 /**
  * Writes the metadata unless it changed since it was read or one of its brokers was unregistered.
  */
-export function putTopic(topic: TopicRecord): Partial<TxnRequest> {
+export function putTopic(topic: TopicMetadata): Partial<TxnRequest> {
   const key = topicKey(topic.name)
   const brokers = allHostsOf(topic).map((id) => exists(brokerKey(id)))
   return txn([modifiedAt(key, topic.modRevision), ...brokers], [put(key, encodeTopic(topic))])

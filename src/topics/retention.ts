@@ -5,7 +5,7 @@ import { MetastoreError } from '../base/errors.js'
 import { quote } from '../base/quoting.js'
 import type { PartitionGroups, Retention } from '../partitions/index.js'
 import type { Metadata } from './metadata.js'
-import { groupIdOf, type TopicRecord } from './records.js'
+import { groupIdOf, type TopicMetadata } from './metadata-schema.js'
 
 /** How often leaders enforce retention. */
 const intervalMs = 10_000
@@ -47,7 +47,7 @@ export function startCleaner(options: CleanerOptions): BackgroundTask {
 }
 
 async function clean(
-  { id, partitions, config }: TopicRecord,
+  { id, partitions, config }: TopicMetadata,
   { groups, onError }: CleanerOptions,
   closing: CancelSignal,
 ): Promise<void> {

@@ -25,16 +25,16 @@ import {
 import type { Brokers } from './brokers.js'
 import type { Catalog, FoundTopic } from './catalog.js'
 import type { LocalBroker } from './local-broker.js'
-import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
 import {
   allHostsOf,
   groupIdOf,
   hostsOf,
   leadersOf,
-  type TopicRecord,
+  type TopicMetadata,
   topicKey,
   withMoves,
-} from './records.js'
+} from './metadata-schema.js'
+import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
 import { modifiedAt, putTopic, remove, removeAll, txn } from './requests.js'
 import { readConfig } from './retention.js'
 import type { TopicCounts } from './topic-counts.js'
@@ -84,23 +84,23 @@ export class TopicChanges {
     catalog.require('write', request.name, options)
     const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
     if (existing !== undefined) {
-      requireSame(existing.record, request)
-      await this.#untilLed(existing.record, deadlineMs, options)
-      return this.#describe(existing.record, options)
+      requireSame(existing.stored, request)
+      await this.#untilLed(existing.stored, deadlineMs, options)
+      return this.#describe(existing.stored, options)
     }
     const planned = await this.#plan(request, options)
     if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
-    const record = await this.#addRecord(planned, options)
+    const stored = await this.#addMetadata(planned, options)
     // The topic was created concurrently, or a broker was unregistered.
-    if (record === undefined) return this.create(request, options, deadlineMs)
+    if (stored === undefined) return this.create(request, options, deadlineMs)
     this.#parts.counts.created++
     try {
-      await this.#untilLed(record, deadlineMs, options)
+      await this.#untilLed(stored, deadlineMs, options)
     } catch (error) {
-      if (hasCode(error, 'partition-failed')) await this.#delete(record, new Map(), options)
+      if (hasCode(error, 'partition-failed')) await this.#delete(stored, new Map(), options)
       throw error
     }
-    return this.#describe(record, options)
+    return this.#describe(stored, options)
   }
 
   /**
@@ -112,7 +112,7 @@ export class TopicChanges {
       ...options,
       linearizable: true,
     })
-    const response = await this.#delete(found.record, brokersOf(found), options)
+    const response = await this.#delete(found.stored, brokersOf(found), options)
     return response ?? this.delete(request, options)
   }
 
@@ -127,9 +127,9 @@ export class TopicChanges {
     deadlineMs = this.#deadlineMs(),
   ): Promise<CreatePartitionsResponse> {
     const { name, partitions: wanted } = request
-    const record = await this.#get(name, options)
-    const present = record.partitions.length
-    const spec = { name, partitions: wanted, replicationFactor: record.replicationFactor }
+    const stored = await this.#get(name, options)
+    const present = stored.partitions.length
+    const spec = { name, partitions: wanted, replicationFactor: stored.replicationFactor }
     checkTopic(spec)
     if (wanted < present) {
       const message = `topic ${excerpt(name)} already has ${present} partitions: the partition count cannot be reduced`
@@ -137,7 +137,7 @@ export class TopicChanges {
     }
     const added = { ...spec, partitions: wanted - present, dryRun: false }
     const { partitions } = await this.#plan(added, options)
-    const larger = { ...record, partitions: [...record.partitions, ...partitions] }
+    const larger = { ...stored, partitions: [...stored.partitions, ...partitions] }
     const modRevision = await this.#replace(larger, options)
     if (modRevision === undefined) return this.createPartitions(request, options, deadlineMs)
     const failures: string[] = []
@@ -156,17 +156,17 @@ export class TopicChanges {
     request: AlterTopicConfigRequest,
     options: CallOptions,
   ): Promise<AlterTopicConfigResponse> {
-    const record = await this.#get(request.name, options)
-    const config = new Map(record.config)
+    const stored = await this.#get(request.name, options)
+    const config = new Map(stored.config)
     for (const { name, value } of request.config) {
       const number = readConfig(name, value)
       if (number === undefined) config.delete(name)
       else config.set(name, number)
     }
-    const modRevision = await this.#replace({ ...record, config }, options)
+    const modRevision = await this.#replace({ ...stored, config }, options)
     if (modRevision === undefined) return this.alterConfig(request, options)
     const { header, topic } = await this.#parts.catalog.get(
-      { name: record.name, topicId: record.id },
+      { name: stored.name, topicId: stored.id },
       'write',
       options,
     )
@@ -179,12 +179,12 @@ export class TopicChanges {
     options: CallOptions,
   ): Promise<ReassignPartitionsResponse> {
     const { brokers, store } = this.#parts
-    const record = await this.#get(request.name, options)
+    const stored = await this.#get(request.name, options)
     const known = await brokers.list(ListBrokersRequest.create({ linearizable: true }), options)
     const targets = new Map(
-      request.reassignments.map((each) => [each.partition, targetOf(record, each, known.brokers)]),
+      request.reassignments.map((each) => [each.partition, targetOf(stored, each, known.brokers)]),
     )
-    const modRevision = await this.#replace(withMoves(record, targets), options)
+    const modRevision = await this.#replace(withMoves(stored, targets), options)
     if (modRevision === undefined) return this.reassign(request, options)
     return ReassignPartitionsResponse.create({ header: store.header() })
   }
@@ -194,21 +194,21 @@ export class TopicChanges {
     { name }: ElectPreferredLeadersRequest,
     options: CallOptions,
   ): Promise<ElectPreferredLeadersResponse> {
-    const record = await this.#get(name, options)
-    await this.#untilPreferred(record, this.#deadlineMs(), options)
-    return ElectPreferredLeadersResponse.create(await this.#describe(record, options))
+    const stored = await this.#get(name, options)
+    await this.#untilPreferred(stored, this.#deadlineMs(), options)
+    return ElectPreferredLeadersResponse.create(await this.#describe(stored, options))
   }
 
   /** @throws MetastoreError `topic-not-found` */
-  async #get(name: string, options: CallOptions): Promise<TopicRecord> {
+  async #get(name: string, options: CallOptions): Promise<TopicMetadata> {
     const wanted = { name, topicId: 0 }
     const found = await this.#parts.catalog.get(wanted, 'write', { ...options, linearizable: true })
-    return found.record
+    return found.stored
   }
 
   /** Returns the new revision, or undefined if the metadata changed concurrently. */
-  async #replace(record: TopicRecord, options: CallOptions): Promise<number | undefined> {
-    const { succeeded, header } = await this.#parts.store.txn(putTopic(record), {
+  async #replace(stored: TopicMetadata, options: CallOptions): Promise<number | undefined> {
+    const { succeeded, header } = await this.#parts.store.txn(putTopic(stored), {
       ...options,
       caller: topicKeeper,
     })
@@ -219,7 +219,7 @@ export class TopicChanges {
   async #plan(
     spec: TopicSpec & { readonly dryRun: boolean },
     options: CallOptions,
-  ): Promise<TopicRecord> {
+  ): Promise<TopicMetadata> {
     const { metadata } = this.#parts.broker
     const { name, replicationFactor } = spec
     const brokers = await this.#onlineBrokers(spec, options)
@@ -262,13 +262,16 @@ export class TopicChanges {
   }
 
   /** Returns the stored metadata, or undefined if it changed concurrently. */
-  async #addRecord(planned: TopicRecord, options: CallOptions): Promise<TopicRecord | undefined> {
+  async #addMetadata(
+    planned: TopicMetadata,
+    options: CallOptions,
+  ): Promise<TopicMetadata | undefined> {
     const id = await this.#replace(planned, options)
     return id === undefined ? undefined : { ...planned, id, modRevision: id }
   }
 
-  async #describe(record: TopicRecord, options: CallOptions): Promise<CreateTopicResponse> {
-    const name = { name: record.name, topicId: record.id }
+  async #describe(stored: TopicMetadata, options: CallOptions): Promise<CreateTopicResponse> {
+    const name = { name: stored.name, topicId: stored.id }
     const { header, topic } = await this.#parts.catalog.get(name, 'write', options)
     const warnings = topic.partitions
       .filter(({ leaderId }) => leaderId === 0n)
@@ -280,10 +283,10 @@ export class TopicChanges {
    * Waits until every partition has a leader, if possible the preferred one.
    * @throws MetastoreError `partition-failed`
    */
-  async #untilLed(record: TopicRecord, deadlineMs: number, options: CallOptions): Promise<void> {
+  async #untilLed(stored: TopicMetadata, deadlineMs: number, options: CallOptions): Promise<void> {
     const { broker, clock } = this.#parts
     const { metadata } = broker
-    const { name, partitions, id, modRevision } = record
+    const { name, partitions, id, modRevision } = stored
     const isGone = () => metadata.revision >= modRevision && metadata.topics.get(name)?.id !== id
     const isLed = (_: unknown, partition: number) =>
       metadata.leaderOf(name, partition) !== undefined
@@ -291,21 +294,21 @@ export class TopicChanges {
     await within(clock, Math.max(0, deadlineMs - startedMs), options.signal, async (signal) => {
       await withLinkedSource(signal, async (source) => {
         const areLed = metadata.until(() => isGone() || partitions.every(isLed), source)
-        await Promise.race([areLed, this.#startFailure(record, source)])
+        await Promise.race([areLed, this.#startFailure(stored, source)])
         source.abort(undefined)
       })
     })
     this.#parts.counts.leaderWaits.add((clock.nowMs() - startedMs) / 1000)
-    await this.#untilPreferred(record, deadlineMs, options)
+    await this.#untilPreferred(stored, deadlineMs, options)
   }
 
   async #untilPreferred(
-    record: TopicRecord,
+    stored: TopicMetadata,
     deadlineMs: number,
     options: CallOptions,
   ): Promise<void> {
     const { broker, clock } = this.#parts
-    const { name, partitions } = record
+    const { name, partitions } = stored
     const misplaced = [...partitions.keys()].filter(
       (each) => broker.metadata.leaderOf(name, each)?.leaderId !== partitions[each]?.[0],
     )
@@ -313,7 +316,7 @@ export class TopicChanges {
       const batch = misplaced.splice(0, leadersPerBatch)
       const timeoutMs = Math.min(moveTimeoutMs, deadlineMs - clock.nowMs())
       await within(clock, timeoutMs, options.signal, async (signal) => {
-        await Promise.all(batch.map((each) => this.#moveToPreferred(record, each, signal)))
+        await Promise.all(batch.map((each) => this.#moveToPreferred(stored, each, signal)))
       })
     }
   }
@@ -324,7 +327,7 @@ export class TopicChanges {
 
   /** Rejects if a broker cannot start its partitions. Unreachable brokers may start them later. */
   #startFailure(
-    { id, modRevision, name, partitions }: TopicRecord,
+    { id, modRevision, name, partitions }: TopicMetadata,
     signal: CancelSignal,
   ): Promise<never> {
     const started = { topicId: id, revision: modRevision }
@@ -341,7 +344,7 @@ export class TopicChanges {
 
   /** Does nothing when the preferred leader is offline. */
   async #moveToPreferred(
-    { id, name, partitions }: TopicRecord,
+    { id, name, partitions }: TopicMetadata,
     partition: number,
     signal: CancelSignal,
   ): Promise<void> {
@@ -364,11 +367,11 @@ export class TopicChanges {
 
   /** Returns undefined if the metadata changed concurrently. */
   async #delete(
-    record: TopicRecord,
+    stored: TopicMetadata,
     names: ReadonlyMap<bigint, string>,
     options: CallOptions,
   ): Promise<DeleteTopicResponse | undefined> {
-    const { name, id: topicId, partitions, modRevision } = record
+    const { name, id: topicId, partitions, modRevision } = stored
     const key = topicKey(name)
     const { succeeded, header } = await this.#parts.store.txn(
       txn([modifiedAt(key, modRevision)], [remove(key), removeAll(leadersOf(name))]),
@@ -378,9 +381,9 @@ export class TopicChanges {
     const { counts } = this.#parts
     counts.deleted++
     counts.partitionsDeleted += partitions.length
-    const failures = await this.#untilStopped(record, header?.revision ?? 0, options)
+    const failures = await this.#untilStopped(stored, header?.revision ?? 0, options)
     const isStopped = (_: unknown, partition: number) =>
-      !hostsOf(record, partition).some((id) => failures.has(id))
+      !hostsOf(stored, partition).some((id) => failures.has(id))
     return DeleteTopicResponse.create({
       ...{ header, name, topicId, partitionsDeleted: partitions.length },
       raftGroupsStopped: partitions.filter(isStopped).length,
@@ -396,15 +399,15 @@ export class TopicChanges {
    * partitions.
    */
   async #untilStopped(
-    record: TopicRecord,
+    stored: TopicMetadata,
     revision: number,
     options: CallOptions,
   ): Promise<Map<bigint, unknown>> {
     const { broker, clock } = this.#parts
     const failures = new Map<bigint, unknown>()
-    const waits = allHostsOf(record).map(async (id) => {
+    const waits = allHostsOf(stored).map(async (id) => {
       const ask = async (signal: CancelSignal): Promise<void> => {
-        await broker.ask(id, { stopped: { topicId: record.id, revision } }, signal)
+        await broker.ask(id, { stopped: { topicId: stored.id, revision } }, signal)
       }
       try {
         if (!broker.reaches(id)) throw new MetastoreError('unreachable', 'broker is unreachable')
@@ -420,7 +423,10 @@ export class TopicChanges {
 }
 
 /** @throws MetastoreError `topic-exists` */
-function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec: TopicSpec): void {
+function requireSame(
+  { name, partitions, replicationFactor }: TopicMetadata,
+  spec: TopicSpec,
+): void {
   if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
   const message = `topic ${excerpt(name)} already exists with ${partitions.length} partitions and replication factor ${replicationFactor}`
   throw new MetastoreError('topic-exists', message)
@@ -431,7 +437,7 @@ function requireSame({ name, partitions, replicationFactor }: TopicRecord, spec:
  * @throws MetastoreError `invalid-topic`
  */
 function targetOf(
-  { name, partitions, replicationFactor }: TopicRecord,
+  { name, partitions, replicationFactor }: TopicMetadata,
   { partition, replicas }: Reassignment,
   brokers: readonly Broker[],
 ): readonly bigint[] {
@@ -454,7 +460,7 @@ function targetOf(
 }
 
 /** How many partitions prefer each broker as their leader. */
-function preferences(topics: Iterable<TopicRecord>): Map<bigint, number> {
+function preferences(topics: Iterable<TopicMetadata>): Map<bigint, number> {
   const counts = new Map<bigint, number>()
   for (const { partitions } of topics) {
     for (const [id] of partitions) if (id !== undefined) counts.set(id, (counts.get(id) ?? 0) + 1)

@@ -107,10 +107,10 @@ export class Topics {
   /** See {@link describeQuorum}. */
   async quorum(request: DescribeQuorumRequest, options: CallOptions) {
     const wanted = { name: request.name, topicId: 0 }
-    const { record } = await this.catalog.get(wanted, 'read', options)
+    const { stored } = await this.catalog.get(wanted, 'read', options)
     const { broker } = await this.#begin()
     const { clock, store } = this.#options
-    const quorum = await describeQuorum(record, broker, clock, options)
+    const quorum = await describeQuorum(stored, broker, clock, options)
     return { ...quorum, header: store.header() }
   }
 
@@ -177,7 +177,7 @@ export class Topics {
     const { catalog, brokers } = this
     const refresh = async (name: string, options: CallOptions): Promise<void> => {
       const found = await catalog.find({ name, topicId: 0 }, true, options)
-      const revision = found?.record.modRevision ?? 0
+      const revision = found?.stored.modRevision ?? 0
       await broker.metadata.until(() => broker.metadata.revision >= revision, options.signal)
     }
     const onError = (what: string, error: unknown): void => this.#warn(what, error)

@@ -10,7 +10,7 @@ async function seen(cluster: TopicsCluster, name: string, brokers: Record<string
   })
 }
 
-test('R15: a broker is online as long as it lives, whoever leads', async () => {
+test('a broker is online as long as it lives, whoever leads', async () => {
   await using cluster = await TopicsCluster.create()
   const { members } = cluster
   const leader = await members.leader()

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
 import { DiskStorage } from '../../src/partitions/storage.js'
-import { groupIdOf } from '../../src/topics/records.js'
+import { groupIdOf } from '../../src/topics/metadata-schema.js'
 import { AppendRequest, CreateTopicRequest, DeleteTopicRequest } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
-test('R21: nothing is left of a deleted topic', async () => {
+test('nothing is left of a deleted topic', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   for (const id of brokers.ids) brokers.start(id)
@@ -33,7 +33,7 @@ test('R21: nothing is left of a deleted topic', async () => {
   expect(await createAndDelete('second', 20)).toBe(timers)
 })
 
-test('R20: a group whose files cannot be removed does not count as stopped, and goes later', async () => {
+test('a group whose files cannot be removed does not count as stopped, and goes later', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const disk = topic.disk(1n)
   await topic.clock.complete(disk.makeDirectory(`/partitions/records/${toHexId(topic.groupId)}`))

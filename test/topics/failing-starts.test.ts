@@ -7,7 +7,7 @@ import {
 } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 
-test('R17: a partition that cannot start fails the creation, and nothing is left of the topic', async () => {
+test('a partition that cannot start fails the creation, and nothing is left of the topic', async () => {
   let isFull = true
   const brokers = new SimulatedBrokers(1, (groups, memberId) => ({
     ...groups,

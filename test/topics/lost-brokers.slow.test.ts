@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { waitFor } from '../support/wait-for.js'
 import { TopicsCluster } from './topics-cluster.js'
 
-test('R28: without one broker its partitions are led by others, and it catches up when it is back', async () => {
+test('without one broker its partitions are led by others, and it catches up when it is back', async () => {
   await using cluster = await TopicsCluster.create()
   const { topic } = await cluster.at('a').create('orders', 3, 3)
   const idOf = new Map(topic?.partitions[0]?.replicas.map(({ name, brokerId }) => [name, brokerId]))
@@ -24,7 +24,7 @@ test('R28: without one broker its partitions are led by others, and it catches u
   }
 })
 
-test('R20: a broker that is down does not hold up a deletion, and removes its partitions when it is back', async () => {
+test('a broker that is down does not hold up a deletion, and removes its partitions when it is back', async () => {
   await using cluster = await TopicsCluster.create()
   await cluster.at('a').create('orders', 3, 3)
   await cluster.members.kill('c')

@@ -5,7 +5,7 @@ import { SimulatedBrokers } from './simulated-brokers.js'
 /** The longest that the creation of a topic may wait for leaders, and a last write after that. */
 const limitMs = 45_000
 
-test('R25: a leader that is cut off answers in time, and starts nothing that is not committed', async () => {
+test('a leader that is cut off answers in time, and starts nothing that is not committed', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   for (const id of brokers.ids) brokers.start(id)

@@ -85,7 +85,7 @@ test('every replica says how its group is, and the preferred leaders can be elec
   })
 })
 
-test('R29: metrics count topics and partitions', async () => {
+test('metrics count topics and partitions', async () => {
   const a = cluster.at('a')
   const scrape = async () => {
     const text = await (await fetch(`http://${cluster.members.endpoints[0]}/metrics`)).text()

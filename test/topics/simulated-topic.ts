@@ -1,4 +1,4 @@
-import { groupIdOf } from '../../src/topics/records.js'
+import { groupIdOf } from '../../src/topics/metadata-schema.js'
 import {
   AppendRequest,
   Broker,

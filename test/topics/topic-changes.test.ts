@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
-import { partitionOf, topicIdOf } from '../../src/topics/records.js'
+import { partitionOf, topicIdOf } from '../../src/topics/metadata-schema.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
-test('R16, R17: a creation takes 30 seconds in all, and a late leader is named and recorded when it comes', async () => {
+test('a creation takes 30 seconds in all, and a late leader is named and recorded when it comes', async () => {
   let release = () => {}
   const released = new Promise<void>((resolve) => {
     release = resolve

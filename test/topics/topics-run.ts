@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert'
-import { groupIdOf } from '../../src/topics/records.js'
+import { groupIdOf } from '../../src/topics/metadata-schema.js'
 import {
   AppendRequest,
   Broker,
@@ -172,17 +172,17 @@ export class TopicsRun {
     const assigned = new Map(running.map(({ id }) => [id, [] as bigint[]]))
     for (const { name, topicId } of topics) {
       const found = await clock.complete(first.topics.catalog.find({ name, topicId }, false))
-      for (const [partition, replicas] of (found?.record.partitions ?? []).entries()) {
+      for (const [partition, replicas] of (found?.stored.partitions ?? []).entries()) {
         for (const id of replicas) assigned.get(id)?.push(groupIdOf(topicId, partition))
       }
-      expectEqual(found?.record.moves, new Map())
+      expectEqual(found?.stored.moves, new Map())
       const leaders = found?.topic.partitions.map(({ leaderId }) => leaderId)
-      const real = found?.record.partitions.map((_, partition) => {
+      const real = found?.stored.partitions.map((_, partition) => {
         const group = groupIdOf(topicId, partition)
         return running.find(({ groups }) => groups?.status(group)?.role === 'leader')?.id
       })
       expectEqual(leaders, real)
-      for (const [partition, replicas] of (found?.record.partitions ?? []).entries()) {
+      for (const [partition, replicas] of (found?.stored.partitions ?? []).entries()) {
         const leader = running.find(({ id }) => id === real?.[partition])
         const voters = leader?.groups?.status(groupIdOf(topicId, partition))?.replicas
         expectEqual([name, new Set(voters)], [name, new Set(replicas)])

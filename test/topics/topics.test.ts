@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-test('R16: a new topic can be written to at once, everywhere, and each partition has its preferred leader', async () => {
+test('a new topic can be written to at once, everywhere, and each partition has its preferred leader', async () => {
   const { topic, warnings } = await cluster.at('a').create('orders', 3, 3)
   expect(warnings).toEqual([])
   const partitions = topic?.partitions ?? []
@@ -34,7 +34,7 @@ test('R16: a new topic can be written to at once, everywhere, and each partition
   expect(await cluster.at('b').read('orders', 1, 5)).toEqual(['c2'])
 })
 
-test('R16: what makes no sense is refused before anything is written', async () => {
+test('what makes no sense is refused before anything is written', async () => {
   const a = cluster.at('a')
   const { header } = await a.create('checked', 1, 1)
   const refused = (name: string, partitions: number, replicas: number) =>
@@ -57,7 +57,7 @@ test('R16: what makes no sense is refused before anything is written', async () 
   expect(planned.header?.revision).toBeGreaterThanOrEqual(header?.revision ?? 0)
 })
 
-test('R18: a topic that exists is answered, and never made another one', async () => {
+test('a topic that exists is answered, and never made another one', async () => {
   const { topic } = await cluster.at('a').create('once', 2, 3)
   expect((await cluster.at('b').create('once', 2, 3)).topic).toEqual(topic)
   const other = cluster.at('b').create('once', 3, 3)
@@ -66,7 +66,7 @@ test('R18: a topic that exists is answered, and never made another one', async (
   )
 })
 
-test('R19: an unknown topic cannot be deleted', async () => {
+test('an unknown topic cannot be deleted', async () => {
   const a = cluster.at('a')
   const { revision } = cluster.members.member('a').store.header()
   expect(await a.failure(a.delete(''))).toMatch(/^INVALID_ARGUMENT: a topic name or ID is required/)
@@ -74,7 +74,7 @@ test('R19: an unknown topic cannot be deleted', async () => {
   expect(cluster.members.member('a').store.header().revision).toBe(revision)
 })
 
-test('R20, R27: a deleted topic is gone everywhere, and its successor begins anew', async () => {
+test('a deleted topic is gone everywhere, and its successor begins anew', async () => {
   const first = await cluster.at('a').create('again', 3, 3)
   await cluster.at('a').append('again', 1, 'old')
   expect(await cluster.at('b').delete('again')).toMatchObject({
@@ -91,7 +91,7 @@ test('R20, R27: a deleted topic is gone everywhere, and its successor begins ane
   expect(await c.append('again', 1, 'new')).toBe(0)
 })
 
-test('R22: a watch brings the changes of a topic in order, and can be resumed on another member', async () => {
+test('a watch brings the changes of a topic in order, and can be resumed on another member', async () => {
   const watch = (member: string, startRevision: number) => {
     const stream = cluster.at(member).raw.open(WatchService.watch)
     const createRequest = WatchCreateRequest.create({
@@ -120,7 +120,7 @@ test('R22: a watch brings the changes of a topic in order, and can be resumed on
   expect([live.seen(), resumed.seen()]).toEqual([changes, changes.slice(1)])
 })
 
-test('R23: every member answers what topics there are', async () => {
+test('every member answers what topics there are', async () => {
   for (const name of ['list1', 'list2', 'list3']) await cluster.at('a').create(name, 1, 1)
   const revisionAt = (name: string) => cluster.members.member(name).store.header().revision
   const created = revisionAt('a')
@@ -136,7 +136,7 @@ test('R23: every member answers what topics there are', async () => {
   }
 })
 
-test('R26: a read beyond the end and an append of nothing are refused', async () => {
+test('a read beyond the end and an append of nothing are refused', async () => {
   const a = cluster.at('a')
   await a.create('bounds', 1, 3)
   await a.append('bounds', 0, 'only')
@@ -149,7 +149,7 @@ test('R26: a read beyond the end and an append of nothing are refused', async ()
   expect(await a.failure(a.read('bounds', -1))).toBe(`${partition} -1 (valid range: 0 to 0)`)
 })
 
-test('R26: who follows a partition gets each record once, also those to come', async () => {
+test('who follows a partition gets each record once, also those to come', async () => {
   const a = cluster.at('a')
   await a.create('followed', 1, 3)
   await a.append('followed', 0, '1', '2')

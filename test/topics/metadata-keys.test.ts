@@ -15,7 +15,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-describe('R22: records of topics', () => {
+describe('topic metadata keys', () => {
   test('do not hinder anybody as long as there are none', async () => {
     await store.put({ key: bytes('a'), value: bytes('b') })
     expect((await store.deleteRange({ key: bytes('\0'), rangeEnd: bytes('\0') })).deleted).toBe(1)

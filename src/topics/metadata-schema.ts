@@ -49,7 +49,7 @@ export interface Leader {
   readonly term: number
 }
 
-export interface TopicRecord {
+export interface TopicMetadata {
   readonly name: string
   /** The revision at which the topic was created. */
   readonly id: number
@@ -69,7 +69,7 @@ export interface TopicRecord {
 
 /** The brokers on which a partition runs, also while it moves. */
 export function hostsOf(
-  { partitions, moves, leaving }: TopicRecord,
+  { partitions, moves, leaving }: TopicMetadata,
   partition: number,
 ): readonly bigint[] {
   const replicas = partitions[partition] ?? []
@@ -78,7 +78,7 @@ export function hostsOf(
   return [...new Set([...replicas, ...target, ...(leaving.get(partition) ?? [])])]
 }
 
-export function allHostsOf(topic: TopicRecord): bigint[] {
+export function allHostsOf(topic: TopicMetadata): bigint[] {
   return [...new Set(topic.partitions.flatMap((_, partition) => hostsOf(topic, partition)))]
 }
 
@@ -86,7 +86,7 @@ export function allHostsOf(topic: TopicRecord): bigint[] {
  * Returns the topic with partitions moving to `targets`. Moving to the original brokers cancels a
  * move.
  */
-export function withMoves(topic: TopicRecord, targets: TopicRecord['moves']): TopicRecord {
+export function withMoves(topic: TopicMetadata, targets: TopicMetadata['moves']): TopicMetadata {
   const moves = new Map(topic.moves)
   const leaving = new Map(topic.leaving)
   for (const [partition, target] of targets) {
@@ -103,8 +103,11 @@ export function withMoves(topic: TopicRecord, targets: TopicRecord['moves']): To
 }
 
 /** Returns the topic with these partitions' moves completed. */
-export function withReplicas(topic: TopicRecord, replicas: TopicRecord['moves']): TopicRecord {
-  const others = (all: TopicRecord['moves']) =>
+export function withReplicas(
+  topic: TopicMetadata,
+  replicas: TopicMetadata['moves'],
+): TopicMetadata {
+  const others = (all: TopicMetadata['moves']) =>
     new Map([...all].filter(([partition]) => !replicas.has(partition)))
   const partitions = topic.partitions.map((before, partition) => replicas.get(partition) ?? before)
   return { ...topic, partitions, moves: others(topic.moves), leaving: others(topic.leaving) }
@@ -139,9 +142,9 @@ export function encodeTopic({
   moves,
   leaving,
   config,
-}: Omit<TopicRecord, 'name' | 'id' | 'modRevision'>): Buffer {
+}: Omit<TopicMetadata, 'name' | 'id' | 'modRevision'>): Buffer {
   const hex = (replicas: readonly bigint[]): string[] => replicas.map(toHexId)
-  const byPartition = (brokers: TopicRecord['moves']) =>
+  const byPartition = (brokers: TopicMetadata['moves']) =>
     Object.fromEntries([...brokers].map(([partition, ids]) => [partition, hex(ids)]))
   const stored: StoredTopic = {
     ...{ replicationFactor, partitions: partitions.map(hex) },
@@ -152,7 +155,7 @@ export function encodeTopic({
   return encode(stored)
 }
 
-export function decodeTopic({ key, value, createRevision, modRevision }: KeyValue): TopicRecord {
+export function decodeTopic({ key, value, createRevision, modRevision }: KeyValue): TopicMetadata {
   const stored = JSON.parse(value.toString()) as StoredTopic
   const { replicationFactor, partitions, moves = {}, leaving = {}, config = {} } = stored
   const ids = (replicas: readonly string[]): bigint[] => replicas.map((id) => BigInt(`0x${id}`))

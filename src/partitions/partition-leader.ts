@@ -8,7 +8,7 @@ import type { ChangeResult, MemberChange, MemberId, Raft, ReadState } from '../r
 
 export const defaultTimeoutMs = 10_000
 
-interface LeadershipOptions {
+interface PartitionLeaderOptions {
   readonly raft: Raft
   readonly clock: Clock
   /** Called when Raft has something to do. */
@@ -23,14 +23,14 @@ interface Call {
 }
 
 /** What only the leader of a partition does, besides appending. */
-export class Leadership {
+export class PartitionLeader {
   readonly conditions: LeaderConditions
-  readonly #options: LeadershipOptions
+  readonly #options: PartitionLeaderOptions
   #lastRequestId = 0
   /** The latest answer of ReadIndex. It serves all requests up to its own. */
   #confirmed: ReadState = { requestId: 0, index: 0 }
 
-  constructor(options: LeadershipOptions) {
+  constructor(options: PartitionLeaderOptions) {
     this.#options = options
     this.conditions = new LeaderConditions(options.raft, options.clock)
   }
