@@ -7,21 +7,24 @@ import { GetClusterStatusResponse, MemberStatus } from '../wire/index.js'
 import { storeRoute } from './call-options.js'
 import { AdminService } from './generated/services.js'
 
-/** How the members are. Each speaks for itself. */
+/** Provides member statuses. Each member reports its own. */
 export interface MemberStatuses {
   own(): MemberStatus
-  /** Asks another member. @throws MetastoreError when it does not answer */
+  /**
+   * Queries another member.
+   * @throws MetastoreError if it does not respond
+   */
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus>
 }
 
 export interface AdminOptions {
   readonly store: Store
   readonly clock: Clock
-  /** Undefined: no member says how it is. */
+  /** If undefined, GetClusterStatus is unimplemented. */
   readonly statuses?: MemberStatuses | undefined
 }
 
-/** So long may another member take to say how it is. */
+/** Timeout for another member's status. */
 const answerTimeoutMs = 1000
 
 /** metastore.v1.Admin. */
@@ -32,7 +35,7 @@ export function adminRoutes(options: AdminOptions): Route[] {
   ]
 }
 
-/** Asks all members how they are. One that does not answer in time has no `status`. */
+/** Queries all members. A member that does not respond in time has no `status`. */
 export async function clusterStatus(
   { store, clock, statuses }: AdminOptions,
   { signal, ...call }: CallOptions,

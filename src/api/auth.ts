@@ -85,7 +85,7 @@ function changeRoutes(auth: Store['auth']): Route[] {
   ]
 }
 
-/** Makes the handlers of all changes, which are answered alike: with a header. */
+/** Builds handlers for auth changes, which all respond with only a header. */
 function changeHandler(auth: Store['auth']) {
   return <Request, Response extends { header: ResponseHeader | undefined }>(
     changeOf: (request: Request) => Partial<ChangeAuth>,

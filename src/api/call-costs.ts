@@ -13,17 +13,17 @@ import type { CallCost, Stage, Tracing } from './tracing.js'
 export interface CallCostsOptions {
   readonly clock: Clock
   readonly logger: Logger
-  /** A unary call that takes longer is slow. */
+  /** Slow-request threshold for a whole unary request. */
   readonly slowCallMs: number
-  /** So is one whose command takes longer to be applied, or whose keys take longer to be read. */
+  /** Slow-request threshold for the apply or read stage. */
   readonly slowApplyMs: number
-  /** Undefined: nobody traces calls. */
+  /** Undefined if tracing is disabled. */
   readonly tracing: Tracing | undefined
 }
 
 /**
- * Tells what unary calls cost. Slow ones are logged without their keys and values, of each method at most one in half a
- * minute. Calls of Lock, Election and Topics wait for others, so they are not slow.
+ * Measures unary requests. Slow ones are logged without keys or values, at most once per method
+ * every 30 s. Lock, Election and Topics requests can block by design, so they are never logged.
  */
 export function callCosts(options: CallCostsOptions): Interceptor {
   const { clock, slowCallMs, slowApplyMs, tracing } = options
@@ -43,7 +43,7 @@ export function callCosts(options: CallCostsOptions): Interceptor {
         const endedMs = clock.nowMs()
         const { startedMs } = timing
         const durationMs = endedMs - startedMs
-        // No part of a call takes longer than the whole.
+        // No stage can take longer than the whole request.
         const isQuick = durationMs <= slowCallMs && durationMs <= slowApplyMs
         if (isQuick && tracing === undefined) return
         const stages = stagesOf(timing, endedMs)
@@ -87,7 +87,7 @@ function fieldsOf({ path, context, status, startedMs, endedMs, stages, keys }: C
   }
 }
 
-/** How many keys a response holds, or were deleted. The keys of a long range are not decoded for that. */
+/** Counts the keys returned or deleted, without decoding large ranges. */
 function keysIn(response: unknown): number {
   if (response instanceof EncodedRangeResponse) return response.encoded.count
   const { kvs, deleted, responses } = (response ?? {}) as Partial<

@@ -4,14 +4,14 @@ import { type MethodDescriptor, type ResponseSink, type Route, unary } from '../
 import type { CallOptions } from '../store/store.js'
 
 /**
- * All that the store hears of a call. Its deadline comes as an abort and as nothing else: how long a request may
- * wait for the cluster is not the caller's to say.
+ * The request context passed to the store. The deadline arrives only as an abort, because the
+ * server sets its own timeouts.
  */
 export function callOptions({ signal, caller, timing }: CallContext): CallOptions {
   return { signal, caller, timing }
 }
 
-/** A route whose handler hears of the call what the store may hear. */
+/** A unary route whose handler receives {@link callOptions}. */
 export function storeRoute<Request, Response>(
   method: MethodDescriptor<Request, Response>,
   handler: (request: Request, options: CallOptions) => Promise<Response> | Response,
@@ -19,14 +19,14 @@ export function storeRoute<Request, Response>(
   return unary(method, (request, context) => handler(request, callOptions(context)))
 }
 
-/** A sink on which a handler can wait until its reader has caught up. */
+/** A sink that lets a handler wait for backpressure to clear. */
 export class PacedSink<Response> {
   readonly #sink: ResponseSink<Response>
   readonly #signal: CancelSignal
   #full = false
   #resume: () => void = () => {}
 
-  /** `signal`: after it has aborted, nothing waits. */
+  /** Waits end when `signal` aborts. */
   constructor(sink: ResponseSink<Response>, signal: CancelSignal) {
     this.#sink = sink
     this.#signal = signal
@@ -34,13 +34,13 @@ export class PacedSink<Response> {
     signal.addEventListener('abort', () => this.#resume(), { once: true })
   }
 
-  /** Queues one response. False: the reader is behind. */
+  /** Queues a response. Returns false if the sink is full. */
   send(response: Response): boolean {
     this.#full = !this.#sink.send(response)
     return !this.#full
   }
 
-  /** `listener` is called each time a sink that was full can take more. One listener. */
+  /** Sets the listener that is called whenever a full sink drains. */
   onDrain(listener: () => void): void {
     this.#sink.onDrain(() => {
       this.#full = false
@@ -49,7 +49,7 @@ export class PacedSink<Response> {
     })
   }
 
-  /** Resolves when the next response may be sent, or none can be any more. */
+  /** Resolves when the sink has capacity or the request is aborted. */
   async room(): Promise<void> {
     if (!this.#full || this.#signal.aborted) return
     await new Promise<void>((resolve) => {

@@ -26,7 +26,7 @@ async function memberList(
 ): Promise<MemberListResponse> {
   const members = await store.members({ ...options, linearizable })
   return MemberListResponse.create({
-    // As etcd's: members are not part of the data, so no revision goes with them.
+    // As in etcd, membership responses carry no revision.
     header: ResponseHeader.create({ ...store.header(), revision: 0 }),
     members: members.map(wireMember),
   })

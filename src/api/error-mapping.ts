@@ -4,7 +4,7 @@ import type { Logger } from '../base/logger.js'
 import type { CallStatus, ErrorToStatus } from '../rpc/call-context.js'
 import { withoutUnsafeRetry } from './write-outcomes.js'
 
-/** gRPC's numbers by their names. */
+/** gRPC status codes by name. */
 export const statusNumbers: Readonly<Record<StatusName, number>> = {
   Canceled: 1,
   Unknown: 2,
@@ -24,10 +24,10 @@ export const statusNumbers: Readonly<Record<StatusName, number>> = {
   Unauthenticated: 16,
 }
 
-/** etcd sends these with status Unknown, so that clients know them by their text alone. */
+/** etcd sends these with status Unknown, so clients recognize them by message alone. */
 const sentAsUnknown: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['too-many-requests'])
 
-/** Errors that are the member's own trouble, never a caller's. */
+/** Server faults, never caused by the client. */
 const troubles: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'log-corrupt',
   'data-corrupt',
@@ -36,8 +36,8 @@ const troubles: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ])
 
 /**
- * The one place where errors become statuses. What is no MetastoreError goes out as Unknown with its
- * own text; that, and the member's own trouble, is logged.
+ * Maps errors to gRPC statuses. Anything other than a MetastoreError becomes Unknown with its own
+ * message. Those errors and server faults are logged.
  */
 export function errorMapping(memberLogger: Logger): ErrorToStatus {
   const logger = memberLogger.with({ caller: 'api/error-mapping.ts' })

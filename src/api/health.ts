@@ -7,10 +7,10 @@ import { type HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../
 import { HealthService } from './generated/services.js'
 import { lacksLeader } from './interceptors.js'
 
-/** How often a watched health is looked at. */
+/** Polling interval for Health.Watch. */
 const lookIntervalMs = 1000
 
-/** grpc.health.v1.Health. The only service it knows is the member as a whole, named by nothing. */
+/** grpc.health.v1.Health. Only the empty service name, meaning the whole member, is supported. */
 export function healthRoutes(store: Store, clock: Clock): Route[] {
   return [
     unary(HealthService.check, (request) => check(store, request)),
@@ -25,7 +25,7 @@ function check(store: Store, request: HealthCheckRequest): HealthCheckResponse {
   return { status: healthOf(store) }
 }
 
-/** The status now, and then each change of it, until the caller leaves. */
+/** Streams the current status and every change until the client cancels. */
 async function watch(
   store: Store,
   clock: Clock,

@@ -26,13 +26,13 @@ export { loadTracing } from './tracing.js'
 
 export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {
   readonly versions: Versions
-  /** Default: only this member answers how it is. */
+  /** Required for Admin.GetClusterStatus. */
   readonly statuses?: MemberStatuses | undefined
-  /** Undefined: the member serves no topics. */
+  /** If undefined, the Topics service is not served. */
   readonly topics?: Topics | undefined
 }
 
-/** All that a member answers to its clients, for a host that carries it. */
+/** Returns the routes and interceptors of all client-facing services. */
 export function memberServices(
   options: MemberServicesOptions,
 ): Pick<HostOptions, 'routes' | 'interceptors'> {

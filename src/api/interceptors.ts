@@ -10,11 +10,11 @@ import { identity, methodRights } from './rights.js'
 export interface MemberInterceptorsOptions {
   readonly store: Store
   readonly clock: Clock
-  /** Three of these without a leader end the streams that require one. */
+  /** Streams that require a leader are aborted after three of these without one. */
   readonly electionTimeoutMs: number
 }
 
-/** The interceptors for the calls of a member's clients, in the order in which they run. */
+/** Returns the interceptors for client requests, in execution order. */
 export function memberInterceptors(options: MemberInterceptorsOptions): Interceptor[] {
   const { store } = options
   return [
@@ -26,8 +26,8 @@ export function memberInterceptors(options: MemberInterceptorsOptions): Intercep
 }
 
 /**
- * Refuses most calls on a learner, as etcd does: it may lag far behind, and clients should ask another member. A learner
- * answers Status, Snapshot and serializable ranges, and the services that etcd does not have.
+ * Rejects most requests on a learner, as etcd does, because it may lag. Status, Snapshot,
+ * serializable ranges and non-etcd services are allowed.
  */
 function learnerLimits(store: Store): Interceptor {
   const refuseOnLearner = () => {
@@ -49,7 +49,7 @@ function learnerLimits(store: Store): Interceptor {
   }
 }
 
-/** Whether etcd has the service of a method too. It checks learners and leaders for all its services. */
+/** Whether the method belongs to an etcd service. Learner and leader checks apply only to those. */
 function isOfEtcd(path: string): boolean {
   return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
 }
@@ -59,12 +59,12 @@ export function lacksLeader(raft: ReturnType<Store['getRaftStatus']>): boolean {
   return raft.leaderId === 0n && raft.state !== 'standalone'
 }
 
-/** After so many election timeouts in a row without a leader, streams that require one end. */
+/** Consecutive leaderless election timeouts before streams that require a leader are aborted. */
 const maxElectionTimeouts = 3
 
 /**
- * Refuses calls with the metadata `hasleader: true` while there is no leader, and ends streams that have it when there is
- * none for long.
+ * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
+ * streams if that persists.
  */
 class LeaderRequirement {
   readonly #options: MemberInterceptorsOptions

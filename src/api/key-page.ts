@@ -2,7 +2,7 @@ import { prefixRange, toByteString } from '../base/bytes.js'
 import type { CallOptions, Store } from '../store/store.js'
 import { type PageRequest, PageResponse, SortOrder, SortTarget } from '../wire/index.js'
 
-/** So many keys are read to pass over them. */
+/** Offsets up to this size are skipped by reading the keys. */
 const maxSkippedByReading = 1000
 
 interface Span {
@@ -10,7 +10,10 @@ interface Span {
   readonly rangeEnd: Buffer
 }
 
-/** The keys of a prefix from a position on. Counts of ranges lead there, which cost little however many keys there are. */
+/**
+ * Reads keys under a prefix from an offset. Finds the offset with range counts, which are cheap at
+ * any size.
+ */
 export async function readPage(
   store: Store,
   request: PageRequest,
@@ -49,8 +52,8 @@ class PositionReader {
   }
 
   /**
-   * The part of a span that holds the key behind `skip` others, and how many keys come before that part. The keys in it have a
-   * byte more in common. Undefined: the keys have gone meanwhile.
+   * Narrows a span by one prefix byte to the part containing the key at offset `skip`, and counts
+   * the keys before it. Returns undefined if the keys were deleted concurrently.
    */
   async narrow(span: Span, skip: number) {
     const [first] = await this.read(span, { limit: 1 })
@@ -58,7 +61,7 @@ class PositionReader {
     if (first === undefined || last === undefined || first.key.equals(last.key)) return undefined
     const common = first.key.subarray(0, commonLength(first.key, last.key))
     const from = (byte: number) => Buffer.concat([common, Buffer.of(byte)])
-    // The shorter key comes before all that go on.
+    // A key sorts before all keys that it is a prefix of.
     let low = { byte: first.key[common.length] ?? 0, passed: first.key.equals(common) ? 1 : 0 }
     let high = (last.key[common.length] as number) + 1
     while (high - low.byte > 1) {

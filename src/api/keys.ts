@@ -15,13 +15,13 @@ import { readPage } from './key-page.js'
 
 const defaultEntries = 100
 const maxEntries = 1000
-/** A search looks at so much in one call, which takes some tenths of a second. */
+/** Scan limits per search request, worth a few hundred milliseconds. */
 const maxSearchedKeys = 200_000
 const maxSearchedBytes = 128 * 1024 * 1024
-/** The most keys that are read at once. */
+/** Maximum keys per read. */
 const keysPerRead = 100
 
-/** metastore.v1.Keys. It reads by the store's own calls, which check what the caller may read. */
+/** metastore.v1.Keys. Permissions are enforced by the underlying store reads. */
 export function keysRoutes(store: Store): Route[] {
   return [
     storeRoute(KeysService.list, (request, options) => listKeys(store, request, options)),
@@ -34,7 +34,7 @@ export function keysRoutes(store: Store): Route[] {
   ]
 }
 
-/** Each entry is as it was when it was read: counts at one moment of the past would take a scan. */
+/** Entries are not from one revision, because historical counts would require a scan. */
 async function listKeys(
   store: Store,
   request: ListKeysRequest,
@@ -64,7 +64,7 @@ async function listKeys(
     next = page.more ? `${toByteString(page.kvs.at(-1)?.key ?? Buffer.of())}\0` : undefined
     for (const kv of page.kvs) {
       const folder = folderOf(kv, prefix, delimiter)
-      // The folder before has this key too.
+      // Already covered by the previous folder.
       if (folder !== undefined && entries.at(-1)?.name.equals(folder)) continue
       if (entries.length === limit) return ListKeysResponse.create({ header, entries, more: true })
       entries.push(
@@ -76,18 +76,21 @@ async function listKeys(
     const last = entries.at(-1)
     const isInFolder = next !== undefined && last !== undefined && last.count > 0
     if (isInFolder) next = prefixEnd(toByteString(last.name))
-    // What a large folder holds is passed over: where they are large, it is not worth reading.
+    // The contents of large folders are skipped, so read less while they dominate.
     readSize = isInFolder ? Math.max(2, readSize >> 1) : Math.min(keysPerRead, readSize * 2)
   }
   return ListKeysResponse.create({ header, entries, more: false })
 }
 
-/** After a key comes the next longer one; after a folder, what is behind all its keys. */
+/** Returns the first key after a key, or after all keys of a folder. */
 function startAfter(name: string, prefix: string, delimiter: string): string | undefined {
   return name.includes(delimiter, prefix.length) ? prefixEnd(name) : `${name}\0`
 }
 
-/** The folder directly under `prefix` that a key lies in; undefined: the key is there itself. */
+/**
+ * Returns the folder directly under `prefix` that contains the key, or undefined if the key is a
+ * direct child.
+ */
 function folderOf({ key }: KeyValue, prefix: string, delimiter: string): Buffer | undefined {
   const at = key.indexOf(delimiter, prefix.length, 'latin1')
   return at < 0 ? undefined : key.subarray(0, at + delimiter.length)

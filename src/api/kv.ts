@@ -21,7 +21,7 @@ export function kvRoutes(store: Store): Route[] {
   ]
 }
 
-/** The next piece is read when the caller has taken the last one, so nothing piles up here. */
+/** Applies backpressure: each chunk is read only after the previous one is consumed. */
 async function rangeStream(
   store: Store,
   requests: AsyncIterable<RangeRequest>,

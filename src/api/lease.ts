@@ -21,13 +21,12 @@ export function leaseRoutes(store: Store): Route[] {
   ]
 }
 
-/** Renewals of one stream that may be under way; beyond, the stream reads no further. */
+/** Maximum in-flight renewals per stream. At the limit, the stream stops reading. */
 const maxUnderWay = 1024
 
 /**
- * One answer for each renewal. They share confirmations of leadership and are answered as they come,
- * which is in order, but for those of leases that have run out: these wait until the lease is gone,
- * and nobody waits behind them.
+ * Sends one response per renewal, normally in order. Renewals share leadership confirmations.
+ * Renewals of expired leases wait for the revocation without blocking others.
  */
 async function keepAlive(
   store: Store,
@@ -69,13 +68,16 @@ class Renewals {
     await this.#sink.room()
   }
 
-  /** Resolves when all have been answered. @throws the first failure */
+  /**
+   * Resolves when all renewals have completed.
+   * @throws the first failure
+   */
   async ended(): Promise<void> {
     await this.#until(() => this.#underWay === 0)
     if (this.#context.signal.aborted) throw this.#context.signal.reason
   }
 
-  /** The first failure ends the stream; aborting wakes those that wait for the next request. */
+  /** The first failure aborts the stream, which also wakes the request loop. */
   async #renew(request: LeaseKeepAliveRequest): Promise<void> {
     try {
       this.#sink.send(await this.#store.leaseKeepAlive(request, this.#options))

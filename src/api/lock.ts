@@ -68,7 +68,7 @@ async function campaign(
   }
 }
 
-/** The leader now, and then each change of it, until the caller leaves. */
+/** Streams the current leader and every change until the client cancels. */
 async function observe(
   store: Store,
   requests: AsyncIterable<LeaderRequest>,
@@ -86,7 +86,7 @@ async function observe(
   }
 }
 
-/** What a client has kept of its campaign. */
+/** Converts the leader key that a client received from Campaign. */
 function ownKey(leader: LeaderKey | undefined): Omit<QueueKey, 'name'> {
   if (leader === undefined)
     throw new MetastoreError('recipe-failed', '"leader" field must be provided')
@@ -101,7 +101,7 @@ function recipeRoute<Request, Response>(
   return storeRoute(method, (request, options) => handler(request, options).catch(throwAsUnknown))
 }
 
-/** As in etcd, errors of the store keep their texts and become `Unknown`, except that of a stopped server. */
+/** As in etcd, store errors other than `server-stopped` keep their message but become `Unknown`. */
 function throwAsUnknown(thrown: unknown): never {
   const isOfStore = thrown instanceof MetastoreError && thrown.message.startsWith('etcdserver: ')
   if (!isOfStore || thrown.code === 'server-stopped') throw thrown

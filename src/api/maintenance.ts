@@ -16,11 +16,11 @@ import { callOptions, PacedSink, storeRoute } from './call-options.js'
 import { MaintenanceService } from './generated/services.js'
 import { lacksLeader } from './interceptors.js'
 
-/** What a member says of its versions. */
+/** The versions that a member reports. */
 export interface Versions {
-  /** The level of etcd's API it serves, such as 3.7.1. */
+  /** The etcd API version, such as 3.7.1. */
   readonly api: string
-  /** The version of the stored format, as etcd counts it, such as 3.7.0. */
+  /** The etcd storage version, such as 3.7.0. */
   readonly storage: string
 }
 
@@ -44,7 +44,7 @@ export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
   ]
 }
 
-/** The next piece is made when the caller has taken the last one, so nothing piles up here. */
+/** Applies backpressure: each chunk is produced only after the previous one is consumed. */
 async function snapshot(
   store: Store,
   requests: AsyncIterable<SnapshotRequest>,
@@ -61,13 +61,13 @@ async function snapshot(
   }
 }
 
-/** As etcd's, the answer has no header. */
+/** As in etcd, the response has no header. */
 async function defragment(store: Store, options: CallOptions): Promise<DefragmentResponse> {
   await store.defragment(options)
   return DefragmentResponse.create()
 }
 
-/** As etcd's, the answer has no header. */
+/** As in etcd, the response has no header. */
 async function moveLeader(
   store: Store,
   targetId: bigint,
@@ -77,7 +77,7 @@ async function moveLeader(
   return MoveLeaderResponse.create()
 }
 
-/** What it says of Raft comes from the Raft status, and is not worked out anew. */
+/** Builds the Status response from the Raft and storage status. */
 export function statusOf(store: Store, versions: Versions): StatusResponse {
   const raft = store.getRaftStatus()
   const storage = store.storageStatus()
@@ -103,12 +103,12 @@ export function statusOf(store: Store, versions: Versions): StatusResponse {
   })
 }
 
-/** What an alarm is called, by its number. */
+/** Alarm names by enum value. */
 export const alarmNames: ReadonlyMap<number, string> = new Map<number, string>(
   Object.entries(AlarmType).map(([name, kind]) => [kind, name]),
 )
 
-/** As etcd writes it, in protobuf's text format, which leaves out what is 0. */
+/** Formats an alarm as etcd does, in protobuf text format with zero values omitted. */
 export function alarmText({ memberId, alarm }: AlarmMember): string {
   const member = memberId === 0n ? '' : `memberID:${memberId} `
   return `${member}alarm:${alarmNames.get(alarm) ?? alarm}`

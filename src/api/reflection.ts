@@ -23,7 +23,7 @@ export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
     try {
       return await Descriptors.load(packagePath('proto'))
     } catch (error) {
-      // Whoever asks next may have more luck, as when the process had no file descriptor left.
+      // Retry on the next request: the error may be transient, such as EMFILE.
       loading = undefined
       throw error
     }
@@ -108,13 +108,13 @@ interface DescriptorFile {
   readonly dependencies: ReadonlySet<string>
 }
 
-/** What proto-loader says of a message or enum; anything else it says is of a service. */
+/** proto-loader's definition of a message or enum. All other definitions are services. */
 interface TypeDefinition {
   readonly type: TypeDescriptor
   readonly fileDescriptorProtos: readonly Buffer[]
 }
 
-/** What a message or enum has inside, in the words of descriptor.proto. */
+/** The members of a message or enum, as named in descriptor.proto. */
 interface TypeDescriptor {
   readonly field?: readonly { readonly name: string }[]
   readonly nestedType?: readonly (TypeDescriptor & { readonly name: string })[]
@@ -139,7 +139,10 @@ class Descriptors {
     this.#messages = messages
   }
 
-  /** The first time it takes the processor about a tenth of a second, half of it in one turn, to load the loader. */
+  /**
+   * The first call takes about 100 ms of CPU time, half of it in one event loop turn to import the
+   * loader.
+   */
   static async load(protoDirectory: string): Promise<Descriptors> {
     const { load } = await import('@grpc/proto-loader')
     const names = await readdir(protoDirectory, { recursive: true })
@@ -156,7 +159,9 @@ class Descriptors {
     return new Descriptors(filesOf(definitions, dependencies), symbols, messages)
   }
 
-  /** The file and all it depends on, each once, itself first; undefined: there is no such file. */
+  /**
+   * Returns the file followed by its transitive dependencies, or undefined if it does not exist.
+   */
   file(name: string): readonly Buffer[] | undefined {
     if (!this.#files.has(name)) return undefined
     const wanted = new Set([name])
@@ -170,7 +175,7 @@ class Descriptors {
     return found
   }
 
-  /** The file that defines a full name; undefined: nothing has that name. */
+  /** Returns the file that defines a fully qualified name, if any. */
   fileOfSymbol(symbol: string): readonly Buffer[] | undefined {
     const file = this.#symbols.get(symbol)
     return file === undefined ? undefined : this.file(file)
@@ -218,7 +223,7 @@ function filesOf(
   return files
 }
 
-/** Which package's file needs which: proto-loader leaves that out of its descriptors. */
+/** Computes dependencies between packages, which proto-loader omits from its descriptors. */
 async function packageDependencies(
   directory: string,
   protoFiles: readonly string[],
@@ -253,7 +258,7 @@ function withDependencies(bytes: Buffer, dependencies: ReadonlySet<string>): Buf
   return Buffer.concat([bytes, ...added])
 }
 
-/** Field 1 of FileDescriptorProto, which stands first. */
+/** Reads the name, which is the first field of FileDescriptorProto. */
 function nameInside(bytes: Buffer): string {
   return bytes.toString('utf8', 2, 2 + (bytes[1] ?? 0))
 }

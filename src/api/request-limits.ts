@@ -12,14 +12,14 @@ export interface RequestLimitOptions {
   readonly store: Store
   /** `--max-txn-ops`. Default: 128. */
   readonly maxTxnOps?: number | undefined
-  /** Of one encoded message. The budget grows with it. */
+  /** Maximum size of an encoded message. The budget scales with it. */
   readonly maxReceiveBytes?: number | undefined
 }
 
 type Method = MethodDescriptor<unknown, unknown>
 
 const minBudgetBytes = 128 * 1024 * 1024
-/** The budget has room for at least this many messages of the largest size. */
+/** The budget fits at least this many maximum-size messages. */
 const minBudgetMessages = 16
 /** For logins, and for streams, which outlive their token and report that in a response. */
 const generousAnonymousBytes = 64 * 1024

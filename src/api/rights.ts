@@ -4,8 +4,8 @@ import type { Sender } from '../rpc/request-limits.js'
 import type { Credentials, Store } from '../store/index.js'
 
 /**
- * Who may use a method while authentication is on. `by-keys`: the store decides, by the keys and the kind of request.
- * A method that is not listed here takes the role root, and a test fails until it is listed.
+ * Who can call each method when authentication is enabled. `by-keys` leaves the check to the store.
+ * Unlisted methods require the root role, and fail a test.
  */
 const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'root'>> = {
   'etcdserverpb.KV': 'by-keys',
@@ -18,7 +18,7 @@ const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'roo
   'etcdserverpb.Cluster/MemberList': 'users',
   'etcdserverpb.Maintenance': 'root',
   'etcdserverpb.Maintenance/Status': 'users',
-  // Whoever raises one or takes one back needs the role root: the store sees to that.
+  // The store requires the root role to activate or deactivate an alarm.
   'etcdserverpb.Maintenance/Alarm': 'users',
   'grpc.health.v1.Health': 'everyone',
   'grpc.reflection.v1.ServerReflection': 'everyone',
@@ -31,7 +31,7 @@ const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'roo
   'metastore.v1.Topics/ListBrokers': 'users',
 }
 
-/** Undefined: nobody has thought about it yet. */
+/** Returns undefined for an unlisted method. */
 export function allowedCallers(path: string): (typeof allowedTo)[string] | undefined {
   const [, service = '', method = ''] = path.split('/')
   return allowedTo[`${service}/${method}`] ?? allowedTo[service]
@@ -52,7 +52,7 @@ export function identity({ auth }: Store): Interceptor {
   })
 }
 
-/** Refuses calls that do not touch keys to those who may not make them. */
+/** Enforces permissions for methods that do not access keys. */
 export function methodRights({ auth }: Store): Interceptor {
   return ({ path }) => {
     const allowed = allowedCallers(path) ?? 'root'

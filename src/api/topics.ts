@@ -39,7 +39,7 @@ export function topicsRoutes(topics: Topics): Route[] {
   ]
 }
 
-/** The next records are read when the caller has taken the last ones. */
+/** Applies backpressure: records are read only after the previous ones are consumed. */
 async function follow(
   topics: Topics,
   requests: AsyncIterable<ReadRequest>,

@@ -2,18 +2,18 @@ import type * as OpenTelemetry from '@opentelemetry/api'
 import type { Clock } from '../base/clock.js'
 import type { CallContext, CallStatus } from '../rpc/call-context.js'
 
-/** One step of a call, and when it began and ended. */
+/** One timed stage of a request. */
 export interface Stage {
   /**
-   * `leader`: until a leader had confirmed that it leads, and this member had caught up with it. `read`: the keys, and the
-   * response. `log`: until the command was committed, and its turn had come. `apply`: the command. `respond`: the rest.
+   * `leader`: confirming leadership and catching up. `read`: reading keys and responding. `log`:
+   * waiting for the commit. `apply`: applying the command. `respond`: the remainder.
    */
   readonly name: 'leader' | 'read' | 'log' | 'apply' | 'respond'
   readonly fromMs: number
   readonly toMs: number
 }
 
-/** What one unary call has cost. Times are those of the member's clock. */
+/** Measurements of one unary request, on the member's clock. */
 export interface CallCost {
   /** Such as `/etcdserverpb.KV/Put`. */
   readonly path: string
@@ -26,11 +26,12 @@ export interface CallCost {
   readonly keys: number
 }
 
-/** Where all copies of OpenTelemetry's API in a process find what a program has registered. */
+/** The global key under which OpenTelemetry registers its providers. */
 const registryKey = Symbol.for('opentelemetry.js.api.1')
 
 /**
- * Traces calls if the program has started an SDK of OpenTelemetry before. Undefined: it has not. Nothing is loaded then.
+ * Enables tracing if an OpenTelemetry SDK has been started. Otherwise loads nothing and returns
+ * undefined.
  */
 export async function loadTracing(clock: Clock): Promise<Tracing | undefined> {
   const registry = Reflect.get(globalThis, registryKey) as { readonly trace?: object } | undefined
@@ -38,7 +39,7 @@ export async function loadTracing(clock: Clock): Promise<Tracing | undefined> {
   return new Tracing(await import('@opentelemetry/api'), clock)
 }
 
-/** Makes spans of calls that have ended: a span for each call, and one within it for each of its stages. */
+/** Records a span for each completed request, with a child span per stage. */
 export class Tracing {
   readonly #api: typeof OpenTelemetry
   readonly #tracer: OpenTelemetry.Tracer
@@ -80,7 +81,7 @@ export class Tracing {
   }
 }
 
-/** Finds in the metadata of a call which span of its client it belongs to. */
+/** Reads the client's trace context from request metadata. */
 const metadataOf: OpenTelemetry.TextMapGetter<CallContext> = {
   get: (context, key) => context.metadata(key.toLowerCase()),
   keys: () => [],

@@ -16,7 +16,7 @@ export function watchRoutes(store: Store): Route[] {
   ]
 }
 
-/** A caller that has sent its last request still gets events: only the end of the call ends them. */
+/** Events continue after the client half-closes, until the stream ends. */
 async function watch(
   store: Store,
   requests: AsyncIterable<WatchRequest>,
@@ -29,7 +29,7 @@ async function watch(
   try {
     for await (const request of requests) {
       serve(watches, request)
-      // Created and cancelled are answered at any time, so requests wait for a reader that is behind.
+      // Create and cancel responses ignore backpressure, so pause reading requests instead.
       await paced.room()
     }
     await aborted(context.signal)

@@ -1,21 +1,21 @@
 import type { MetastoreError } from './errors.js'
 
 /**
- * On whose behalf a call is made. Make one from {@link anonymous}: V8 takes long to find that a property is missing where
- * objects of many shapes come, and each call asks for all of these.
+ * The identity behind a request. Spread {@link anonymous} to create one: a uniform shape keeps V8's
+ * property lookups fast.
  */
 export interface Caller {
-  /** The user whose permissions count; undefined: the client has not said who it is. */
+  /** The user to authorize, or undefined if anonymous. */
   readonly user: string | undefined
-  /** The revision of users and roles that the client's token is bound to. Undefined: the token follows their changes. */
+  /** The auth revision that the token is bound to. Undefined if the token survives auth changes. */
   readonly authRevision?: number | undefined
-  /** Looks again whether the client's token holds, after users or roles have changed. */
+  /** Revalidates the token after users or roles have changed. */
   readonly refresh?: (() => Caller) | undefined
-  /** A member, or the program that it runs in: may do everything. */
+  /** Bypasses authorization. Set for members and the embedding program. */
   readonly hasAllRights?: boolean | undefined
-  /** May also change the records of topics, see `base/reserved-keys.ts`. */
+  /** Can also modify topic metadata; see `base/reserved-keys.ts`. */
   readonly keepsTopics?: boolean | undefined
-  /** Why the token that the client showed does not hold. What needs a right fails with it. */
+  /** Why the token is invalid. Thrown by any operation that requires a permission. */
   readonly tokenError?: MetastoreError | undefined
 }
 
@@ -28,8 +28,8 @@ export const anonymous: Caller = {
   tokenError: undefined,
 }
 
-/** A member itself, or the program that it runs in. */
+/** A member or its embedding program. */
 export const program: Caller = { ...anonymous, hasAllRights: true }
 
-/** The part of a member that keeps the records of topics. */
+/** The internal caller that maintains topic metadata. */
 export const topicKeeper: Caller = { ...program, keepsTopics: true }

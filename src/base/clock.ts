@@ -6,9 +6,9 @@ export interface Timer {
   cancel(): void
 }
 
-/** Time as the server sees it. The simulator hands in its own. */
+/** The server's time source. The simulator injects its own. */
 export interface Clock {
-  /** Milliseconds since an arbitrary start; never goes back. */
+  /** Monotonic milliseconds since an arbitrary origin. */
   nowMs(): number
   /** Calls `callback` once, no earlier than `delayMs` from now. A timer keeps no process alive. */
   schedule(delayMs: number, callback: () => void): Timer

@@ -9,7 +9,7 @@ export class MetastoreError extends Error {
   override readonly name = 'MetastoreError'
   readonly code: ErrorCode
 
-  /** `message` replaces the catalogue's text, for rows whose text names a particular thing. */
+  /** `message` overrides the catalogue's default message. */
   constructor(code: ErrorCode, message?: string, options?: { cause?: unknown }) {
     super(message ?? errorCatalogue[code].message, options)
     this.code = code
@@ -25,7 +25,7 @@ export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown
   return thrown instanceof MetastoreError && codes.includes(thrown.code)
 }
 
-/** Throws when something that the program itself guarantees does not hold. Never for bad input. */
+/** Asserts an internal invariant. Never use it to validate input. */
 export function invariant(condition: boolean, message: string): asserts condition {
   if (!condition) throw new MetastoreError('invariant-violated', `invariant violated: ${message}`)
 }

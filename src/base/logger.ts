@@ -1,6 +1,6 @@
 import type { Clock } from './clock.js'
 
-/** The fields of a log line beside its message. A `bigint` is written as a whole number. */
+/** Structured fields of a log line. A `bigint` is written as an integer. */
 export type LogFields = Readonly<Record<string, unknown>>
 
 /** Writes log lines. Messages are constant texts; values that vary go into the fields. */
@@ -9,7 +9,7 @@ export interface Logger {
   info(message: string, fields?: LogFields): void
   warn(message: string, fields?: LogFields): void
   error(message: string, fields?: LogFields): void
-  /** For an error after which the process cannot go on. The caller ends the process. */
+  /** Logs an unrecoverable error. The caller exits the process. */
   fatal(message: string, fields?: LogFields): void
   /**
    * Makes a logger that adds `fields` to each line; they replace earlier fields of the same name. `caller` is the file
@@ -33,11 +33,11 @@ export const logCounts = { droppedLines: 0 }
 
 const warningIntervalMs = 30_000
 
-/** Writes each warning at most once in half a minute. The next one says how many were left out in between. */
+/** Logs each warning at most once every 30 s, with a count of suppressed repeats. */
 export class RateLimitedLogger {
   readonly #logger: Logger
   readonly #clock: Clock
-  /** By message, of which a program has only a few. */
+  /** Keyed by message. Messages are constants, so this stays small. */
   readonly #written = new Map<string, { atMs: number; suppressed: number }>()
 
   constructor(logger: Logger, clock: Clock) {
@@ -57,7 +57,7 @@ export class RateLimitedLogger {
     this.#logger.warn(message, suppressed === 0 ? fields : { ...fields, suppressed })
   }
 
-  /** Writes the next such warning in any case. */
+  /** Lets the next warning with this message through. */
   reset(message: string): void {
     this.#written.delete(message)
   }

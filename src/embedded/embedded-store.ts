@@ -31,8 +31,8 @@ import type {
 } from '../wire/index.js'
 
 /**
- * A message as a program may write it. Fields that are left out get their default, also in nested messages. Bytes may
- * be given as text, which is stored as UTF-8. Ids may be numbers up to 2^53 - 1.
+ * A message literal. Omitted fields take their defaults, including in nested messages. Bytes can be
+ * given as strings (stored as UTF-8), and IDs as safe integers.
  */
 export type MessageInit<Message> = {
   readonly [Field in keyof Message]?: FieldInit<Message[Field]> | undefined
@@ -68,9 +68,9 @@ type CheckedMethod =
   | 'downgrade'
 
 /**
- * The replicated key-value store with etcd's semantics, for programs in the same process. A method copies its request
- * when it is called, so the program may change the object afterwards. For a wrong argument a method rejects with a
- * TypeError that names it, and writes nothing. All other errors are of type MetastoreError, with a code.
+ * The in-process API of the key-value store, with etcd's semantics. Methods copy their request, so
+ * it can be modified afterwards. An invalid argument rejects with a TypeError and writes nothing.
+ * All other errors are MetastoreErrors.
  */
 export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
@@ -85,8 +85,8 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
     options?: CallOptions,
   ): AsyncIterable<RangeResponse>
   /**
-   * Puts and deletions of keys, the newest one first, as far back as they are not compacted. Each call reads a limited
-   * part of the history. `nextBefore` is where the next call continues.
+   * Lists puts and deletes, newest first, back to the compacted revision. Each request scans a
+   * bounded part of the history; continue from `nextBefore`.
    */
   changes(request: MessageInit<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse>
   put(request: MessageInit<PutRequest>, options?: CallOptions): Promise<PutResponse>
@@ -120,9 +120,10 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
     options?: CallOptions,
   ): Promise<LeaseTimeToLiveResponse>
   /**
-   * The CRC-32C of this member's keys and their history up to `revision` (0: the current one). Both engines, and etcd,
-   * answer the same for the same history.
-   * @throws MetastoreError `future-revision`, `compacted`, `too-many-requests` while 8 other hashes are computed
+   * Returns the CRC-32C of this member's history up to `revision` (0 for the current one). It
+   * matches etcd's for the same history, on either engine.
+   * @throws MetastoreError `future-revision`, `compacted`, or `too-many-requests` if 8 hashes are
+   * already running
    */
   hashKv(request: MessageInit<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse>
   /**
@@ -132,15 +133,14 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
    */
   watch(sink: WatchSink): EmbeddedWatchStream
   /**
-   * Hands leadership to a voting member. Resolves when that member leads.
-   * @throws MetastoreError `not-leader` when this member does not lead, `bad-leader-transferee` when
-   *   the target is not a voting member, `request-timed-out`
+   * Transfers leadership to a voter, and resolves when it has become the leader.
+   * @throws MetastoreError `not-leader` if this member is not the leader, `bad-leader-transferee`
+   * if the target is not a voter, `request-timed-out`
    */
   moveLeader(targetId: bigint | number, options?: CallOptions): Promise<void>
   /**
-   * Lists the alarms of one kind (NONE: of all kinds), raises an alarm or deactivates one. While there is an alarm
-   * NOSPACE, requests that add data fail with `no-space`. While there is an alarm CORRUPT, all writes fail with
-   * `cluster-corrupt`.
+   * Lists alarms of one type (NONE for all), or activates or deactivates one. Under NOSPACE, writes
+   * that add data fail with `no-space`. Under CORRUPT, all writes fail with `cluster-corrupt`.
    * @throws MetastoreError `unknown-alarm`
    */
   alarm(request: MessageInit<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse>
