@@ -1,5 +1,5 @@
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
-export { type Right, rightsForRange } from './auth/required-rights.js'
+export { type Right, rightsForRange } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
 export {
   type CapturedContents,
@@ -21,7 +21,7 @@ export {
   type RevisionEvents,
 } from './reads/history.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
-export { Refusal } from './refusal.js'
+export { Rejection } from './rejection.js'
 export {
   type CommandKind,
   clusterVersion,

@@ -36,7 +36,7 @@ import {
   type RangeResult,
   rangeOfKey,
 } from './reads/range.js'
-import { Refusal } from './refusal.js'
+import { Rejection } from './rejection.js'
 import { type Release, requireVersion, thisRelease } from './release.js'
 import { RowCache } from './rows/row-cache.js'
 import {
@@ -72,7 +72,7 @@ import {
   type Compaction,
   mayWait,
   Outcome,
-  refusalOf,
+  rejectionOf,
 } from './writes/commands.js'
 import { Stage } from './writes/stage.js'
 import { executeTxn } from './writes/txn.js'
@@ -257,12 +257,12 @@ export class KeyValueState implements History, SweepTarget {
     try {
       this.auth.admit(command, (lease) => this.attachedKeys(lease))
       this.#reservation.admit(command)
-      const refusal = refusalOf(context, command)
-      if (refusal !== undefined) throw refusal
+      const rejection = rejectionOf(context, command)
+      if (rejection !== undefined) throw rejection
       if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
       return this.#applied(term, context, applyAtOnce(context, command))
     } catch (error) {
-      return this.#refused(index, term, error)
+      return this.#rejected(index, term, error)
     }
   }
 
@@ -419,10 +419,10 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /** See {@link SavedIndex.save}. */
-  saveIndex(pause: Pause, goesOn: () => boolean): Promise<void> {
+  saveIndex(pause: Pause, shouldContinue: () => boolean): Promise<void> {
     const index = this.#index
     // A snapshot from the leader may replace the index during the save.
-    return this.#savedIndex.save(pause, () => index === this.#index && goesOn())
+    return this.#savedIndex.save(pause, () => index === this.#index && shouldContinue())
   }
 
   /** Sets the listener for finished reads, after which {@link canSweep} may have become true. */
@@ -491,7 +491,7 @@ export class KeyValueState implements History, SweepTarget {
     try {
       return this.#applied(term, context, yield* applyCommand(context, command))
     } catch (error) {
-      return this.#refused(context.index, term, error)
+      return this.#rejected(context.index, term, error)
     }
   }
 
@@ -526,9 +526,9 @@ export class KeyValueState implements History, SweepTarget {
     return new Outcome(response, revision, write, compaction)
   }
 
-  /** @throws `error` unless it is a {@link Refusal} */
-  #refused(index: number, term: number, error: unknown): ApplyOutcome {
-    if (!(error instanceof Refusal)) throw error
+  /** @throws `error` unless it is a {@link Rejection} */
+  #rejected(index: number, term: number, error: unknown): ApplyOutcome {
+    if (!(error instanceof Rejection)) throw error
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
     return new Outcome(error, this.#staged.revision, undefined)
   }

@@ -1,4 +1,4 @@
-import { Refusal } from './refusal.js'
+import { Rejection } from './rejection.js'
 
 export interface Lease {
   readonly id: bigint
@@ -62,11 +62,11 @@ export class LeaseTable {
 
   /**
    * Returns the lease.
-   * @throws Refusal `lease-not-found`
+   * @throws Rejection `lease-not-found`
    */
   require(id: bigint): Lease {
     const lease = this.#leases.get(id)
-    if (lease === undefined) throw new Refusal('lease-not-found')
+    if (lease === undefined) throw new Rejection('lease-not-found')
     return lease
   }
 

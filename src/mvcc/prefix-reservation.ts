@@ -4,7 +4,7 @@ import { isReservedKey, reservedPrefix, reservedSpan } from '../base/reserved-ke
 import type { Command } from '../wire/index.js'
 import type { KeyIndex } from './key-index/key-index.js'
 import { spanOf } from './reads/key-reader.js'
-import { Refusal } from './refusal.js'
+import { Rejection } from './rejection.js'
 import { userPrefixVersion } from './release.js'
 import { prefixOwnerRow, requiredVersionRow } from './rows/rows.js'
 import { changesReservedKeys } from './writes/reserved-keys.js'
@@ -64,7 +64,7 @@ export class PrefixReservation {
 
   /**
    * Call before a command is applied.
-   * @throws Refusal `reserved-key`, `reserved-prefix-in-use`
+   * @throws Rejection `reserved-key`, `reserved-prefix-in-use`
    */
   admit(command: Command): void {
     const { header } = command
@@ -77,7 +77,7 @@ export class PrefixReservation {
   /**
    * For use before the first broker is proposed. Unlike {@link admit}, it also rejects user keys
    * that an earlier version restored from a snapshot.
-   * @throws Refusal `reserved-prefix-in-use`
+   * @throws Rejection `reserved-prefix-in-use`
    */
   requireReservable(): void {
     if (this.#owner !== 'topics' && !this.#hasMetadata && this.#hasKeys) throw this.#inUse()
@@ -86,7 +86,7 @@ export class PrefixReservation {
   #admitUserChange(hasFlag: boolean): void {
     // A range deletion has no flag if its proposer did not see these keys yet.
     if (this.#hasUserKeys) return
-    if (!hasFlag || this.#hasMetadata) throw new Refusal('reserved-key')
+    if (!hasFlag || this.#hasMetadata) throw new Rejection('reserved-key')
     this.#setOwner('users')
   }
 
@@ -121,14 +121,14 @@ export class PrefixReservation {
     return this.#owner !== 'users' && metadataSpans.some((span) => this.#index.count(span) > 0)
   }
 
-  #inUse(): Refusal {
+  #inUse(): Rejection {
     let key = ''
     const walk = { revision: this.#index.newestRevision, limit: Number.POSITIVE_INFINITY }
     this.#index.walk(reservedSpan, walk, (record) => {
       key = this.#index.records.key(record).toString()
       return false
     })
-    return new Refusal(
+    return new Rejection(
       'reserved-prefix-in-use',
       `topics need the prefix ${reservedPrefix}, but it contains other keys, such as ${excerpt(key)}: move or delete all keys under it, then try again`,
     )

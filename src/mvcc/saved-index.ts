@@ -86,11 +86,11 @@ export class SavedIndex {
   }
 
   /**
-   * Saves the index as of the current revision while writes continue. `goesOn` returns false to
+   * Saves the index as of the current revision while writes continue. `shouldContinue` returns false to
    * abort, for example after a snapshot has replaced the data.
    * @throws a system error if the file cannot be written; see also {@link Engine.flush}
    */
-  async save(pause: Pause, goesOn: () => boolean): Promise<void> {
+  async save(pause: Pause, shouldContinue: () => boolean): Promise<void> {
     if (this.#files === undefined) return
     const { engine, index, reads, committed } = this.#parts
     const { revision } = committed()
@@ -104,12 +104,12 @@ export class SavedIndex {
     try {
       await this.#files.removeAllBut(this.#row)
       const image = imageOf(index, revision)
-      const row = await this.#files.write(revision, image, pause, goesOn)
+      const row = await this.#files.write(revision, image, pause, shouldContinue)
       // The file lacks details of keys that changed while it was written. A start needs the rows of those changes,
       // so wait until they are committed.
       const { newestRevision } = index
-      while (committed().revision < newestRevision && goesOn()) await pause()
-      if (row === undefined || !goesOn()) return
+      while (committed().revision < newestRevision && shouldContinue()) await pause()
+      if (row === undefined || !shouldContinue()) return
       engine.commit(new Map([[savedIndexRow, row]]), committed().appliedIndex)
       this.#row = row
       this.#changes = changes
@@ -141,7 +141,7 @@ class IndexFiles {
     revision: number,
     pieces: Iterable<Uint8Array>,
     pause: Pause,
-    goesOn: () => boolean,
+    shouldContinue: () => boolean,
   ): Promise<Buffer | undefined> {
     const file = await this.#fileSystem.open(this.#path(revision), 'create')
     try {
@@ -158,7 +158,7 @@ class IndexFiles {
           synced = bytes
         }
         await pause()
-        if (!goesOn()) return undefined
+        if (!shouldContinue()) return undefined
       }
       await file.sync()
       await this.#fileSystem.syncDirectory(this.#directory)

@@ -76,29 +76,29 @@ export class Sweeper {
     this.#engine.sizes()
     for (let turn = 1; this.#target.canSweep; turn++) {
       await this.#nextTurn()
-      this.#mustGoOn()
+      this.#throwIfStopped()
       this.#wasteBytes += this.#target.sweep(changesPerTurn)
       if (turn % turnsPerFlush === 0) await this.#engine.flush()
     }
     await this.#engine.flush()
-    await this.#giveBack()
+    await this.#reclaim()
   }
 
-  async #giveBack(): Promise<void> {
+  async #reclaim(): Promise<void> {
     const threshold = wastePart * this.#engine.sizes().totalBytes
     if (this.#wasteBytes < Math.max(threshold, leastWasteBytes)) return
-    this.#mustGoOn()
+    this.#throwIfStopped()
     try {
       await this.#engine.reclaim(this.#stop)
       this.#wasteBytes = 0
     } catch (error) {
-      this.#mustGoOn()
+      this.#throwIfStopped()
       if (!hasCode(error, 'request-timed-out')) throw error
       this.#isPostponed = true
     }
   }
 
-  #mustGoOn(): void {
+  #throwIfStopped(): void {
     if (this.#stop.aborted) throw new MetastoreError('server-stopped')
   }
 }

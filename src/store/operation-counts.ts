@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { doubled, Histogram } from '../base/histogram.js'
 import type { RequestTiming } from '../base/request-timing.js'
-import { type ApplyOutcome, type CommandKind, kindOf, Refusal } from '../mvcc/index.js'
+import { type ApplyOutcome, type CommandKind, kindOf, Rejection } from '../mvcc/index.js'
 import type { Command, TxnResponse } from '../wire/index.js'
 
 /** etcd's apply latency buckets, in seconds: doubling from 0.1 ms. */
@@ -91,7 +91,7 @@ export class OperationCounts {
     const kind = command && kindOf(command)
     if (kind === undefined || outcome === undefined) return
     const { response } = outcome
-    const succeeded = !(response instanceof Refusal)
+    const succeeded = !(response instanceof Rejection)
     this.#untimed.push(this.#secondsOf(kind, succeeded))
     if (timing !== undefined) this.#timings.push(timing)
     if (!succeeded) return

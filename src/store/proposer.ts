@@ -3,7 +3,12 @@ import { abortable, writeCanceledError } from '../base/cancel-signal.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { Engine } from '../engine/index.js'
-import { type AuthTable, type CommandResponse, Refusal, userPrefixVersion } from '../mvcc/index.js'
+import {
+  type AuthTable,
+  type CommandResponse,
+  Rejection,
+  userPrefixVersion,
+} from '../mvcc/index.js'
 import {
   type Envelope,
   type MemberChange,
@@ -157,7 +162,7 @@ export class Proposer {
     try {
       this.#parts.state.keyValues.auth.admit(command, () => [])
     } catch (error) {
-      if (error instanceof Refusal) return
+      if (error instanceof Rejection) return
       throw error
     }
     command.header = CommandHeader.create({

@@ -86,15 +86,15 @@ export class HubStream implements WatchStream, WatcherStream {
     if (this.isClosed) return
     const startRevision = request.startRevision ?? 0
     const interval = intervalOf(request)
-    const refusal = this.refusalOf(request, 'created')
-    if (refusal !== undefined) {
-      this.refuse(refusal)
+    const rejection = this.rejectionOf(request, 'created')
+    if (rejection !== undefined) {
+      this.reject(rejection)
     } else if (startRevision < 0) {
-      this.refuse(errorCatalogue.compacted.message)
+      this.reject(errorCatalogue.compacted.message)
     } else if (interval === undefined) {
-      this.refuse(emptyRangeReason)
+      this.reject(emptyRangeReason)
     } else if (this.isTaken(request.watchId)) {
-      this.refuse(duplicateIdReason)
+      this.reject(duplicateIdReason)
     } else {
       this.accept(request, interval, startRevision)
     }
@@ -111,11 +111,11 @@ export class HubStream implements WatchStream, WatcherStream {
   /** Cancels watches for which the client has lost read permission. */
   rightsChanged(): void {
     for (const watcher of this.watchers.values()) {
-      const refusal = this.refusalOf(watcher.keys, 'running')
-      if (refusal === undefined) continue
+      const rejection = this.rejectionOf(watcher.keys, 'running')
+      if (rejection === undefined) continue
       this.watchers.delete(watcher.id)
       this.host.unregister(watcher)
-      this.send(canceledResponse(this.currentHeader(), watcher.id, refusal))
+      this.send(canceledResponse(this.currentHeader(), watcher.id, rejection))
     }
   }
 
@@ -146,7 +146,7 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   /** Returns the cancel reason in etcd's format, or undefined if the watch is permitted. */
-  private refusalOf(
+  private rejectionOf(
     { key = emptyBuffer, rangeEnd = emptyBuffer }: WatchKeys,
     watch: 'created' | 'running',
   ): string | undefined {
@@ -184,8 +184,8 @@ export class HubStream implements WatchStream, WatcherStream {
     return watchId !== undefined && watchId !== 0n && this.watchers.has(watchId)
   }
 
-  private refuse(reason: string): void {
-    this.send(refusedResponse(this.currentHeader(), reason))
+  private reject(reason: string): void {
+    this.send(rejectedResponse(this.currentHeader(), reason))
   }
 
   private currentHeader(): ResponseHeader {
@@ -243,7 +243,7 @@ function createdResponse(header: ResponseHeader, watchId: bigint): WatchResponse
   return response(header, watchId, { created: true })
 }
 
-function refusedResponse(header: ResponseHeader, reason: string): WatchResponse {
+function rejectedResponse(header: ResponseHeader, reason: string): WatchResponse {
   return response(header, noWatchId, { created: true, canceled: true, cancelReason: reason })
 }
 

@@ -56,7 +56,7 @@ export async function openLevelDatabase(
   folder: string,
   create: () => LevelDatabase,
 ): Promise<LevelDatabase> {
-  await refuseForeignFolder(folder)
+  await rejectForeignFolder(folder)
   const database = create()
   try {
     await database.open()
@@ -106,7 +106,7 @@ export async function listFolder(folder: string): Promise<string[]> {
  * Requires the directory to be empty or hold a complete database. LevelDB would otherwise create a
  * database among unrelated files, or delete all tables if only CURRENT is missing.
  */
-async function refuseForeignFolder(folder: string): Promise<void> {
+async function rejectForeignFolder(folder: string): Promise<void> {
   let names: string[]
   try {
     names = await readdir(folder)

@@ -17,18 +17,18 @@ import {
   UserAddOptions,
 } from '../../wire/index.js'
 import { type KeyRange, KeySet, keysOf, singleKey } from '../key-set.js'
-import { Refusal } from '../refusal.js'
+import { Rejection } from '../rejection.js'
 import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
-import { type Right, rightsForCommand } from './required-rights.js'
+import { type Right, rightsForCommand } from './required-permissions.js'
 
 /** Name of the administrative user and role. */
 const root = 'root'
 
 /** Default header for anonymous commands. */
-const ofNobody = CommandHeader.create()
+const anonymousHeader = CommandHeader.create()
 
 /** The combined permissions of a user's roles. */
 interface UserRights {
@@ -140,12 +140,13 @@ export class AuthTable {
   /**
    * Authorizes a command against the users and roles at its log position. `keysOfLease` returns the
    * keys attached to a lease.
-   * @throws Refusal `auth-revision-old` if the token must be revalidated; see also {@link require}
+   * @throws Rejection `auth-revision-old` if the token must be revalidated; see also {@link require}
    */
   admit(command: Command, keysOfLease: (lease: bigint) => readonly Buffer[]): void {
     if (!this.#enabled) return
-    const { user, authRevision, allRights } = command.header ?? ofNobody
-    if (authRevision !== 0 && authRevision < this.#revision) throw new Refusal('auth-revision-old')
+    const { user, authRevision, allRights } = command.header ?? anonymousHeader
+    if (authRevision !== 0 && authRevision < this.#revision)
+      throw new Rejection('auth-revision-old')
     if (allRights) return
     for (const right of rightsForCommand(command)) {
       if (typeof right === 'string' || 'access' in right) {
@@ -167,7 +168,7 @@ export class AuthTable {
     this.requireToken(caller)
     for (const right of rights) {
       this.#requireRight(caller.user, right)
-      if (this.#deniesReversed(caller.user, right)) throw new Refusal('permission-denied')
+      if (this.#deniesReversed(caller.user, right)) throw new Rejection('permission-denied')
     }
   }
 
@@ -205,25 +206,25 @@ export class AuthTable {
   requireToken({ tokenError, authRevision = this.#revision }: Caller): void {
     if (!this.#enabled) return
     if (tokenError !== undefined) throw tokenError
-    if (authRevision < this.#revision) throw new Refusal('auth-revision-old')
+    if (authRevision < this.#revision) throw new Rejection('auth-revision-old')
   }
 
   /** An empty name is treated as anonymous. */
   #requireRight(user: string | undefined, right: Right): void {
-    if (!user) throw new Refusal('user-name-empty')
+    if (!user) throw new Rejection('user-name-empty')
     if (right === 'user') return
     const rights = this.#rightsOf(user)
     if (rights?.isRoot === true) return
-    if (rights === undefined || right === 'root') throw new Refusal('permission-denied')
+    if (rights === undefined || right === 'root') throw new Rejection('permission-denied')
     const allowed = right.access === 'read' ? rights.readable : rights.writable
-    if (!allowed.covers(right.keys)) throw new Refusal('permission-denied')
+    if (!allowed.covers(right.keys)) throw new Rejection('permission-denied')
   }
 
   hasRole(user: string | undefined, role: string): boolean {
     return user !== undefined && this.#users.get(user)?.roles.includes(role) === true
   }
 
-  /** @throws Refusal if the request is rejected, in which case nothing changes */
+  /** @throws Rejection if the request is rejected, in which case nothing changes */
   change(stage: Stage, request: ChangeAuth): void {
     const { userAdd, userDelete, userChangePassword, userGrantRole, userRevokeRole } = request
     const { roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = request
@@ -248,10 +249,10 @@ export class AuthTable {
     }
   }
 
-  /** Makes the token valid on every member. @throws Refusal `auth-not-enabled`, `login-failed` */
+  /** Makes the token valid on every member. @throws Rejection `auth-not-enabled`, `login-failed` */
   grantToken(user: string, token: string): void {
-    if (!this.#enabled) throw new Refusal('auth-not-enabled')
-    if (!this.#users.has(user)) throw new Refusal('login-failed')
+    if (!this.#enabled) throw new Rejection('auth-not-enabled')
+    if (!this.#users.has(user)) throw new Rejection('login-failed')
     this.#listener?.tokenGranted(token, user)
   }
 
@@ -281,8 +282,8 @@ export class AuthTable {
   #enable(stage: Stage): void {
     if (this.#enabled) return
     const user = this.#users.get(root)
-    if (user === undefined) throw new Refusal('root-user-missing')
-    if (!user.roles.includes(root)) throw new Refusal('root-role-missing')
+    if (user === undefined) throw new Rejection('root-user-missing')
+    if (!user.roles.includes(root)) throw new Rejection('root-role-missing')
     this.#enabled = true
     this.#store(stage)
   }
@@ -295,8 +296,8 @@ export class AuthTable {
   }
 
   #addUser(stage: Stage, { name, hashedPassword, options }: AuthUserAddRequest): void {
-    if (name === '') throw new Refusal('user-name-empty')
-    if (this.#users.has(name)) throw new Refusal('user-exists')
+    if (name === '') throw new Rejection('user-name-empty')
+    if (this.#users.has(name)) throw new Rejection('user-exists')
     const password = options?.noPassword === true ? '' : hashedPassword
     const user = User.create({
       name: Buffer.from(name),
@@ -308,7 +309,7 @@ export class AuthTable {
   }
 
   #deleteUser(stage: Stage, name: string): void {
-    if (this.#enabled && name === root) throw new Refusal('invalid-auth-management')
+    if (this.#enabled && name === root) throw new Rejection('invalid-auth-management')
     this.#requireUser(name)
     this.#users.delete(name)
     stage.delete(userRow(name))
@@ -336,23 +337,23 @@ export class AuthTable {
 
   #revokeRole(stage: Stage, name: string, role: string): void {
     if (this.#enabled && name === root && role === root) {
-      throw new Refusal('invalid-auth-management')
+      throw new Rejection('invalid-auth-management')
     }
     const user = this.#requireUser(name)
-    if (!user.roles.includes(role)) throw new Refusal('role-not-granted')
+    if (!user.roles.includes(role)) throw new Rejection('role-not-granted')
     this.#setUser(stage, { ...user, roles: user.roles.filter((each) => each !== role) })
     this.#changed(stage)
   }
 
   #addRole(stage: Stage, name: string): void {
-    if (name === '') throw new Refusal('role-name-empty')
-    if (this.#roles.has(name)) throw new Refusal('role-exists')
+    if (name === '') throw new Rejection('role-name-empty')
+    if (this.#roles.has(name)) throw new Rejection('role-exists')
     this.#setRole(stage, Role.create({ name: Buffer.from(name) }))
     this.#changed(stage)
   }
 
   #deleteRole(stage: Stage, name: string): void {
-    if (this.#enabled && name === root) throw new Refusal('invalid-auth-management')
+    if (this.#enabled && name === root) throw new Rejection('invalid-auth-management')
     this.#requireRole(name)
     this.#roles.delete(name)
     stage.delete(roleRow(name))
@@ -364,8 +365,8 @@ export class AuthTable {
   }
 
   #grantPermission(stage: Stage, { name, perm }: AuthRoleGrantPermissionRequest): void {
-    if (perm === undefined) throw new Refusal('permission-not-given')
-    if (!isValidRange(perm)) throw new Refusal('invalid-auth-management')
+    if (perm === undefined) throw new Rejection('permission-not-given')
+    if (!isValidRange(perm)) throw new Rejection('invalid-auth-management')
     const role = this.#requireRole(name)
     const others = role.keyPermission.filter((each) => !hasKeys(each, perm))
     const keyPermission = [...others, perm].sort(
@@ -380,7 +381,7 @@ export class AuthTable {
     const role = this.#requireRole(request.role)
     const keyPermission = role.keyPermission.filter((each) => !hasKeys(each, request))
     if (keyPermission.length === role.keyPermission.length) {
-      throw new Refusal('permission-not-granted')
+      throw new Rejection('permission-not-granted')
     }
     this.#setRole(stage, { ...role, keyPermission })
     this.#changed(stage)
@@ -388,13 +389,13 @@ export class AuthTable {
 
   #requireUser(name: string): User {
     const user = this.#users.get(name)
-    if (user === undefined) throw new Refusal('user-not-found')
+    if (user === undefined) throw new Rejection('user-not-found')
     return user
   }
 
   #requireRole(name: string): Role {
     const role = this.#roles.get(name)
-    if (role === undefined) throw new Refusal('role-not-found')
+    if (role === undefined) throw new Rejection('role-not-found')
     return role
   }
 
@@ -428,7 +429,7 @@ export class AuthTable {
 /** As in etcd, a hash that is not valid Base64 is treated as a missing password. */
 function decodeHash(base64: string): Buffer {
   const bytes = Buffer.from(base64, 'base64')
-  if (bytes.toString('base64') !== base64) throw new Refusal('no-password-user')
+  if (bytes.toString('base64') !== base64) throw new Rejection('no-password-user')
   return bytes
 }
 

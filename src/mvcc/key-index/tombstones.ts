@@ -39,11 +39,11 @@ export class Tombstones {
   ): number | undefined {
     const { end } = this.#queue
     for (let next = from; next < end && this.#main(next) <= revision; next++) {
-      let goesOn = true
+      let shouldContinue = true
       this.#visit(next, (record, main, sub) => {
-        goesOn = visit(record, main, sub)
+        shouldContinue = visit(record, main, sub)
       })
-      if (!goesOn) return next
+      if (!shouldContinue) return next
     }
     return undefined
   }

@@ -8,7 +8,7 @@ import {
   SortTarget,
 } from '../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
-import { Refusal } from '../refusal.js'
+import { Rejection } from '../rejection.js'
 import { type Pause, runSteps, type Steps, settled } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'
 import {
@@ -54,7 +54,7 @@ class EncodedRange implements RangeResult {
 
 /**
  * Executes a range request: filters by revision, sorts, then applies the limit.
- * @throws Refusal `future-revision`, `compacted`
+ * @throws Rejection `future-revision`, `compacted`
  */
 export function* executeRange(
   reader: KeyReader,
@@ -145,11 +145,11 @@ function* readNames(
   return { keyValues, rest }
 }
 
-/** The revision to read. @throws Refusal `future-revision`, `compacted` */
+/** The revision to read. @throws Rejection `future-revision`, `compacted` */
 export function checkedRevision(asked: number, readable: Readable): number {
-  if (asked > readable.revision) throw new Refusal('future-revision')
+  if (asked > readable.revision) throw new Rejection('future-revision')
   const revision = asked <= 0 ? readable.revision : asked
-  if (revision < readable.compactedRevision) throw new Refusal('compacted')
+  if (revision < readable.compactedRevision) throw new Rejection('compacted')
   return revision
 }
 

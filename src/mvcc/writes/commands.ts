@@ -43,7 +43,7 @@ import { KeySet } from '../key-set.js'
 import { encodeLease, type LeaseTable } from '../lease-table.js'
 import { changeMembers, publishMember } from '../member-record.js'
 import type { Readable } from '../reads/range.js'
-import { Refusal } from '../refusal.js'
+import { Rejection } from '../rejection.js'
 import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
 import { costOf, storedBytes } from '../space.js'
@@ -104,7 +104,7 @@ export function mayWait({ txn, deleteRange, leaseRevoke }: Command): boolean {
 
 /**
  * Applies one command.
- * @throws Refusal, leaving everything unchanged except what a transaction has staged
+ * @throws Rejection, leaving everything unchanged except what a transaction has staged
  */
 export function* applyCommand(context: CommandContext, command: Command): Steps<CommandResult> {
   if (command.txn !== undefined) {
@@ -185,7 +185,7 @@ function* deleteRange(
 }
 
 function grant(context: CommandContext, request: LeaseGrantRequest): LeaseGrantResponse {
-  if (context.leases.get(request.id) !== undefined) throw new Refusal('lease-exists')
+  if (context.leases.get(request.id) !== undefined) throw new Rejection('lease-exists')
   // Before that version, older members may apply this entry too, and all members must write the same row.
   const grantIndex = isOlder(context.requiredVersion, namedGrantsVersion)
     ? undefined
@@ -224,11 +224,11 @@ function* revoke(
 ): Steps<LeaseRevokeResponse> {
   const { grantIndex = 0 } = context.leases.require(request.id)
   if (expired !== undefined && expired.grantIndex !== grantIndex)
-    throw new Refusal('lease-not-found')
+    throw new Rejection('lease-not-found')
   yield* context.write.deleteKeys(context.write.index.attached.of(request.id))
   context.stage.delete(leaseRow(request.id))
   context.leases.remove(request.id)
-  noteRoom(context)
+  clearQuotaAlarms(context)
   return LeaseRevokeResponse.create({ header: header(context) })
 }
 
@@ -261,12 +261,12 @@ function changeAlarm(context: CommandContext, request: AlarmRequest): AlarmRespo
 }
 
 function setQuota(context: CommandContext, quota: SetQuota): CommandResult {
-  noteRoom({ ...context, quota })
+  clearQuotaAlarms({ ...context, quota })
   return { response: SetQuotaResponse.create({ header: header(context) }), quota }
 }
 
 /** Clears quota alarms once enough space is free. */
-function noteRoom(context: CommandContext): void {
+function clearQuotaAlarms(context: CommandContext): void {
   const { alarms, stage } = context
   if (alarms.all.length > 0) alarms.endAwaiting(stage, freeBytes(context))
 }
@@ -302,10 +302,10 @@ function grantToken(
 
 function compact(context: CommandContext, request: CompactionRequest): CommandResult {
   const { revision, compactedRevision } = context.readable
-  if (request.revision <= compactedRevision) throw new Refusal('compacted')
-  if (request.revision > revision) throw new Refusal('future-revision')
+  if (request.revision <= compactedRevision) throw new Rejection('compacted')
+  if (request.revision > revision) throw new Rejection('future-revision')
   const after = { ...context, readable: { revision, compactedRevision: request.revision } }
-  if (freeBytes(after) > freeBytes(context)) noteRoom(after)
+  if (freeBytes(after) > freeBytes(context)) clearQuotaAlarms(after)
   return {
     response: CompactionResponse.create({ header: header(context) }),
     compactedRevision: request.revision,
@@ -321,13 +321,13 @@ const mostAwaited = 0.1
  * Checks a command against alarms and the quota. CORRUPT blocks all changes, and NOSPACE blocks
  * growth. A command that would exceed the quota raises NOSPACE and is rejected.
  */
-export function refusalOf(context: CommandContext, command: Command): Refusal | undefined {
+export function rejectionOf(context: CommandContext, command: Command): Rejection | undefined {
   const { alarms, quota, stage } = context
   if (quota.bytes === 0 && alarms.all.length === 0) return undefined
-  if (alarms.forbidChanges && changesData(command)) return new Refusal('cluster-corrupt')
+  if (alarms.forbidChanges && changesData(command)) return new Rejection('cluster-corrupt')
   const cost = costOf(command)
   if (cost === 0) return undefined
-  if (alarms.has(AlarmType.NOSPACE)) return new Refusal('no-space')
+  if (alarms.has(AlarmType.NOSPACE)) return new Rejection('no-space')
   if (cost < freeBytes(context)) return undefined
   const awaitedBytes = Math.max(1, Math.floor(Math.min(cost, quota.bytes * mostAwaited)))
   const alarm = {
@@ -336,7 +336,7 @@ export function refusalOf(context: CommandContext, command: Command): Refusal | 
     awaitedBytes: quota.alarmStays ? 0 : awaitedBytes,
   }
   alarms.raise(stage, Alarm.create(alarm))
-  return new Refusal('no-space')
+  return new Rejection('no-space')
 }
 
 function changesData(command: Command): boolean {
@@ -353,7 +353,7 @@ export interface Compaction {
 
 /** The effect of one entry. */
 export interface ApplyOutcome {
-  /** An error is a {@link Refusal}, or `response-too-large` for a write that was still applied. */
+  /** An error is a {@link Rejection}, or `response-too-large` for a write that was still applied. */
   readonly response: CommandResponse | MetastoreError
   /** The current revision after the entry. */
   readonly revision: number

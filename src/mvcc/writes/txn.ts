@@ -27,7 +27,7 @@ import {
   walkKeys,
 } from '../reads/key-reader.js'
 import { executeRange, type Readable } from '../reads/range.js'
-import { Refusal } from '../refusal.js'
+import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
 import type { WriteTransaction } from './write-transaction.js'
 
@@ -58,7 +58,7 @@ interface Decision {
 
 /**
  * Evaluates all compares, validates the chosen branches, then executes their operations in order.
- * @throws Refusal for the first invalid operation, before anything is changed
+ * @throws Rejection for the first invalid operation, before anything is changed
  */
 export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
   const { reader, readable, write } = parts
@@ -104,8 +104,8 @@ function check(context: TxnContext, decision: Decision, deleted: KeySet): void {
 /** In a transaction, a negative revision does not mean the current one, as it does elsewhere. */
 function checkRange(readable: Readable, { revision }: RangeRequest): void {
   if (revision === 0) return
-  if (revision > readable.revision) throw new Refusal('future-revision')
-  if (revision < readable.compactedRevision) throw new Refusal('compacted')
+  if (revision > readable.revision) throw new Rejection('future-revision')
+  if (revision < readable.compactedRevision) throw new Rejection('compacted')
 }
 
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {

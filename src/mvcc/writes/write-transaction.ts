@@ -20,7 +20,7 @@ import {
   readKeys,
   spanOf,
 } from '../reads/key-reader.js'
-import { Refusal } from '../refusal.js'
+import { Rejection } from '../rejection.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
 import type { Pause, Steps } from '../steps.js'
@@ -138,7 +138,7 @@ export class WriteTransaction implements KeyReader {
 
   /**
    * Puts one key. Returns the previous value if requested.
-   * @throws Refusal `lease-not-found`, `key-not-found`, before anything is changed
+   * @throws Rejection `lease-not-found`, `key-not-found`, before anything is changed
    */
   put(request: PutRequest): KeyValue | undefined {
     this.checkPut(request)
@@ -163,12 +163,13 @@ export class WriteTransaction implements KeyReader {
 
   /**
    * The checks of a put in etcd's order. `deleted`: keys that will be deleted before it.
-   * @throws Refusal `lease-not-found`, `key-not-found`
+   * @throws Rejection `lease-not-found`, `key-not-found`
    */
   checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest, deleted?: KeySet): void {
     if (lease !== 0n) this.#parts.leases.require(lease)
     if (!ignoreValue && !ignoreLease) return
-    if (!this.index.has(key) || deleted?.has(toByteString(key))) throw new Refusal('key-not-found')
+    if (!this.index.has(key) || deleted?.has(toByteString(key)))
+      throw new Rejection('key-not-found')
   }
 
   /**

@@ -1,5 +1,5 @@
 import { hasCode } from '../../../src/base/errors.js'
-import { type ApplyOutcome, KeyValueState, Refusal } from '../../../src/mvcc/index.js'
+import { type ApplyOutcome, KeyValueState, Rejection } from '../../../src/mvcc/index.js'
 import { RaftNode } from '../../../src/node/index.js'
 import {
   type ChangeResult,
@@ -102,7 +102,7 @@ export const memberBugs: readonly PlantedBug[] = [
             if (!hasCode(error, 'program-too-old')) throw error
             apply.call(this, index, term, undefined)
             return {
-              response: new Refusal('unimplemented'),
+              response: new Rejection('unimplemented'),
               eventCount: 0,
             } satisfies Partial<ApplyOutcome>
           }

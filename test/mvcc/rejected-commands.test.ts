@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
 import { isOlder, metastoreVersion } from '../../src/base/version.js'
 import { MemoryEngine } from '../../src/engine/index.js'
-import { KeyValueState, Refusal, thisRelease } from '../../src/mvcc/index.js'
+import { KeyValueState, Rejection, thisRelease } from '../../src/mvcc/index.js'
 import { Command, CommandHeader, PutRequest } from '../../src/wire/index.js'
 import { newRelease, oldRelease } from '../support/releases.js'
 import { bytes, operation } from './state-harness.js'
@@ -30,7 +30,7 @@ describe('an invalid command', () => {
     await state.apply(3, 1, operation.put('x', 'y', 1n))
     const outcome = await state.apply(4, 1, command)
     state.commit()
-    expect(outcome?.response).toBeInstanceOf(Refusal)
+    expect(outcome?.response).toBeInstanceOf(Rejection)
     expect(outcome?.response).toMatchObject({ code })
     expect(state).toMatchObject({ revision: 3, appliedIndex: 4 })
   })
