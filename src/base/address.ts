@@ -1,4 +1,4 @@
-/** Where somebody listens on the network. */
+/** A network address. */
 export interface Address {
   /** A host name or an IP address, without brackets. */
   readonly host: string

@@ -1,6 +1,6 @@
 import { MetastoreError } from './errors.js'
 
-/** Limits the memory that many users take together. */
+/** Limits the combined memory use of many consumers. */
 export class ByteBudget {
   readonly #limitBytes: number
   #usedBytes = 0
@@ -13,7 +13,7 @@ export class ByteBudget {
     return this.#usedBytes
   }
 
-  /** Makes a share of 0 bytes. Its owner has to release it, also after an error. */
+  /** Creates an empty share. The owner must release it, even on error. */
   share(): ByteShare {
     return new ByteShare((bytes) => {
       this.#usedBytes += bytes
@@ -41,7 +41,7 @@ export class ByteShare {
     if (!this.#draw(bytes)) throw new MetastoreError('too-many-requests')
   }
 
-  /** Gives everything back. Idempotent. */
+  /** Returns all bytes to the budget. Idempotent. */
   release(): void {
     this.#draw(-this.#sizeBytes)
     this.#sizeBytes = 0

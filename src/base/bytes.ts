@@ -26,7 +26,7 @@ export function orderedNumber(value: number): ByteString {
   return orderedWords(Math.floor(value / 0x1_0000_0000), value >>> 0)
 }
 
-/** Eight bytes of an id, as if it had no sign, that order as ids do. */
+/** Encodes an ID as eight unsigned big-endian bytes. */
 export function orderedId(id: bigint): ByteString {
   return orderedWords(Number(BigInt.asUintN(32, id >> 32n)), Number(BigInt.asUintN(32, id)))
 }
@@ -60,7 +60,7 @@ export function prefixEnd(prefix: ByteString): ByteString | undefined {
   return undefined
 }
 
-/** All keys that start with `prefix`, as requests of etcd's API name them: a zero byte alone is the open end. */
+/** Returns etcd's key range for a prefix. A range end of `\0` means unbounded. */
 export function prefixRange(prefix: ByteString): {
   readonly key: Buffer
   readonly rangeEnd: Buffer
@@ -69,13 +69,13 @@ export function prefixRange(prefix: ByteString): {
   return { key: fromByteString(prefix || '\0'), rangeEnd: fromByteString(end) }
 }
 
-/** Turns values of one message type into bytes and back. */
+/** Encodes and decodes one message type. */
 export interface Codec<T> {
   /** The full name of the message, such as `etcdserverpb.PutRequest`. */
   readonly name: string
   /** The canonical encoding. The bytes belong to the caller. */
   encode(message: T): Buffer
-  /** The same, as parts that do not change any more; undefined: nothing is gained by that. */
+  /** Encodes into immutable parts, or returns undefined if that has no benefit. */
   encodeParts?(message: T): readonly Buffer[] | undefined
   /**
    * Reads a whole message. `bytes` fields of the result are views into `bytes`, not copies.

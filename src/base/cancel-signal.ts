@@ -79,8 +79,8 @@ export function readCanceledError(reason: unknown): MetastoreError {
 }
 
 /**
- * The error of a write whose signal aborted for `reason`. It leaves open whether the write takes
- * place: it still may. A shutdown is not reported as a cancellation, which etcd's Go client retries.
+ * The error for a write whose signal aborted. The write may still be applied. A shutdown is not
+ * reported as a cancellation, which etcd's Go client would retry.
  */
 export function writeCanceledError(reason: unknown): MetastoreError {
   if (hasCode(reason, 'server-stopped')) return reason
@@ -89,8 +89,8 @@ export function writeCanceledError(reason: unknown): MetastoreError {
 }
 
 /**
- * Settles as `work` does, or rejects as soon as `signal` aborts, with what `errorOf` makes of the
- * signal's reason. The work itself goes on: others may wait for it too.
+ * Settles like `work`, or rejects with `errorOf(reason)` as soon as `signal` aborts. The work
+ * itself is not canceled, as others may be waiting for it.
  */
 export async function abortable<T>(
   work: Promise<T>,
@@ -112,8 +112,8 @@ export async function abortable<T>(
 }
 
 /**
- * Calls `run` with a new source that aborts when `signal` does, with what `reasonOf` makes of the
- * signal's reason. It can be aborted for other reasons as well.
+ * Calls `run` with a new source that aborts with `reasonOf(reason)` when `signal` does. It can also
+ * be aborted independently.
  */
 export async function withLinkedSource<T>(
   signal: CancelSignal | undefined,

@@ -13,7 +13,7 @@ export interface Linked {
  * item can be in one such set at a time.
  */
 export class LinkedSet<Item extends Linked> {
-  /** Stands before the first item and after the last one. */
+  /** Sentinel node of the circular list. */
   readonly #ends: Linked = { linkedBefore: undefined, linkedAfter: undefined }
   #size = 0
 
@@ -41,7 +41,7 @@ export class LinkedSet<Item extends Linked> {
     this.#size += 1
   }
 
-  /** Answers whether the item was in the set. */
+  /** Returns whether the item was in the set. */
   delete(item: Item): boolean {
     const { linkedBefore: before, linkedAfter: after } = item
     if (before === undefined || after === undefined) return false
@@ -66,8 +66,8 @@ export class LinkedSet<Item extends Linked> {
 }
 
 /**
- * Finds the first index for which `holds` is true, by binary search between `from` and `size`. Answers `size` when
- * there is none. Once `holds` is true for an index, it has to be true for all later ones.
+ * Binary search for the first index in [`from`, `size`) for which the monotonic predicate `holds`
+ * is true. Returns `size` if there is none.
  */
 export function firstIndex(size: number, holds: (index: number) => boolean, from = 0): number {
   let low = from

@@ -1,2 +1,2 @@
-/** The CRC-32 of zlib. It is several times as fast as CRC-32C, and for what other programs do not read. */
+/** zlib's CRC-32. Several times faster than CRC-32C, so it is used for internal formats. */
 export { crc32 } from 'node:zlib'

@@ -1,6 +1,6 @@
 const polynomial = 0x82f63b78
 const stepBytes = 8
-/** Eight tables of 256 entries. Table n is for a byte that n others of the same step follow. */
+/** Slicing-by-8 lookup tables, 256 entries each. */
 const tables = buildTables()
 
 /**
@@ -26,7 +26,7 @@ export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.lengt
   return ~crc >>> 0
 }
 
-/** What the lowest byte of `index` finds in one of the tables. */
+/** Looks up the low byte of `index` in a table. */
 function look(all: Int32Array, table: number, index: number): number {
   return all[(table << 8) | (index & 255)] as number
 }

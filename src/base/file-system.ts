@@ -5,8 +5,8 @@ import { invariant } from './errors.js'
 import { type PlatformFiles, platformFiles } from './platform-files.js'
 
 /**
- * The files of a member. It is an interface, so that the simulator can lose writes, cut them short and let them fail.
- * Every method rejects with the error of the operating system (an `Error` with `code`, such as `ENOSPC`).
+ * File system abstraction, so that the simulator can inject lost, torn and failed writes. Methods
+ * reject with system errors that have a `code`, such as `ENOSPC`.
  */
 export interface FileSystem {
   /** Names in a directory, sorted; a missing directory is an error with code `ENOENT`. */
@@ -27,15 +27,15 @@ export interface FileHandle {
   /** Writes all of `bytes` at `position`. Durable only after {@link sync}. */
   write(bytes: Uint8Array, position: number): Promise<void>
   /**
-   * Writes all of `bytes` at `position`, and returns when they are on the disk. Earlier calls of {@link write} may
-   * still not be on the disk then. One call at a time. After an error the caller must not try again.
+   * Durably writes all of `bytes` at `position`. Does not sync earlier {@link write} calls. Must
+   * not be called concurrently or retried after an error.
    */
   writeSynced(bytes: Uint8Array, position: number): Promise<void>
   /** Up to `length` bytes from `position`; fewer only at the end of the file. */
   read(length: number, position: number): Promise<Buffer>
   size(): Promise<number>
   truncate(length: number): Promise<void>
-  /** Returns when everything written so far is on the disk. After an error the caller must not try again. */
+  /** Makes all previous writes durable. Must not be retried after an error. */
   sync(): Promise<void>
   /** Idempotent. */
   close(): Promise<void>
@@ -214,7 +214,7 @@ class SyncedFile {
   #closing: Promise<void> | undefined
   #written: () => void = () => {}
 
-  /** The new object closes `handle`. */
+  /** Takes ownership of `handle`. */
   constructor(handle: files.FileHandle) {
     this.#handle = handle
   }

@@ -3,11 +3,11 @@ export function doubled(first: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, at) => first * 2 ** at)
 }
 
-/** Counts values by their size. To count one costs next to nothing; whoever reads it does the rest. */
+/** A bucketed histogram. Recording is cheap; aggregation is left to the reader. */
 export class Histogram {
-  /** The largest value of each class, in ascending order. A last class has all that is larger. */
+  /** Inclusive upper bound of each bucket, ascending. A final bucket holds larger values. */
   readonly bounds: readonly number[]
-  /** How many values each class has. */
+  /** Count per bucket. */
   readonly counts: number[]
   sum = 0
 
@@ -16,7 +16,7 @@ export class Histogram {
     this.counts = new Array(bounds.length + 1).fill(0)
   }
 
-  /** How many values are in the classes that begin at `least` or above. Default: all. */
+  /** Counts the values in buckets whose lower bound is at least `least`. */
   countAbove(least = 0): number {
     const counted = this.counts.filter((_, at) => (this.bounds[at - 1] ?? 0) >= least)
     return counted.reduce((sum, count) => sum + count, 0)

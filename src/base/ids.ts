@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto'
 
 /**
- * A founding member's id as etcd derives it: the first 8 bytes, big-endian, of the SHA-1 over the
- * sorted peer URLs and then the cluster's token, with nothing between them.
+ * Derives an initial member's ID as etcd does: the first 8 bytes (big-endian) of the SHA-1 of the
+ * sorted peer URLs concatenated with the cluster token.
  */
 export function foundingMemberId(peerUrls: readonly string[], clusterToken: string): bigint {
   return leadingId([Buffer.from([...peerUrls].sort().join('') + clusterToken, 'utf8')])
 }
 
-/** A cluster's id as etcd derives it: the same digest over its founding members' sorted ids. */
+/** Derives the cluster ID as etcd does, from the sorted IDs of the initial members. */
 export function clusterIdOf(memberIds: readonly bigint[]): bigint {
   const sorted = [...memberIds].sort((left, right) => (left < right ? -1 : left > right ? 1 : 0))
   return leadingId(sorted.map(eightBytes))

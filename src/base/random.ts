@@ -1,12 +1,12 @@
 import { randomFillSync } from 'node:crypto'
 
-/** A source of randomness. The simulator hands in a seeded one. */
+/** A source of randomness. The simulator injects a seeded one. */
 export interface Random {
-  /** A whole number, 0 to `bound` - 1; `bound`: 1 to 2^32. */
+  /** Returns an integer in [0, `bound`). `bound` must be between 1 and 2^32. */
   below(bound: number): number
 }
 
-/** Random words of the machine, many fetched at once: asking for a single one costs over a microsecond. */
+/** System randomness, fetched in batches because each fetch costs over a microsecond. */
 export class SystemRandom implements Random {
   readonly #words = new Uint32Array(256)
   #used = this.#words.length

@@ -1,12 +1,11 @@
 /**
- * When a request got how far, in milliseconds of one clock. Who wants to know it hands one to the store, which fills it
- * in. 0: the request did not get there.
+ * Timestamps of a request's stages, filled in by the store. 0 means that the stage was not reached.
  */
 export class RequestTiming {
   readonly startedMs: number
-  /** A read may begin: it will see all that was acknowledged before. */
+  /** When the read was cleared to start. */
   readableMs = 0
-  /** The command of a write came out of the log, to be applied. */
+  /** When the committed command started to be applied. */
   committedMs = 0
   appliedMs = 0
 

@@ -9,7 +9,7 @@ export const reservedPrefix: ByteString = '__metastore/'
 const start = fromByteString(reservedPrefix)
 const end = fromByteString(prefixEnd(reservedPrefix) ?? '')
 
-/** All of them, as from `start` on and below `end`. */
+/** The reserved key range, [`start`, `end`). */
 export const reservedSpan = { start, end } as const
 
 export function isReservedKey(key: Uint8Array): boolean {

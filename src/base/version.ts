@@ -15,19 +15,16 @@ export function minorVersionOf(version: string): string {
   return `${major}.${minor}.0`
 }
 
-/**
- * Ignores what follows the numbers: 3.8.0-rc.1 counts as 3.8.0, because a release candidate has all features of its
- * release. A text that is no version counts as 0.0.0.
- */
+/** Ignores any suffix, so 3.8.0-rc.1 equals 3.8.0. An invalid version parses as 0.0.0. */
 function numbersOf(version: string): readonly [number, number, number] {
   const [, major, minor, patch] = /^(\d+)\.(\d+)\.(\d+)/.exec(version) ?? []
   return [Number(major ?? 0), Number(minor ?? 0), Number(patch ?? 0)]
 }
 
-/** The level of etcd's API that is served; Maintenance.Status and `--version` say it. */
+/** The supported etcd API version, reported by Maintenance.Status and `--version`. */
 export const etcdApiVersion = '3.7.1'
 
-/** The version of etcd's stored format that goes with that level, for Maintenance.Status. */
+/** The matching etcd storage version, reported by Maintenance.Status. */
 export const etcdStorageVersion = '3.7.0'
 
 /** This package's version. A test keeps it equal to the one in package.json. */

@@ -6,13 +6,13 @@ import type { WatchSink } from '../watch/index.js'
 import { Compare, CompareTarget } from '../wire/index.js'
 import type { Field, MessageFields } from '../wire/message-fields.js'
 
-/** How deeply messages may be nested, in steps of a path. A transaction in another one takes three steps. */
+/** Maximum nesting depth, in path steps. A nested transaction takes three. */
 const maxPathSteps = 600
 /** Longer paths and names are cut in messages. */
 const maxShownSteps = 12
 const maxShownCharacters = 40
 
-/** The field with which a compare of each target compares. */
+/** The field compared for each target. */
 const comparedFields: Readonly<Record<number, keyof Compare>> = {
   [CompareTarget.VERSION]: 'version',
   [CompareTarget.CREATE]: 'createRevision',
@@ -46,7 +46,10 @@ export class ArgumentReader {
   readonly #path: (string | number)[] = []
   #bytesLeft: number
 
-  /** `maxBytes`: the rough size of the largest request. It also ends the reading of objects that contain each other. */
+  /**
+   * `maxBytes` is the approximate request size limit. It also bounds the reading of circular
+   * objects.
+   */
   constructor(method: string, maxBytes: number) {
     this.#method = method
     this.#bytesLeft = maxBytes
@@ -223,7 +226,7 @@ function readBool(value: unknown): boolean {
   return value
 }
 
-/** `wrap`: cuts a bigint to 64 bits; one that this changes is too large. */
+/** `wrap` truncates to 64 bits. A value that it changes is out of range. */
 function readId(value: unknown, wrap = BigInt.asIntN): bigint {
   const id = Number.isSafeInteger(value) ? BigInt(value as number) : value
   if (typeof id === 'bigint' && wrap(64, id) === id) return id
@@ -242,7 +245,10 @@ function readEnum(value: unknown, values: Readonly<Record<string, number>>): num
   throw invalidValue(value, `one of ${choices.join(', ')}`, shown)
 }
 
-/** Refuses a compare whose target is another field than the one given: it would compare with that field's default. */
+/**
+ * Rejects a compare whose target does not match the given field, as it would silently compare with
+ * a default.
+ */
 function checkTarget({ target }: Compare, given: string | undefined): void {
   const compared = comparedFields[target]
   if (given === undefined || given === compared) return
@@ -288,7 +294,7 @@ class ProgramSignal {
   }
 }
 
-/** Says what is wrong with a value. {@link ArgumentReader} adds the path to it. */
+/** Describes an invalid value. {@link ArgumentReader} prepends its path. */
 class InvalidValue extends Error {}
 
 function invalidValue(

@@ -341,7 +341,7 @@ class AsyncSink implements WatchSink {
   #isSinkFull = false
   /** Whether the server waits for {@link WatchStream.drained}. */
   #isServerWaiting = false
-  /** The error with which the server ended the stream, until the sink was told. */
+  /** The error that closed the stream, until it is delivered to the sink. */
   #endError: MetastoreError | undefined
 
   constructor(
@@ -362,7 +362,8 @@ class AsyncSink implements WatchSink {
   }
 
   /**
-   * Delivers what is still in the queue, even to a full sink, and then the error: nobody calls {@link drained} later.
+   * Flushes the queue, even to a full sink, and then delivers the error, because {@link drained}
+   * will not be called again.
    */
   ended(error: MetastoreError): void {
     this.#endError = error

@@ -62,11 +62,11 @@ async function serve(slowCallMs: number, slowApplyMs: number): Promise<MeasuredM
 
 const ab = { key: bytes('a'), rangeEnd: bytes('c') }
 
-describe('the log tells of a slow call', () => {
+describe('slow request logging', () => {
   test.each([
     ['as a whole', -1, 60_000],
     ['in its work', 60_000, -1],
-  ])('%s what it cost', async (_what, slowCallMs, slowApplyMs) => {
+  ])('%s logs its cost', async (_what, slowCallMs, slowApplyMs) => {
     await using member = await serve(slowCallMs, slowApplyMs)
     const { client, lines } = member
     const success = [putOp('a', '1'), putOp('b', '2'), rangeOp('a')]
@@ -83,15 +83,15 @@ describe('the log tells of a slow call', () => {
     ])
   })
 
-  test('and of no other', async () => {
+  test('does not log fast requests', async () => {
     await using member = await serve(60_000, 60_000)
     await member.client.call(KvService.range, RangeRequest.create(ab))
     expect(member.lines).toEqual([])
   })
 })
 
-describe('a program with an SDK of OpenTelemetry', () => {
-  test('gets a span for each call, within that of the client, and one for each stage', async () => {
+describe('OpenTelemetry tracing', () => {
+  test('records a span per request under the client span, with a child per stage', async () => {
     const exporter = new InMemorySpanExporter()
     const spanProcessors = [new SimpleSpanProcessor(exporter)]
     trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }))
@@ -125,7 +125,7 @@ describe('a program with an SDK of OpenTelemetry', () => {
     }
   })
 
-  test('has to start it first: nothing is loaded otherwise', async () => {
+  test('loads nothing unless an SDK has been started', async () => {
     expect(await loadTracing(systemClock)).toBeUndefined()
   })
 })

@@ -34,14 +34,14 @@ async function list(request: Partial<Record<'prefix' | 'after' | 'delimiter', st
   return { entries, more: response.more }
 }
 
-test('a folder stands for all its keys, however many', async () => {
+test('a folder entry covers all its keys', async () => {
   expect(await list({})).toEqual({
     entries: ['a', 'a/ 4', 'ab', 'b/ 1', 'c', 'many/ 250'],
     more: false,
   })
 })
 
-test('under a prefix are its own keys and folders', async () => {
+test('lists the direct keys and folders under a prefix', async () => {
   expect((await list({ prefix: 'a/' })).entries).toEqual(['a/', 'a/1', 'a/b/ 2'])
   expect((await list({ prefix: 'a' })).entries).toEqual(['a', 'a/ 4', 'ab'])
   expect((await list({ prefix: 'none' })).entries).toEqual([])
@@ -69,7 +69,7 @@ test('keys are found by their position, whatever bytes they have', async () => {
   }
 })
 
-test('page by page comes what comes at once', async () => {
+test('paged results equal unpaged results', async () => {
   for (const prefix of ['', 'a/', 'many/']) {
     const whole = await list({ prefix }, 1000)
     const pages: string[] = []
@@ -109,7 +109,7 @@ test('a search finds a text in names and in values, page by page', async () => {
   expect(await find('nowhere', '')).toEqual([])
 })
 
-test('nobody lists keys that he may not read', async () => {
+test('listing requires read permission', async () => {
   await using other = await serveStore({ host: testHost })
   await turnOnAuth(other.store)
   const request = ListKeysRequest.create({ prefix: bytes('b') })
@@ -139,7 +139,7 @@ test('locks are found on any lease, and every list of leased keys has its bound'
   expect(await read(1)).toMatchObject({ queues: [bytes('lead')], moreQueues: true })
 })
 
-test('a user hears only of the leases and locks whose keys he may read', async () => {
+test('users only see leases and locks whose keys they can read', async () => {
   await using other = await serveStore({ host: testHost })
   const { store, client } = other
   for (const id of [1n, 2n, 3n]) await store.leaseGrant({ id, ttl: 600 })

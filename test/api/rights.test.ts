@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import * as services from '../../src/api/generated/services.js'
 import { allowedCallers } from '../../src/api/rights.js'
 
-test('for each method somebody has decided who may use it', () => {
+test('every method has an access rule', () => {
   const paths = Object.values(services).flatMap((service) =>
     Object.values(service).map(({ path }) => path),
   )
@@ -10,7 +10,7 @@ test('for each method somebody has decided who may use it', () => {
   expect(paths.filter((path) => allowedCallers(path) === undefined)).toEqual([])
 })
 
-test('what is not listed is refused to everybody but root', () => {
+test('unlisted methods require root', () => {
   expect(allowedCallers('/etcdserverpb.Future/Call')).toBeUndefined()
   expect(allowedCallers('/etcdserverpb.Maintenance/Future')).toBe('root')
 })

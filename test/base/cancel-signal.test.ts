@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
 
-test('all listeners hear of an abort, in their order, once, and learn why', () => {
+test('calls each listener once, in order, with the reason set', () => {
   const source = new CancelSource()
   const heard: string[] = []
   source.addEventListener('abort', () => heard.push('first'))
@@ -12,7 +12,7 @@ test('all listeners hear of an abort, in their order, once, and learn why', () =
   expect(heard).toEqual(['first', 'second', 'third, because of rain'])
 })
 
-test('listeners that were removed hear nothing, whichever they were', () => {
+test('does not call removed listeners', () => {
   const source = new CancelSource()
   const heard: number[] = []
   const hearing = (number: number) => () => void heard.push(number)
@@ -27,7 +27,7 @@ test('listeners that were removed hear nothing, whichever they were', () => {
   expect(heard).toEqual([1, 3, 0])
 })
 
-test('a listener that comes after the abort hears nothing', () => {
+test('does not call a listener added after the abort', () => {
   const source = new CancelSource()
   source.abort('rain')
   const heard: string[] = []

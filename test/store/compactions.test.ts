@@ -37,7 +37,7 @@ async function isCompacted(): Promise<boolean> {
   return (await refusal(store.range({ key: bytes('a'), revision: 2 }))) === 'compacted'
 }
 
-test('a compaction is answered before the rows are gone, a physical one after', async () => {
+test('only a physical compaction waits for the sweep', async () => {
   await store.compact({ revision: 3 })
   let answered = false
   const physical = store.compact({ revision: 4, physical: true }).then(() => {
@@ -51,7 +51,7 @@ test('a compaction is answered before the rows are gone, a physical one after', 
   await physical
 })
 
-test('who cancels a physical compaction is answered at once; the sweep goes on', async () => {
+test('canceling a physical compaction rejects immediately and the sweep continues', async () => {
   const signal = new CancelSource()
   const physical = store.compact({ revision: 3, physical: true }, { signal })
   await waitFor('the compaction is applied', isCompacted)
@@ -61,7 +61,7 @@ test('who cancels a physical compaction is answered at once; the sweep goes on',
   await store.compact({ revision: 4, physical: true })
 })
 
-test('a physical compaction that the end of the store cuts short is not answered as done', async () => {
+test('a physical compaction interrupted by shutdown fails', async () => {
   const physical = refusal(store.compact({ revision: 3, physical: true }))
   await waitFor('the compaction is applied', isCompacted)
   const closing = store.close()
@@ -70,7 +70,7 @@ test('a physical compaction that the end of the store cuts short is not answered
   await closing
 })
 
-test('space that a long read holds is given back later, and a physical compaction is answered before', async () => {
+test('a physical compaction returns before space pinned by a long read is reclaimed', async () => {
   const reclaim = vi.spyOn(engine, 'reclaim')
   reclaim.mockRejectedValueOnce(new MetastoreError('request-timed-out'))
   const put = { key: bytes('a'), value: Buffer.alloc(1024 * 1024) }
@@ -80,7 +80,7 @@ test('space that a long read holds is given back later, and a physical compactio
   await waitFor('a second try', () => reclaim.mock.calls.length === 2)
 })
 
-test('defragmenting answers, to each who asks', async () => {
+test('concurrent defragment requests all complete', async () => {
   await Promise.all([store.defragment(), store.defragment()])
   await store.defragment()
 })

@@ -33,7 +33,7 @@ function setUp() {
   return { clock, told, failing, release, become }
 }
 
-test('a leader whose first round fails is promoted all the same', async () => {
+test('promotes a leader whose first ReadIndex fails', async () => {
   const { clock, told, failing, become } = setUp()
   await become('leader', 3)
   expect(told).toEqual(['demoted'])
@@ -44,7 +44,7 @@ test('a leader whose first round fails is promoted all the same', async () => {
   expect(told).toEqual(['demoted', 'promoted in 3'])
 })
 
-test('who leads no longer, or has ended, is not promoted late and leaves no timer', async () => {
+test('does not promote after stepping down or closing, and leaves no timer', async () => {
   const { clock, told, failing, release, become } = setUp()
   await become('leader', 3)
   await become('follower', 4)
