@@ -30,7 +30,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
     super.add(append)
   }
 
-  /** Keeps an append out of the log that would be refused when it is committed. */
+  /** Rejects early an append that would be rejected on commit. */
   gapBefore({ producerId, sequence }: AppendOrigin, records: Records): Error | undefined {
     if (producerId === 0n) return undefined
     if (sequence < 0) {
@@ -50,7 +50,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
     else append.refuse(outcome)
   }
 
-  /** Another member leads: nobody here will know what becomes of the appends. */
+  /** After a leader change, the outcome of pending appends is unknown. */
   leaderChanged(): void {
     this.#last.clear()
     for (const append of this) append.refuse(new MetastoreError('leader-changed'))

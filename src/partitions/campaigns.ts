@@ -3,7 +3,7 @@ import { type MemberId, noMember, type Raft } from '../raft/index.js'
 
 /** How long the next replica in order waits for the one before it. */
 const ticksPerRank = 4
-/** After so many attempts, Raft's own election timeout decides when to campaign. */
+/** After this many attempts, Raft's election timeout takes over. */
 const maxAttempts = 5
 
 interface CampaignsOptions {
@@ -16,14 +16,14 @@ interface CampaignsOptions {
 }
 
 /**
- * Campaigns before Raft's election timeout where it is known that nobody leads. The first replica whose process runs
- * campaigns first, so that preferred leaders lead and votes are not split.
+ * Campaigns early when the group is known to be leaderless. Live replicas go in order, which favors
+ * the preferred leader and avoids split votes.
  */
 export class Campaigns {
   readonly #options: CampaignsOptions
   #ticksLeft = 0
   #attemptsLeft = 0
-  /** This is the first replica of a group that nobody has led yet. */
+  /** This is the first replica of a group that has never had a leader. */
   #foundsGroup = false
 
   constructor(options: CampaignsOptions) {
@@ -44,17 +44,16 @@ export class Campaigns {
     else if (!isNewGroup) this.#begin(voters, ticksPerRank)
   }
 
-  /** Another replica has started, and knows of no later term than this. */
+  /** Called when another replica has started, with its latest term. */
   greeted(knownTerm: number): void {
     const { raft, memberId } = this.#options
     const { role, leaderId, term } = raft.status()
-    // A round of heartbeats begins at once, so that it need not wait for the next.
+    // Trigger an immediate heartbeat round.
     if (leaderId === memberId && knownTerm < term) raft.readIndex(0)
-    // Votes that are on their way must not be lost.
+    // Do not discard in-flight votes.
     if (this.#foundsGroup && role !== 'candidate') raft.campaign()
   }
 
-  /** This replica or another one leads. */
   leaderKnown(): void {
     this.#foundsGroup = false
   }
@@ -70,7 +69,7 @@ export class Campaigns {
     const { raft, random } = this.#options
     const { leaderId, role } = raft.status()
     if (leaderId !== noMember) this.#attemptsLeft = 0
-    // An election under way is given its time.
+    // Let a running election finish.
     if (leaderId !== noMember || role !== 'follower') return
     this.#ticksLeft -= 1
     if (this.#ticksLeft > 0) return

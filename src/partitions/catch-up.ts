@@ -7,9 +7,9 @@ import type { MemberId } from '../raft/index.js'
 import type { Records, RecordTransfer } from './records.js'
 
 const pieceBytes = 1024 * 1024
-/** A transfer that makes no progress for so long is given up. */
+/** A transfer is aborted after this long without progress. */
 const stallMs = 15_000
-/** Transfers of all groups of a process at the same time. */
+/** Maximum concurrent transfers per process. */
 const maxTransfers = 4
 
 /** Lets only a few transfers of this process run at once. */
@@ -36,13 +36,13 @@ interface RecordSenderOptions {
   readonly transport: Transport
   readonly clock: Clock
   readonly queue: TransferQueue
-  /** Called when a transfer has ended, and whether the records have arrived. */
+  /** Called when a transfer succeeds or fails. */
   readonly onEnded: (to: MemberId, arrived: boolean) => void
 }
 
 /**
- * Sends a follower the records that it lacks, when the leader's log does not hold them any more. Committed records never
- * change, so the follower keeps those that it has: it says where they end.
+ * Sends a follower the records missing from the leader's compacted log. Committed records are
+ * immutable, so it starts at the follower's end offset.
  */
 export class RecordSender {
   readonly #options: RecordSenderOptions
@@ -52,7 +52,7 @@ export class RecordSender {
     this.#options = options
   }
 
-  /** Sends all records that there are now: they end at the index of the snapshot. */
+  /** Sends all current records, which end at the snapshot index. */
   start(request: SnapshotRequest): void {
     const { queue, onEnded, records } = this.#options
     const { firstOffset, endOffset, summary } = records
@@ -102,7 +102,7 @@ export class RecordSender {
   }
 }
 
-/** The one request that replicas send each other: where do your records end? */
+/** The only request between replicas: a query for the end offset. */
 const endOffsetQuestion = Buffer.from('end-offset')
 
 /** @throws MetastoreError `malformed-message` */
@@ -112,8 +112,7 @@ export function answerRequest(request: Buffer, records: Records): Buffer {
 }
 
 /**
- * Takes in what {@link RecordSender} sends: what is to come, and then the batches of records. When all of them are in the
- * store, `install` is called, which completes the transfer.
+ * Receives a header and batches from {@link RecordSender}, then calls `install`.
  * @throws MetastoreError `malformed-message`, `leader-changed`
  */
 export async function receiveRecords(
@@ -131,7 +130,7 @@ export async function receiveRecords(
       if (parts.length > 0) await records.addTransferred(transfer, parts)
     }
     if (transfer === undefined) throw new MetastoreError('malformed-message')
-    // From here on nothing can come between the records and Raft.
+    // Synchronous from here on, so records and Raft stay consistent.
     if (!records.hasTransferred(transfer)) throw new MetastoreError('leader-changed')
     install()
   } finally {
@@ -139,7 +138,7 @@ export async function receiveRecords(
   }
 }
 
-/** The whole parts that each piece completes, where there are some. */
+/** Reassembles length-prefixed parts from chunks. */
 async function* partsOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {
   let rest: Buffer = emptyBuffer
   for await (const piece of pieces) {

@@ -1,10 +1,10 @@
 import type { PeerMessage } from '../node/index.js'
 import { type MemberId, noMember, type Raft } from '../raft/index.js'
 
-/** An idle replica makes sure this often that its leader still leads, in case a message was lost. */
+/** How often an idle replica checks its leader, in case a message was lost. */
 const checkTicks = 600
 
-/** After so many ticks without all answers, a leader begins another round. */
+/** Ticks before an incomplete heartbeat round is retried. */
 const roundTicks = 10
 
 interface IdlenessOptions {
@@ -15,22 +15,20 @@ interface IdlenessOptions {
   readonly send: (messages: readonly PeerMessage[]) => void
 }
 
-/** A round of heartbeats with which a leader makes sure that all followers know everything. */
+/** A heartbeat round confirming that all followers are up to date. */
 interface LastRound {
   readonly term: number
   readonly lastIndex: number
   /** The number of Raft's ReadIndex round; 0 until its heartbeats have been sent. */
   number: number
-  /** Who has not answered yet. */
+  /** Followers that have not responded. */
   readonly waiting: Set<MemberId>
   ticks: number
 }
 
 /**
- * Decides when a replica is idle: then it gets no ticks, so it sends no heartbeats and waits for none.
- *
- * A leader is idle when all followers whose processes run have the whole log and know that it is committed. A follower
- * is idle when it has heard from its leader, as long as the leader's process runs.
+ * Decides when a replica is idle and stops ticking. A leader is idle once all live followers have
+ * the full log and commit index. A follower is idle after hearing from a live leader.
  */
 export class Idleness {
   readonly #options: IdlenessOptions
@@ -58,7 +56,7 @@ export class Idleness {
     send([{ type: 'heartbeat-response', from, to, term, readRound: 0 }])
   }
 
-  /** A member's process is gone. A leader without a quorum has to find out that it leads no longer. */
+  /** A leader that lost quorum must wake up to step down. */
   memberGone(): void {
     if (!this.#hasQuorum) this.wake()
   }
@@ -70,7 +68,7 @@ export class Idleness {
     this.wake()
   }
 
-  /** Called after every tick that Raft got. A leader to which nothing new came may begin its last round of heartbeats. */
+  /** Called after each Raft tick. A quiet leader may start its final heartbeat round. */
   ticked(): void {
     const { raft } = this.#options
     const { role, term, lastIndex } = raft.status()
@@ -95,7 +93,7 @@ export class Idleness {
     }
   }
 
-  /** Called when Raft has taken in a message. */
+  /** Called after Raft processes a message. */
   received(message: PeerMessage): void {
     const { memberId, raft, isPresent } = this.#options
     const { leaderId, term, lastIndex } = raft.status()
@@ -113,7 +111,7 @@ export class Idleness {
     if (round.waiting.size === 0 && round.lastIndex === lastIndex) this.#rest()
   }
 
-  /** Whether the processes of a majority run. */
+  /** Whether a majority of voters is alive. */
   get #hasQuorum(): boolean {
     const { raft, isPresent } = this.#options
     const { voters } = raft.configuration
@@ -126,7 +124,7 @@ export class Idleness {
     this.#round = undefined
   }
 
-  /** Whether everything is committed, and all followers that run have it; they must be enough to commit more. */
+  /** Whether everything is committed and on all live followers, and those form a quorum. */
   #allKnown(): boolean {
     const { raft, isPresent } = this.#options
     const { commit, applied, lastIndex, leadTransferee } = raft.status()

@@ -22,19 +22,21 @@ import {
 /** The partitions that have a replica on this member. Each partition is a Raft group. */
 export interface PartitionGroups {
   /**
-   * Starts the group's replica here, and resolves when it takes part. Starting one that runs does nothing. Its data from
-   * before is taken up again; then `replicas` does not matter, because its log knows them.
+   * Starts the local replica. Idempotent. If it has existing data, its log overrides `replicas`.
    */
   start(group: PartitionGroup): Promise<void>
   /** Stops the replica and removes its data. Nothing of it is left. Does nothing when there is none. */
   remove(id: bigint): Promise<void>
-  /** Keeps the data of a group that does not run. It is not listed any more and cannot start, also after a restart. */
+  /**
+   * Quarantines a stopped group: its data is kept, but it is unlisted and cannot start, even after
+   * a restart.
+   */
   putAside(id: bigint): Promise<void>
-  /** The groups that run here, and those whose data was found at the start and that nobody has started. */
+  /** Running groups, plus those found on disk but not started. */
   list(): readonly bigint[]
   /** Whether the group runs here. */
   has(id: bigint): boolean
-  /** Undefined: the group does not run here. */
+  /** Undefined if the group is not running here. */
   status(id: bigint): PartitionStatus | undefined
   /**
    * Appends records on the leader, as one entry of its log. Resolves with the offset of the first record when a majority
@@ -54,22 +56,21 @@ export interface PartitionGroups {
    */
   read(id: bigint, offset: number, limits?: ReadLimits, options?: ReadOptions): Promise<ReadRecords>
   /**
-   * Lets the leader remove the oldest records on all replicas, as far as they need not be kept. Resolves when it has found
-   * them; they are gone a little later. On a follower nothing happens.
+   * On the leader, proposes removal of records beyond retention, without waiting for the commit.
+   * No-op on followers.
    */
   removeOld(id: bigint, retention: Retention): Promise<void>
   /**
-   * Resolves when this replica has led since the call began, and has all records that were acknowledged before it
-   * (ReadIndex). Rejects with `not-leader`, `leader-changed`, `request-timed-out`.
+   * Confirms leadership with ReadIndex. Rejects with `not-leader`, `leader-changed` or
+   * `request-timed-out`.
    */
   confirmLeadership(id: bigint, options?: WaitOptions): Promise<void>
   /** Resolves when `to` leads. Rejects with `not-leader`, `bad-leader-transferee`, `request-timed-out`. */
   transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
   /**
-   * Makes these the replicas of the group. New ones have to be started with `joins`, and vote when they have caught up.
-   * Only the leader can do it, within its present term. Resolves when the change is complete. After
-   * `request-timed-out` they go on catching up, and another call goes on from there. A leader that is not among
-   * them hands over before the end, and rejects with `leader-changed`.
+   * Changes the replica set (leader only, within its term). New replicas must be started with
+   * `joins`, and vote once caught up. After `request-timed-out`, another call resumes the change. A
+   * leader outside the set transfers leadership and rejects with `leader-changed`.
    */
   changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
   /** Calls `listener` when a group has another leader, as seen here; 0n: none. Returns a function that removes it. */
@@ -81,7 +82,7 @@ export interface PartitionGroups {
 export interface PartitionGroup {
   /** Greater than 1. Never used again for another group. */
   readonly id: bigint
-  /** The first one is to lead, if it can. */
+  /** The first is the preferred leader. */
   readonly replicas: readonly MemberId[]
   /**
    * The group exists, and this member is added to it by {@link PartitionGroups.changeReplicas}, or has lost its data. It
@@ -94,7 +95,7 @@ export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => v
 
 export interface PartitionGroupsOptions {
   readonly memberId: MemberId
-  /** The ways to the other members; a group has one of its own. */
+  /** Provides a transport per group. */
   readonly network: { transport(groupId: bigint): Transport }
   readonly clock: Clock
   /** The date, in milliseconds since 1970. */
@@ -102,19 +103,16 @@ export interface PartitionGroupsOptions {
   readonly random: Random
   /** Without it nothing survives a restart. */
   readonly storage?: PartitionStorageOptions | undefined
-  /** Called when something failed so that this process must not go on. */
+  /** Called on a fatal error. */
   readonly onFatal: (error: unknown) => void
-  /**
-   * Called when the disk is full. Until the next start the replicas here take no part any more, and others lead. They can
-   * still be read.
-   */
+  /** Called when the disk is full. Local replicas leave Raft until restart, but remain readable. */
   readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
   /** Runs a callback after all callbacks that the event loop has ready now. Default `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
 
 const tickMs = 100
-/** New records of all groups that are in memory only, besides the write-ahead log. */
+/** Limit on unflushed records across all groups. */
 const maxNewBytes = 64 * 1024 * 1024
 
 /**
@@ -134,7 +132,7 @@ class Groups implements PartitionGroups {
   readonly #options: PartitionGroupsOptions
   readonly #storage: PartitionStorage
   readonly #replicas = new Map<bigint, Replica>()
-  /** Starts and removals under way: those of one group come one after the other. */
+  /** Pending starts and removals, serialized per group. */
   readonly #changes = new Map<bigint, Promise<void>>()
   readonly #transfers = new TransferQueue()
   readonly #listeners = new Set<LeaderListener>()
@@ -143,7 +141,7 @@ class Groups implements PartitionGroups {
   readonly #defer: (callback: () => void) => void
   /** Replicas that have something to do. */
   #scheduled = new Set<Replica>()
-  /** The other members that have a replica of the same groups; undefined: to be counted anew. */
+  /** Cached members that share a group with this one. */
   #peers: ReadonlySet<MemberId> | undefined
   #outOfSpace: MetastoreError | undefined
   #closing: Promise<void> | undefined
@@ -315,7 +313,7 @@ class Groups implements PartitionGroups {
     if (newBytes > maxNewBytes) this.#makeCheckpoints(newBytes)
   }
 
-  /** Many groups with few new records each can take too much memory together. The largest give way. */
+  /** Bounds total memory by checkpointing the largest groups first. */
   #makeCheckpoints(newBytes: number): void {
     let excess = newBytes - maxNewBytes / 2
     const largest = [...this.#replicas.values()].sort((one, other) => other.newBytes - one.newBytes)

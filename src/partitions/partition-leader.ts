@@ -15,19 +15,19 @@ interface PartitionLeaderOptions {
   readonly onWork: () => void
 }
 
-/** What the steps of one call share. The call fails when its term is over. */
+/** State shared by the steps of one request, which fails if the term changes. */
 interface Call {
   readonly term: number
   readonly deadlineMs: number
   readonly signal: WaitOptions['signal']
 }
 
-/** What only the leader of a partition does, besides appending. */
+/** Leader-only operations other than appends. */
 export class PartitionLeader {
   readonly conditions: LeaderConditions
   readonly #options: PartitionLeaderOptions
   #lastRequestId = 0
-  /** The latest answer of ReadIndex. It serves all requests up to its own. */
+  /** The latest ReadIndex result, which also covers earlier requests. */
   #confirmed: ReadState = { requestId: 0, index: 0 }
 
   constructor(options: PartitionLeaderOptions) {
@@ -52,7 +52,7 @@ export class PartitionLeader {
     await this.#until(isConfirmed, this.#begin(options))
   }
 
-  /** Called with the answers of ReadIndex. */
+  /** Called with ReadIndex results. */
   confirmed(states: readonly ReadState[]): void {
     for (const state of states)
       if (state.requestId > this.#confirmed.requestId) this.#confirmed = state
@@ -63,7 +63,7 @@ export class PartitionLeader {
   async changeReplicas(wanted: readonly MemberId[], options: WaitOptions): Promise<void> {
     const { raft } = this.#options
     const call = this.#begin(options)
-    // A change that was begun before, also by another leader, has to end first.
+    // Finish any earlier configuration change first.
     await this.#commit([], call)
     const { voters, learners } = raft.configuration
     const added = wanted.filter((id) => !voters.includes(id))
@@ -74,14 +74,15 @@ export class PartitionLeader {
       const lagging = raft
         .progress()
         .filter(({ id, match }) => wanted.includes(id) && match < commit)
-      // Without a majority of those that stay, the group could neither end the change nor take it back.
+      // Without a majority of the new replicas, the change could neither complete nor be reverted.
       return lagging.length * 2 < wanted.length && !lagging.some(({ id }) => added.includes(id))
     }
     await this.#until(haveCaughtUp, call)
     const removed = [...voters, ...learners].filter((id) => !wanted.includes(id))
     const changes = [...changesOf('add-voter', added), ...changesOf('remove', removed)]
     if (changes.length > 0) await this.#commit(changes, call)
-    // With one more entry a majority has stored that the change is committed, and can elect without those who left.
+    // One more entry persists the commit on a majority, so it can elect without the removed
+    // replicas.
     await this.#commit([], call)
   }
 
@@ -120,7 +121,7 @@ function changesOf(kind: MemberChange['kind'], ids: readonly MemberId[]): Member
   return ids.map((id) => ({ kind, id }))
 }
 
-/** @throws MetastoreError why Raft has not taken the entry */
+/** @throws MetastoreError if Raft rejected the entry */
 function indexOf(result: ChangeResult): number {
   if (result.outcome === 'accepted') return result.firstIndex
   throw new MetastoreError(changeRejections[result.outcome])

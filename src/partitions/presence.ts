@@ -5,7 +5,7 @@ import type { MemberId } from '../raft/index.js'
 export const heartbeatGroupId = 1n
 
 const heartbeatTicks = 2
-/** A process that was not heard from for so many ticks counts as gone. */
+/** Ticks of silence before a process is considered down. */
 const silentTicks = 10
 
 interface PresenceOptions {
@@ -13,9 +13,9 @@ interface PresenceOptions {
   readonly transport: Transport
   /** A random number for this run of the process. */
   readonly run: number
-  /** Called when a process has appeared, also when it has taken the place of one before. */
+  /** Called when a peer starts or restarts. */
   readonly onAppeared: (peer: MemberId) => void
-  /** Called when a process is gone: it was not heard from for a while, or has been started anew. */
+  /** Called when a peer times out or restarts. */
   readonly onGone: (peer: MemberId) => void
 }
 
@@ -24,10 +24,7 @@ interface Peer {
   silentTicks: number
 }
 
-/**
- * Knows which of the other members' processes run. Each process sends every other one a heartbeat, which takes the place
- * of those that each group would have to send.
- */
+/** Tracks peer liveness with one heartbeat per process, replacing per-group heartbeats. */
 export class Presence {
   readonly #options: PresenceOptions
   /** The processes that run. */
@@ -47,7 +44,7 @@ export class Presence {
     })
   }
 
-  /** From now on this process counts as gone for the others. */
+  /** Stops heartbeats, so peers consider this process down. */
   leave(): void {
     this.#hasLeft = true
   }

@@ -2,27 +2,26 @@ import { MetastoreError } from '../base/errors.js'
 import { ByteReader, ByteWriter } from '../node/wal/format.js'
 import type { BatchHeader } from './record-batch.js'
 
-/** So many appends of each producer can be repeated: the last ones. */
+/** How many recent appends per producer can be retried. */
 const keptOffsets = 16
 const maxProducers = 10_000
-/** A producer is remembered for so long at least after its last append. */
+/** Minimum time a producer is retained after its last append. */
 const keptMs = 60_000
 
 interface Producer {
   readonly id: bigint
   nextSequence: number
-  /** Of its last append. */
+  /** Time of the last append. */
   dateMs: number
   /** Where the last appends begin, the newest one last. */
   offsets: number[]
 }
 
 /**
- * Who has appended to a partition, and how far each has come, so that an append that comes once more is not done again.
- * It depends on the log alone, so it is the same on all replicas.
+ * Per-producer state for deduplicating appends. Derived from the log, so identical on all replicas.
  */
 export class Producers {
-  /** The one that has appended last comes last. */
+  /** Least recently used first. */
   readonly #known = new Map<bigint, Producer>()
 
   /** Reads what {@link encode} has written. */
@@ -49,14 +48,13 @@ export class Producers {
     return Buffer.from(writer.view())
   }
 
-  /** The sequence number that the next append of a producer has; 0: nothing is known of it. */
+  /** The next expected sequence number, or 0 for an unknown producer. */
   nextSequence(id: bigint): number {
     return this.#known.get(id)?.nextSequence ?? 0
   }
 
   /**
-   * Takes in an append whose records are to begin at `offset`, and answers where they really begin: further ahead, if it
-   * was done before. Or why it must not be done.
+   * Returns the append's base offset (the original one for a duplicate), or the rejection error.
    */
   add({ producerId: id, sequence, dateMs }: BatchHeader, offset: number): number | MetastoreError {
     if (id === 0n) return offset

@@ -4,9 +4,9 @@ const lengthBytes = 4
 /** The number of records, the time, the producer, and its sequence number. */
 const headerBytes = 28
 
-/** Who appends, and which of its appends this is: then one that is repeated is done once. */
+/** Identifies an append for deduplication. */
 export interface AppendOrigin {
-  /** 0n: the append cannot be repeated. */
+  /** 0n disables deduplication. */
   readonly producerId: bigint
   /** Counts the appends of the producer to this partition, from 0 on. */
   readonly sequence: number
@@ -54,7 +54,7 @@ export function encodeRemoval({ from, to, bytes }: Removal): Buffer {
   return data
 }
 
-/** Undefined: it is a batch of records. */
+/** Returns undefined for a record batch. */
 export function decodeRemoval(data: Buffer): Removal | undefined {
   if (countRecords(data) > 0) return undefined
   const [from, to, bytes] = [data.readDoubleLE(4), data.readDoubleLE(12), data.readDoubleLE(20)]

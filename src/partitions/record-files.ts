@@ -13,7 +13,7 @@ import {
 
 const mebibyte = 1024 * 1024
 const maxFileBytes = 64 * mebibyte
-/** A read looks up its place among marks that are so far apart, and passes over the rest. */
+/** Spacing of the sparse index entries. */
 const markEveryBytes = 64 * 1024
 const readBytes = 256 * 1024
 /** How much is written at once. */
@@ -46,7 +46,7 @@ export class RecordFiles implements RecordStore {
   #files: number[] | undefined
   /** The marks of the files that were read last. */
   readonly #marks = new Map<number, Mark[]>()
-  /** There may be something beyond the state. */
+  /** The files may have uncommitted trailing data. */
   #mayHaveRest = true
 
   constructor(fileSystem: FileSystem, directory: string) {
@@ -137,7 +137,7 @@ export class RecordFiles implements RecordStore {
     let end = start
     let count = 0
     try {
-      // The same memory takes piece after piece.
+      // Reuse one buffer for all chunks.
       const writer = new ByteWriter()
       while (count < batches.length && (count === 0 || end < maxFileBytes)) {
         writer.reset()
@@ -161,7 +161,7 @@ export class RecordFiles implements RecordStore {
     return count
   }
 
-  /** Removes what a crash, or a transfer that broke off, has left beyond the state. */
+  /** Truncates data left by a crash or an aborted transfer. */
   async #removeRest(): Promise<void> {
     this.#mayHaveRest = false
     if (!(await this.#fileSystem.exists(this.#directory))) return
@@ -259,7 +259,7 @@ function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void
   writer.bytes(data)
 }
 
-/** Undefined: it is damaged. */
+/** Returns undefined if the batch is corrupt. */
 function readBatch(header: Buffer, data: Buffer, length: number): RecordBatch | undefined {
   const baseOffset = header.readUInt32LE(8) + header.readUInt32LE(12) * 0x1_0000_0000
   const isWhole = data.length === length && crc32(data, baseOffset >>> 0) === header.readUInt32LE(4)

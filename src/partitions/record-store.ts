@@ -8,7 +8,7 @@ export interface RecordBatch {
   readonly data: Buffer
 }
 
-/** Where the records of one partition are kept in the long run. One call that changes it at a time. */
+/** Long-term storage for a partition's records. Mutations must be serialized. */
 export interface RecordStore {
   /** The offset after the last record. */
   readonly endOffset: number
@@ -20,7 +20,7 @@ export interface RecordStore {
   reset(state: Buffer): void
   /** The next record gets this offset. There are none between the last one and that. */
   skipTo(offset: number): void
-  /** Gives back the space of records before `offset`, as far as they are kept apart from the others. */
+  /** Reclaims space before `offset` where possible. */
   removeBefore(offset: number): Promise<void>
   /** Gives `reader` batch after batch until it is full, or has all up to `endOffset`. */
   read(reader: RecordReader, endOffset: number): Promise<void>
@@ -151,12 +151,12 @@ export class OldBatchReader implements RecordReader {
   nextOffset: number
   isFull = false
   bytes = 0
-  /** When the first batch came that stays. */
+  /** Timestamp of the oldest retained batch. */
   keptSinceMs: number | undefined
   readonly #keptFromMs: number
   readonly #excessBytes: number
 
-  /** `keptFromMs`: younger ones stay, if not more than `excessBytes` are removed otherwise. */
+  /** Batches from `keptFromMs` onward are removed only to free `excessBytes`. */
   constructor(offset: number, keptFromMs: number, excessBytes: number) {
     this.nextOffset = offset
     this.#keptFromMs = keptFromMs

@@ -21,7 +21,6 @@ const entryOverheadBytes = 256
 
 export interface ReadRecords {
   readonly records: readonly Buffer[]
-  /** Where to go on reading. */
   readonly nextOffset: number
   /** The offset that the next record of the partition gets. */
   readonly endOffset: number
@@ -56,17 +55,17 @@ export class Records {
   #sizeBytes = 0
   /** The size of those that were removed, and may still take space. */
   #removedBytes = 0
-  /** When the oldest batch came; undefined: to be looked up. */
+  /** Cached timestamp of the oldest batch. */
   #keptSinceMs: number | undefined
-  /** Changes of the store, one after the other. */
+  /** Serializes store mutations. */
   #changes: Promise<unknown> = Promise.resolve()
-  /** The one under way. It began last, and ended those before it. */
+  /** The active transfer, which supersedes earlier ones. */
   #transfer: RecordTransfer | undefined
   /** The state of the store before the transfer. */
   #stateBefore: Buffer = emptyBuffer
   #closed = false
 
-  /** `state`: what {@link flush} answered. Undefined: there are no records yet. */
+  /** `state` comes from {@link flush}, and is undefined for a new partition. */
   constructor(store: RecordStore, state?: Buffer) {
     this.#store = store
     if (state !== undefined) {
@@ -77,12 +76,12 @@ export class Records {
     this.#endOffset = store.endOffset
   }
 
-  /** What has to be kept to find the records again that are in the store. */
+  /** The state needed to reopen the store. */
   get state(): Buffer {
     return this.#stateWith(this.summary)
   }
 
-  /** What every replica has to know besides the records. It depends on the log alone. */
+  /** Replicated state other than records, derived from the log. */
   get summary(): Buffer {
     const writer = new ByteWriter()
     writer.uint53(this.#firstOffset)
@@ -116,8 +115,8 @@ export class Records {
   }
 
   /**
-   * Adds the records of the next committed entry, and returns the offset of the first. If they were added before, it is
-   * the one of then. Or returns why they must not be added.
+   * Applies a committed entry. Returns its base offset (the original one for a duplicate), or the
+   * rejection error.
    */
   add(data: Buffer): number | MetastoreError {
     const removal = decodeRemoval(data)
@@ -154,7 +153,7 @@ export class Records {
     return { records, nextOffset, endOffset: this.#endOffset, firstOffset: this.#firstOffset }
   }
 
-  /** What is to be removed, `nowMs` being the date. Undefined: nothing. */
+  /** Returns the records to remove as of `nowMs`, if any. */
   async findOld({ maxAgeMs, maxBytes }: Retention, nowMs: number): Promise<Removal | undefined> {
     const from = this.#firstOffset
     const keptFromMs = maxAgeMs === undefined ? 0 : nowMs - maxAgeMs
@@ -197,7 +196,7 @@ export class Records {
     })
   }
 
-  /** Gives back the space of records before `firstOffset`, which nobody may need after a crash. */
+  /** Reclaims space before `firstOffset`, which recovery must no longer need. */
   giveBack(firstOffset: number): Promise<void> {
     return this.#change(() => this.#store.removeBefore(firstOffset))
   }
@@ -244,7 +243,7 @@ export class Records {
     return isUnderWay && this.#store.endOffset === transfer.endOffset
   }
 
-  /** From now on the transferred records count. Returns what {@link flush} does. */
+  /** Commits the transfer and returns the state to persist. */
   completeTransfer(): Buffer {
     if (this.#transfer !== undefined) this.#takeSummary(this.#transfer.summary)
     this.#transfer = undefined
@@ -311,7 +310,7 @@ export class Records {
     this.#new = this.#new.slice(batches.length)
   }
 
-  /** Forgets new batches that were removed, and lets the store begin anew when nothing of it is left. */
+  /** Drops removed unflushed batches, and skips the store ahead if it is empty. */
   #skipRemoved(): void {
     this.#removedBytes = 0
     const kept = this.#new.findIndex((batch) => endOffsetOf(batch) > this.#firstOffset)

@@ -39,7 +39,7 @@ const maxAppendBytes = 8 * mebibyte
 const maxWaitingReads = 10_000
 /** New records that are in memory only, besides the write-ahead log. */
 const checkpointBytes = 8 * mebibyte
-/** With more new records than this, the disk is too slow: no more are taken. */
+/** Appends are rejected above this flush backlog. */
 const maxNewBytes = 8 * checkpointBytes
 
 const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
@@ -47,11 +47,11 @@ const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
 export interface ReplicaOptions {
   readonly groupId: bigint
   readonly memberId: MemberId
-  /** Those that the group has as long as this replica's log does not say it. */
+  /** Used until the log provides a configuration. */
   readonly replicas: readonly MemberId[]
-  /** Nobody has led the group yet. */
+  /** The group has never had a leader. */
   readonly isNew: boolean
-  /** What the records hold. */
+  /** The log position covered by the stored records. */
   readonly checkpoint: SnapshotMetadata
   readonly hardState: HardState
   /** The log after the checkpoint. */
@@ -88,9 +88,8 @@ export interface PartitionStatus {
   readonly endOffset: number
   /** The offset of the oldest record that is there. */
   readonly firstOffset: number
-  /** What the records take. */
   readonly sizeBytes: number
-  /** Those that vote. During a change, those of before and after. */
+  /** Voters, both old and new during a change. */
   readonly replicas: readonly MemberId[]
   /** What a leader knows of the others: up to which index each has the log, and how many entries it lacks. */
   readonly followers: readonly {
@@ -101,7 +100,7 @@ export interface PartitionStatus {
 }
 
 export interface AppendOptions extends WaitOptions {
-  /** With it, an append that is repeated is done once. */
+  /** Enables deduplication. */
   readonly origin?: AppendOrigin | undefined
 }
 
@@ -131,7 +130,7 @@ export class Replica {
   #checkpointing: Promise<void> | undefined
   /** The records that the leader has sent; `stored` resolves when they are durable. */
   #installing: { readonly stored: Promise<void>; readonly firstOffset: number } | undefined
-  /** Why this replica takes no part any more. */
+  /** Why this replica left Raft. */
   #retired: MetastoreError | undefined
   #stopped = false
 
@@ -179,7 +178,7 @@ export class Replica {
       : [...new Set([...voters, ...votersOutgoing])]
   }
 
-  /** With those that have no vote yet. */
+  /** Includes learners. */
   get members(): readonly MemberId[] {
     return [...this.replicas, ...this.#raft.configuration.learners]
   }
@@ -322,7 +321,7 @@ export class Replica {
     this.#guard(() => this.#run())
   }
 
-  /** Takes no part any more, as if the process had ended, but can still be read. */
+  /** Leaves Raft as if crashed, but remains readable. */
   retire(error: MetastoreError): void {
     this.#retired = error
     for (const append of this.#appends) append.refuse(error)
@@ -360,10 +359,11 @@ export class Replica {
   #receive(message: PeerMessage): void {
     const raft = this.#raft
     if (!isRaftMessage(message) || raft.validate(message) !== undefined) return
-    // Who asks for votes does not lead any more.
+    // A member requesting votes is no longer the leader.
     const asksForVote = message.type === 'pre-vote-request' || message.type === 'vote-request'
     if (asksForVote && message.from === raft.status().leaderId) raft.forgetLeader()
-    // A replica that joins may have been here before. Its vote could elect one that has not heard of its own removal.
+    // A joining replica may be a former voter, and could elect a replica unaware of its own
+    // removal.
     if (asksForVote && raft.configuration.voters.length === 0) return
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     if (hasEntries && this.newBytes > maxNewBytes) return
@@ -442,7 +442,7 @@ export class Replica {
     if (largest >= checkpointBytes) void this.makeCheckpoint()
   }
 
-  /** A leader that is no replica any more leads no longer. */
+  /** Forgets a leader that was removed from the group. */
   #replicasChanged(): void {
     const { leaderId } = this.#raft.status()
     if (leaderId !== noMember && !this.replicas.includes(leaderId)) this.#leaderGone()

@@ -23,7 +23,7 @@ import { RecordFiles } from './record-files.js'
 import { MemoryRecordStore, type RecordStore } from './record-store.js'
 import { Records } from './records.js'
 
-/** Names the groups that are put aside. Their data stays where it is, because a part of it is in the log of all. */
+/** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const asideFolder = 'unknown'
 
 export interface PartitionStorageOptions {
@@ -51,7 +51,7 @@ interface FoundingGroup {
   readonly joins?: boolean | undefined
 }
 
-/** What a replica does for the log when that needs space. */
+/** Callbacks the shared log uses to reclaim space. */
 interface LogOwner {
   makeCheckpoint(): Promise<void>
   entriesAfter(checkpointIndex: number): readonly Entry[]
