@@ -4,7 +4,9 @@ import type { Row } from './engine.js'
 /** Maximum entries per node. 16 and 64 were both slower for random writes. */
 const maxEntries = 32
 const minEntries = maxEntries / 4
-/** Entries that stay in a node that splits after an append, so that rows added in order fill their nodes. */
+/**
+ * Entries kept in a node that splits on append, so that sequential inserts leave nodes nearly full.
+ */
 const appendSplit = maxEntries - 2
 
 /**
@@ -44,7 +46,7 @@ export class OrderedMap {
   #owner: object = {}
   #size = 0
   #byteCount = 0
-  /** Rows that are written in order find their leaf here, without a search from the root. */
+  /** Lets sequential writes skip the search from the root. */
   readonly #last: LastLeaf
 
   constructor() {
@@ -220,7 +222,10 @@ export class OrderedMap {
     }
   }
 
-  /** Merges the children at `index` and `index + 1`. If that is too much for one node, they share the entries evenly. */
+  /**
+   * Merges the children at `index` and `index + 1`, or splits their entries evenly if they do not
+   * fit in one node.
+   */
   #rebalance(node: TreeNode, children: TreeNode[], index: number): void {
     const left = this.#writableChild(children, index)
     const right = children[index + 1] as TreeNode

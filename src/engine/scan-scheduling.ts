@@ -31,8 +31,9 @@ export class ScanPacer {
 }
 
 /**
- * Runs one task at a time, by priority, and in order within a priority. Long scans read from the disk in many small
- * tasks, so they take turns, and threads stay free for writes. A background task runs after 16 others at the latest.
+ * Runs one task at a time, by priority and then FIFO. Long scans are split into small tasks so that
+ * they interleave and leave threads free for writes. A background task is overtaken at most 16
+ * times.
  */
 export class TaskQueue {
   #busy = false

@@ -5,20 +5,20 @@ export interface Lease {
   /** The time to live that was granted. */
   readonly ttlSeconds: number
   /**
-   * The remaining time at the last checkpoint. Undefined if the lease was renewed since, or never had a
-   * checkpoint.
+   * Remaining TTL at the last checkpoint. Undefined if there is none or the lease was renewed
+   * since.
    */
   readonly remainingSeconds: number | undefined
   /**
-   * The log index of the grant, which tells it from other grants of the same id. Undefined if the state did not yet
-   * require `namedGrantsVersion` then, or if the lease comes from a backup.
+   * Log index of the grant, which distinguishes grants of the same ID. Undefined if the lease
+   * predates `namedGrantsVersion` or was restored from a backup.
    */
   readonly grantIndex?: number | undefined
 }
 
 /** Called for each change of a lease. The leader uses it to keep the deadlines. */
 export interface LeaseListener {
-  /** All leases are replaced by others, which are reported next. */
+  /** Called before all leases are replaced. The new ones are reported next. */
   clear(): void
   granted(id: bigint, ttlSeconds: number, remainingSeconds: number | undefined): void
   checkpointed(id: bigint, remainingSeconds: number | undefined): void

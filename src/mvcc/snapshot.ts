@@ -22,7 +22,7 @@ const chunkBytes = 1024 * 1024
 /** Headroom for the last row of a chunk, which may exceed the target size. */
 const spareBytes = 16 * 1024
 
-/** The rows of a state at one moment, for a snapshot. */
+/** A point-in-time view of the rows, for a snapshot. */
 export interface CapturedRows {
   /** See {@link encodeRows}. Throws instead of ending if a row is missing. */
   readonly chunks: AsyncGenerator<Buffer>

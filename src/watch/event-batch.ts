@@ -20,19 +20,24 @@ export interface EventBatchOptions {
   readonly header: (revision: number) => ResponseHeader
 }
 
-/** A response with all events of one or several revisions, in one or several fragments. */
+/** A possibly fragmented response with the events of one or more whole revisions. */
 interface PreparedResponse {
   readonly firstRevision: number
   readonly sizeBytes: number
   readonly fragments: readonly SharedEvents[]
 }
 
-/** The events of some revisions, for all watchers of the same keys. Those with equal options share encoded responses. */
+/**
+ * A batch of events for the watchers of one key range. Watchers with the same options share encoded
+ * responses.
+ */
 export class EventBatch {
   private readonly revisions: RevisionEvents[]
-  /** The batch has all events up to this revision. The last ones may have no events for these keys. */
+  /** The batch is complete up to this revision, which may have no matching events. */
   private lastRevision: number
-  /** The prepared responses that begin at this index of `revisions`, by the options of the watcher. */
+  /**
+   * Index in `revisions` at which the cached responses start. They are keyed by watcher options.
+   */
   private preparedFrom = 0
   private prepared: (readonly PreparedResponse[] | undefined)[] = []
 

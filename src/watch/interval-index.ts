@@ -1,7 +1,7 @@
 import type { ByteString } from '../base/bytes.js'
 import type { Event } from '../wire/index.js'
 
-/** Above every key. It is the end of an interval that includes the last key. */
+/** Sorts after every key. Used as the end of unbounded intervals. */
 export const afterAllKeys: ByteString = '\u0100'
 
 /** New groups are sorted into the tree when there are more than this. */
@@ -128,11 +128,11 @@ function takeEvents<Member>(group: Group<Member>): Matched<Member> {
 }
 
 /**
- * An augmented interval tree: it finds each interval that contains a key in logarithmic time. The tree is an array that is
- * sorted by the start of the intervals. The middle of a part is the root of its subtree.
+ * An augmented interval tree with logarithmic lookup, stored as an array sorted by interval start.
+ * The middle of each slice is its subtree's root.
  *
- * New groups are first kept in a short list, which is searched completely. They are sorted into the array when there are
- * about as many as the square root of all. Empty groups stay until then, but are never found.
+ * New groups go in a short list that is searched linearly, and merged once it reaches about the
+ * square root of the total. Empty groups are skipped until then.
  */
 export class IntervalTree<Member> {
   private sorted: Group<Member>[] = []

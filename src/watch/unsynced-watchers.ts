@@ -21,7 +21,7 @@ const smallReadBytes = 1024 * 1024
 const retryDelayMs = 100
 /** Maximum time to run without yielding to the event loop. */
 const maxTurnMs = 5
-/** When more is published during a read, the events are read from the history as well. */
+/** Limits on events buffered during a read. Beyond them, the events are read from history. */
 const maxNewEvents = 1024
 const maxNewBytes = 4 * 1024 * 1024
 /** Events of one revision matched and encoded between yields: about a millisecond of work. */
@@ -329,9 +329,12 @@ class NewEvents {
   }
 }
 
-/** Watchers of one stream that become ready together when its client reads again. */
+/** Maximum watchers readied at once when a stream resumes. */
 const maxReadyTogether = 256
-/** If more watchers than this want `prevKv`, it is read for all keys. That is faster than collecting their ranges. */
+/**
+ * Above this many watchers with `prevKv`, reading it for all keys is faster than merging their
+ * ranges.
+ */
 const maxPrevKvRanges = 200
 const allKeys: KeyRange = { start: '', end: undefined }
 
@@ -420,8 +423,8 @@ class UnsyncedQueue {
   }
 
   /**
-   * Makes some watchers of each resumed stream ready. They are few, because a client with thousands of watches will soon
-   * be too slow again.
+   * Readies a limited number of watchers per resumed stream, since a client with thousands of
+   * watches is likely to stall again.
    */
   readyResumed(): void {
     for (const stream of this.resumed) {

@@ -14,13 +14,13 @@ const zeroByte = '\0'
 export interface WatchSink {
   /** Returns false if no more events should be sent until {@link WatchStream.drained} is called. */
   send(response: WatchResponse): boolean
-  /** Called if the stream ends because the server stops, and not because it was closed. */
+  /** Called if server shutdown closes the stream. */
   ended?(error: MetastoreError): void
 }
 
 /**
- * Throws a MetastoreError if the client may not read these keys. It is called when a watch is created, and for every watch
- * that is `running` when permissions have changed.
+ * Throws a MetastoreError if the client cannot read these keys. Called on watch creation, and for
+ * each running watch when permissions change.
  */
 export type WatchAccess = (
   keys: Pick<WatchCreateRequest, 'key' | 'rangeEnd'>,
@@ -207,7 +207,10 @@ export class HubStream implements WatchStream, WatcherStream {
     })
   }
 
-  /** Progress means that all events up to a revision were sent. So there is none before the start revision. */
+  /**
+   * A progress notification promises that all earlier events were sent, so none is sent before the
+   * start revision.
+   */
   private canSendProgress(watcher: Watcher): boolean {
     return watcher.startRevision <= this.host.revision && this.host.isSynced(watcher)
   }

@@ -48,8 +48,8 @@ export class Watcher {
   readonly startRevision: number
   state: WatcherState = 'unsynced'
   /**
-   * All events below this revision were sent. It is not updated while the watcher is synced, since that would take time
-   * for every event: then it is the revision at which the watcher became synced.
+   * The first unsent revision. To avoid per-event work, it is not updated while the watcher is
+   * synced.
    */
   nextRevision: number
   /** No events were sent since the last periodic progress notification was due. */

@@ -167,9 +167,8 @@ const valueStart = 1024
 const maxViewBytes = 2048
 
 /**
- * Adds a checksum to each row on the disk and verifies it when the row is read. The stored value is the value, followed
- * by the CRC-32C of key and value (four bytes, big-endian). The key is included because damage in a table can put a
- * correct value under the key of another row.
+ * Appends a big-endian CRC-32C of the key and value to each stored value and verifies it on read.
+ * The key is included because table corruption can attach a valid value to the wrong key.
  */
 export class RowChecksum {
   /** Holds a key and its value side by side, so that one CRC call covers both. */

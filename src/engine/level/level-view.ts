@@ -37,7 +37,7 @@ const heldRowBytes = 64
 /** Sorts after all keys, including internal ones. */
 const aboveAllRows = '\uffff'
 
-/** A view of the engine: the rows of the overlay, and below them the rows in LevelDB. */
+/** A view that layers the overlay on top of LevelDB. */
 export class LevelView implements EngineView {
   readonly #overlay: OverlayLayers
   readonly #snapshot: SharedSnapshot
@@ -125,9 +125,9 @@ export class LevelView implements EngineView {
 }
 
 /**
- * The rows in LevelDB, for all views that are made between the starts of two batches. These views can share a snapshot,
- * because the rows of the first batch are also in their overlays. Until the second batch starts they read LevelDB
- * directly. A real snapshot is taken only then, and only if one of them is still open, which is rare.
+ * A LevelDB snapshot shared by all views created between the starts of two batches. This is safe
+ * because their overlays contain the first batch. They read LevelDB directly, and a real snapshot
+ * is taken only if one is still open when the second batch starts.
  */
 export class SharedSnapshot {
   readonly #database: LevelDatabase

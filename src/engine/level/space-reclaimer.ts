@@ -12,7 +12,9 @@ import type { LevelDatabase } from './level-database.js'
 
 /** Bytes compared after the common prefix. Six fit exactly in a double. */
 const comparedBytes = 6
-/** Bytes of tables that are rewritten in one step. It takes less than a second, for which a cancellation has to wait. */
+/**
+ * Table bytes rewritten per step. Cancellation waits for the current step, normally under a second.
+ */
 const defaultStepBytes = 32 * 1024 * 1024
 /** Approximate parts per step. Each is much smaller than a table. */
 const partsPerStep = 32
@@ -48,8 +50,8 @@ export class SpaceReclaimer {
   /** @throws MetastoreError `request-canceled`, `server-stopped`, `disk-failed` */
   async reclaim(signal: CancelSignal): Promise<void> {
     const parts = await this.#partsOf('', internalPrefix)
-    // LevelDB leaves the tables of its last level alone, unless a newer write falls into their range of keys. So one
-    // write is made in each part. It deletes a row that does not exist, and so changes no data.
+    // LevelDB skips last-level tables unless a newer write overlaps them, so delete a nonexistent
+    // row in each part.
     await this.#write(new Map(parts.map(({ end }) => [end + internalPrefix, undefined])))
     let from = ''
     let bytesInStep = 0
@@ -112,7 +114,7 @@ function fromNumber(number: number): ByteString {
   return bytes.toString('latin1')
 }
 
-/** A call after this time starts a new measurement. */
+/** Cached sizes are refreshed after this time. */
 const maxAgeMs = 1000
 
 /** Measures the size of a database on the disk, in the background and only when it is asked for. */

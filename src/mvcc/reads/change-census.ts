@@ -99,7 +99,7 @@ export class ChangeCensus {
     }
   }
 
-  /** Tells lost rows from skipped ones by looking each one up. */
+  /** Looks up each row to distinguish lost rows from skipped ones. */
   async #requireStored(pause: Pause): Promise<void> {
     for (const rows of this.#readableRows()) {
       const values = await this.#view.getMany(rows)

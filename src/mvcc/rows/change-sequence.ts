@@ -42,8 +42,8 @@ export async function* readChanges(
 }
 
 /**
- * Checks that changes follow each other without a gap. Revisions and sub-revisions are contiguous, but no row says that
- * it is the last of its revision. A lookup settles that: unlike a scan, it fails if it cannot read a table.
+ * Detects gaps between changes. Revisions and sub-revisions are contiguous, but no row marks the
+ * end of its revision. A lookup confirms that: unlike a scan, it fails on an unreadable table.
  */
 export class ChangeSequence {
   readonly #view: EngineView

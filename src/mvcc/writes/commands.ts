@@ -233,8 +233,7 @@ function* revoke(
 }
 
 /**
- * The cluster's version never decreases, so a member that joins later, or restarts with an older program, changes
- * nothing.
+ * The cluster version never decreases, even if a member joins or restarts with an older release.
  */
 function setClusterVersion(
   context: CommandContext,
