@@ -35,7 +35,7 @@ export function App() {
   }, [route.page, route.key])
   const tell = useCallback<Surroundings['tell']>((text, undo) => setSaid({ text, undo }), [])
   const revision = status?.header.revision ?? '0'
-  // What a user may write is the server's to say.
+  // The server enforces write permissions.
   const mayEdit = isUnlocked || server.user !== undefined
   const surroundings = useMemo(
     () => ({ server, status, revision, mayEdit, tell }),
@@ -66,7 +66,7 @@ export function App() {
       )}
       <main tabIndex={-1}>
         {needsLogIn && <LogIn server={server} onDone={refresh} />}
-        {/* What somebody typed is still there when he has logged in again. */}
+        {/* Keep the view mounted so that drafts survive a new login. */}
         {status !== undefined && (
           <div key={server.user} class="page" hidden={needsLogIn}>
             <Page route={route} samples={samples} />
@@ -78,7 +78,7 @@ export function App() {
   )
 }
 
-/** Asks how the member is, again and again. */
+/** Polls the member's status. */
 function useStatus(server: Server) {
   const [status, setStatus] = useState<Status>()
   const [error, setError] = useState<Error>()
@@ -136,7 +136,7 @@ function LogOutButton({ user, onClick }: { readonly user: string; onClick(): voi
   )
 }
 
-/** On the reader's own machine, nobody else's data is changed by a slip. */
+/** Editing is enabled by default only on localhost. */
 function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '[::1]' || /^127\.[\d.]+$/.test(host)
 }

@@ -15,15 +15,12 @@ export const pages: readonly {
 ]
 
 export interface HeadProps {
-  /** The name of the page that is shown; undefined: none yet. */
+  /** The name of the current view, if known. */
   readonly current?: string | undefined
   readonly children?: ComponentChildren
 }
 
-/**
- * What stands above every page. The build puts it into the HTML, so that it is painted before a script has come. So it has no state
- * and no effects.
- */
+/** The header, prerendered into the HTML at build time, so it must have no state or effects. */
 export function Head({ current, children }: HeadProps) {
   return (
     <header class="head">

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { Icon } from './base/icon.js'
 
-/** What the page says in passing. */
+/** A toast message. */
 export interface Said {
   readonly text: string
   readonly undo: (() => Promise<void>) | undefined

@@ -16,7 +16,7 @@ beforeAll(async () => {
 
 afterAll(() => browser?.close())
 
-test('the first page says how the cluster is', async () => {
+test('the overview shows cluster health', async () => {
   await using folder = await temporaryFolder('browser')
   const identity = selfSigned({ notAfter: daysFromNow(30.5) })
   const { cert, key } = writeIdentity(folder.path, 'north', identity)
@@ -41,7 +41,7 @@ test('the first page says how the cluster is', async () => {
   await writing
 })
 
-test('the first page plots latencies, size, leases, and watchers with the slow ones', async () => {
+test('the overview plots latencies, size, leases and slow watchers', async () => {
   await using served = await serveKeys({}, '--metrics', 'extensive')
   const { store } = served.member
   await using visitor = await visitWithClock(browser, served.url)
@@ -62,7 +62,7 @@ test('the first page plots latencies, size, leases, and watchers with the slow o
   stream.close()
 })
 
-test('the first page tells of an alarm for as long as it is raised', async () => {
+test('the overview shows an alarm while it is active', async () => {
   await using served = await serveKeys({}, '--name', 'north')
   const { store } = served.member
   const alarm = { alarm: AlarmType.NOSPACE, memberId: store.header().memberId }
@@ -75,7 +75,7 @@ test('the first page tells of an alarm for as long as it is raised', async () =>
   await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
 
-test('the first page names a member that does not answer', async () => {
+test('the overview names an unreachable member', async () => {
   await using cluster = await MetastoreCluster.create(3)
   const { name, endpoints } = await cluster.leader()
   await using visitor = await visit(browser, `http://${endpoints[0]}`)
@@ -86,7 +86,7 @@ test('the first page names a member that does not answer', async () => {
   await visitor.page.getByRole('heading', { name: 'Needs attention' }).waitFor()
 })
 
-test('what is typed outlives a restart of the server', async () => {
+test('a draft survives a server restart', async () => {
   await using folder = await temporaryFolder('browser')
   const before = await serveKeys({ key: 'old' }, '--data-dir', folder.path)
   await using visitor = await visit(browser, `${before.url}/#/keys/key`)
@@ -106,7 +106,7 @@ test('what is typed outlives a restart of the server', async () => {
   expect(String(kvs[0]?.value)).toBe('typed meanwhile')
 })
 
-test('a user logs in, and sees what he may read', async () => {
+test('a logged-in user sees only readable keys', async () => {
   await using served = await serveKeys({ 'a/1': 'for Ann', 'b/1': 'for others' })
   await turnOnAuth(served.member.store)
   await using visitor = await visit(browser, `${served.url}/#/keys`)
@@ -133,7 +133,7 @@ test('a user logs in, and sees what he may read', async () => {
   expect(await page.getByText('for Ann').isVisible()).toBe(false)
 })
 
-test('leases count down, and a lock says who has it', async () => {
+test('leases count down and show their election', async () => {
   await using served = await serveKeys({})
   const { store } = served.member
   await store.leaseGrant({ id: 0x77n, ttl: 300 })
@@ -154,7 +154,7 @@ test('leases count down, and a lock says who has it', async () => {
   expect((await store.range({ key })).kvs).toEqual([])
 })
 
-test('a lock says who holds it and who waits in which order, however many leases there are', async () => {
+test('a lock lists its holder and waiters in order despite many leases', async () => {
   await using served = await serveKeys({})
   const { store } = served.member
   await Promise.all(Array.from({ length: 120 }, () => store.leaseGrant({ ttl: 300 })))
@@ -175,7 +175,7 @@ test('a lock says who holds it and who waits in which order, however many leases
   await passTimeUntil(places.filter({ hasText: 'holder lease a' }))
 })
 
-test('a user sees the leases and elections of his keys, though there are others', async () => {
+test('a user sees only leases and elections on readable keys', async () => {
   await using served = await serveKeys({})
   const { store } = served.member
   for (const id of [1n, 2n]) await store.leaseGrant({ id, ttl: 600 })
@@ -197,7 +197,7 @@ test('a user sees the leases and elections of his keys, though there are others'
   expect(await page.getByText('secret').count()).toBe(0)
 })
 
-test('from another machine, the page changes nothing until somebody allows it', async () => {
+test('remote access is read-only until editing is enabled', async () => {
   await using served = await serveKeys({ a: '1' }, '--host-whitelist', 'db.example')
   const url = served.url.replace('127.0.0.1', 'db.example')
   await using visitor = await visit(browser, `${url}/#/keys/a`)
@@ -212,7 +212,7 @@ test('from another machine, the page changes nothing until somebody allows it', 
   await page.getByRole('button', { name: 'New key' }).waitFor()
 })
 
-test('a phone shows one thing at a time, and all of it', async () => {
+test('the phone layout shows one pane without overflow', async () => {
   await using served = await serveKeys({ 'config/port': '8080', 'config/long': 'x'.repeat(2000) })
   const phone = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true }
   await using visitor = await visit(browser, `${served.url}/#/keys`, phone)
@@ -232,7 +232,7 @@ test('a phone shows one thing at a time, and all of it', async () => {
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(740)
 })
 
-test('users get their roles and passwords on the page, and log in with them', async () => {
+test('users and roles created in the web UI can log in', async () => {
   await using served = await serveKeys({ 'a/1': 'for Ann' })
   await using visitor = await visit(browser, `${served.url}/#/users`)
   const { page } = visitor
@@ -279,7 +279,7 @@ test('users get their roles and passwords on the page, and log in with them', as
   expect(await page.getByRole('button', { name: 'New user' }).count()).toBe(0)
 })
 
-test('a topic shows who leads its partitions, what they have, and who lags behind', async () => {
+test('a topic shows partition leaders, record counts and lag', async () => {
   await using served = await serveKeys({}, '--name', 'north')
   const call = (path: string, request: object) =>
     fetch(`${served.url}/v3/metastore/topics/${path}`, {

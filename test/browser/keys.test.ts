@@ -54,7 +54,7 @@ describe('colours', () => {
   test.each([
     ['json', ['"name"', '"text"', '42']],
     ['yaml', ['name', 'text', '# remark']],
-  ])('each kind of word in %s has its own', async (key, words) => {
+  ])('highlights each %s token type differently', async (key, words) => {
     await using visitor = await visit(browser, `${served.url}/#/keys/${key}`)
     const value = valueBox(visitor.page, key)
     const parts = [value, ...words.map((word) => value.getByText(word, { exact: true }))]
@@ -65,7 +65,7 @@ describe('colours', () => {
       .toBe(parts.length)
   })
 
-  test('the page and its editor are dark where the system is', async () => {
+  test('follows the system dark mode', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys/readme`)
     const { page } = visitor
     const shades = async () => {
@@ -104,7 +104,7 @@ describe('keys', () => {
     expect(await page.locator('img, b').count()).toBe(0)
   })
 
-  test('of two people who edit one key, the second sees what the first has done', async () => {
+  test('shows a conflict when two users edit one key', async () => {
     const url = `${served.url}/#/keys/shared`
     await served.member.store.put({ key: Buffer.from('shared'), value: Buffer.from('old') })
     await using ann = await visit(browser, url)
@@ -122,7 +122,7 @@ describe('keys', () => {
     expect(await stored('shared')).toBe('of Bob')
   })
 
-  test('a save is refused where somebody else writes while it is on its way', async () => {
+  test('rejects a save that races with another write', async () => {
     const put = (value: string) =>
       served.member.store.put({ key: Buffer.from('raced'), value: Buffer.from(value) })
     await put('old')
@@ -143,7 +143,7 @@ describe('keys', () => {
     expect(await valueBox(page, 'raced').innerText()).toBe('theirs')
   })
 
-  test('a typed prefix leaves the keys that begin so, in the tree and in the list', async () => {
+  test('filters the tree and list by prefix', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     await page.getByRole('searchbox').pressSequentially('config/web/h')
@@ -204,7 +204,7 @@ describe('keys', () => {
     expect(parts).toHaveLength(1)
   })
 
-  test('all is within reach of the keyboard', async () => {
+  test('supports keyboard navigation', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     await page.getByRole('treeitem', { name: 'config/ 2' }).waitFor()
@@ -220,7 +220,7 @@ describe('keys', () => {
   })
 })
 
-test('of very many keys, any is within reach, and says where it stands', async () => {
+test('any key in a large list is reachable and reports its position', async () => {
   await using many = await serveKeys({})
   const key = (index: number) => `many/${String(index).padStart(5, '0')}`
   const put = (_: unknown, index: number) => many.member.store.put({ key: Buffer.from(key(index)) })
@@ -242,7 +242,7 @@ test('of very many keys, any is within reach, and says where it stands', async (
   expect(calls.filter((url) => url.includes('keys/page')).length).toBeLessThan(12)
 })
 
-describe('the past', () => {
+describe('history', () => {
   test('an earlier value of a key comes back', async () => {
     for (const value of ['first', 'second', 'third']) {
       await served.member.store.put({ key: Buffer.from('past'), value: Buffer.from(value) })

@@ -45,7 +45,7 @@ test('a queue of more keys than are kept in memory is served in order', async ()
   await store.close()
 })
 
-test('who may write a key of the queue and not read the others is refused, and learns nothing by waiting', async () => {
+test('rejects a waiter without read permission on the queue', async () => {
   const store = await openMemberStore({ onBackgroundError: () => {} })
   try {
     const queues = new LocalQueues(store)

@@ -34,7 +34,7 @@ test('a leader that has not heard of its successor is not read', async () => {
   expect(await topic.read(1n)).toEqual(['one'])
 })
 
-test('who follows a topic gets nothing of its successor', async () => {
+test('a follower gets no records from a re-created topic', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   await topic.append('old')
   const following = topic.at(1n).topics.follow(ReadRequest.create({ topic: 'orders' }), {})
@@ -47,7 +47,7 @@ test('who follows a topic gets nothing of its successor', async () => {
   })
 })
 
-test('who follows a topic gets no more records without the right to read it', async () => {
+test('a follower stops receiving records after losing read permission', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const { store, topics } = topic.at(1n)
   const change = (init: Partial<ChangeAuth>) => topic.clock.complete(store.auth.change(init))
@@ -102,7 +102,7 @@ async function fillDisk(topic: SimulatedTopic): Promise<void> {
   await topic.clock.advance(5_000)
 }
 
-test('a member whose disk is full finds those that lead in its place', async () => {
+test('a member with a full disk routes to the new leaders', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
   await fillDisk(topic)
   await topic.append('two', 1n, { producerId: 1n })

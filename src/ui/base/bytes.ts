@@ -1,4 +1,4 @@
-/** Bytes as a text with one character for each: such texts compare as keys do on the server. */
+/** A binary string with one character per byte, which sorts like keys on the server. */
 export type Bytes = string
 
 const encoder = new TextEncoder()
@@ -7,14 +7,14 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 export function bytesOf(text: string): Bytes {
   const bytes = encoder.encode(text)
   const parts: string[] = []
-  // A call takes a limited number of arguments.
+  // Stay below the argument count limit.
   for (let at = 0; at < bytes.length; at += 8192) {
     parts.push(String.fromCharCode(...bytes.subarray(at, at + 8192)))
   }
   return parts.join('')
 }
 
-/** Undefined: the bytes are no text. */
+/** Returns undefined for invalid UTF-8. */
 export function textOf(bytes: Bytes): string | undefined {
   try {
     return decoder.decode(Uint8Array.from(bytes, (unit) => unit.charCodeAt(0)))
@@ -23,7 +23,7 @@ export function textOf(bytes: Bytes): string | undefined {
   }
 }
 
-/** For people: text as it is, and other bytes as `\x00`. */
+/** Formats bytes for display, escaping unprintable ones as `\x00`. */
 export function shown(bytes: Bytes): string {
   const text = textOf(bytes)
   const escaped = (unit: string) => `\\x${unit.charCodeAt(0).toString(16).padStart(2, '0')}`
@@ -32,7 +32,6 @@ export function shown(bytes: Bytes): string {
   return text.replace(/[\x00-\x1f\x7f]/g, escaped)
 }
 
-/** As protobuf writes bytes in JSON. */
 export function toBase64(bytes: Bytes): string {
   return btoa(bytes)
 }

@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks'
 
 export interface ConfirmedButtonProps {
   readonly title: string
-  /** What it says after the first click. */
+  /** The label after the first click. */
   readonly question: string
   readonly run: (event: { readonly currentTarget: Element }) => unknown
 }
 
-/** For what cannot be taken back: it takes two clicks, and the second one knows what it does. */
+/** A two-click button for irreversible actions. */
 export function ConfirmedButton({ title, question, run }: ConfirmedButtonProps) {
   const [isAsking, setIsAsking] = useState(false)
   return (

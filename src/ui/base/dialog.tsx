@@ -4,11 +4,10 @@ import { useEffect, useRef } from 'preact/hooks'
 export interface DialogProps {
   readonly title: string
   readonly children: ComponentChildren
-  /** It is closed, by whatever way. */
   readonly onClose: () => void
 }
 
-/** Stands in front of the page. Buttons in it close it with {@link closeDialog}. */
+/** A modal dialog. Close it with {@link closeDialog}. */
 export function Dialog({ title, children, onClose }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => dialog.current?.showModal(), [])
@@ -18,7 +17,7 @@ export function Dialog({ title, children, onClose }: DialogProps) {
       aria-label={title}
       onClose={() => {
         onClose()
-        // What had the focus before may be gone.
+        // The previously focused element may have been removed.
         if (document.activeElement === document.body) document.querySelector('main')?.focus()
       }}
     >
@@ -28,7 +27,7 @@ export function Dialog({ title, children, onClose }: DialogProps) {
   )
 }
 
-/** The browser gives the focus back to what had it before. */
+/** The browser restores the previous focus. */
 export function closeDialog({ currentTarget }: { readonly currentTarget: Element }): void {
   currentTarget.closest('dialog')?.close()
 }

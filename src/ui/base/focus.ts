@@ -1,12 +1,12 @@
 import { useEffect } from 'preact/hooks'
 
 /**
- * A button that is pressed may be gone afterwards, as with what it has deleted. Then what stood around it gets the focus,
- * so that the keyboard and a screen reader go on from there, and not from the top of the page.
+ * Moves focus to the nearest ancestor when the focused element is removed, so keyboard and screen
+ * reader users keep their place.
  */
 export function useKeptFocus(): void {
   useEffect(() => {
-    /** What had the focus last, and all that it stands in. */
+    /** The last focused element and its ancestors. */
     let path: HTMLElement[] = []
     const remember = ({ target }: FocusEvent) => {
       path = []

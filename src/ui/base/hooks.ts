@@ -3,16 +3,15 @@ import { useCallback, useContext, useEffect, useRef, useState } from 'preact/hoo
 import type { Status } from './messages.js'
 import type { Server } from './server.js'
 
-/** What every part of the page may use. */
+/** Context shared by all components. */
 export interface Surroundings {
   readonly server: Server
-  /** The last answer to the question how the member is. */
+  /** The latest member status. */
   readonly status: Status | undefined
-  /** Grows with each change of a key. */
   readonly revision: string
-  /** Whether the page offers to change anything. */
+  /** Whether editing controls are shown. */
   readonly mayEdit: boolean
-  /** Says something in passing, perhaps with a way back. */
+  /** Shows a toast, optionally with an undo action. */
   readonly tell: (text: string, undo?: () => Promise<void>) => void
 }
 
@@ -25,13 +24,13 @@ export function useSurroundings(): Surroundings {
 }
 
 export interface Loaded<T> {
-  /** The last answer, also while a newer one is awaited. */
+  /** The latest result, kept while reloading. */
   readonly value: T | undefined
   readonly error: Error | undefined
   readonly reload: () => void
 }
 
-/** Loads again whenever one of `causes` changes. An answer that comes after a newer question is dropped. */
+/** Reloads whenever `causes` change. Stale responses are dropped. */
 export function useLoaded<T>(load: () => Promise<T>, causes: readonly unknown[]): Loaded<T> {
   const [state, setState] = useState<Omit<Loaded<T>, 'reload'>>({
     value: undefined,
@@ -51,7 +50,7 @@ export function useLoaded<T>(load: () => Promise<T>, causes: readonly unknown[])
   return { ...state, reload: useCallback(() => setRound((last) => last + 1), []) }
 }
 
-/** Calls `step` at once, and again so long after it has ended, while somebody can see the page. */
+/** Polls `step` while the tab is visible, pausing `intervalMs` between runs. */
 export function useRepeated(step: () => Promise<void>, intervalMs: number): void {
   const latest = useRef(step)
   latest.current = step
@@ -74,7 +73,7 @@ export function useRepeated(step: () => Promise<void>, intervalMs: number): void
   }, [intervalMs])
 }
 
-/** The value, once it has not changed for a moment: not every letter is worth a question. */
+/** Debounces a value. */
 export function useSettled<T>(value: T): T {
   const [settled, setSettled] = useState(value)
   useEffect(() => {

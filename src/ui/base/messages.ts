@@ -1,4 +1,6 @@
-/** Responses as protobuf's JSON has them: 64-bit numbers are texts, bytes are base64, and what is 0 or empty is left out. */
+/**
+ * Protobuf JSON responses: 64-bit integers are strings, bytes are base64, and defaults are omitted.
+ */
 export interface Header {
   readonly cluster_id?: string
   readonly member_id?: string
@@ -52,7 +54,7 @@ export interface CertificateStatus {
 
 export interface MemberStatus {
   readonly member_id: string
-  /** Undefined: the member did not answer. */
+  /** Undefined if the member is unreachable. */
   readonly status?: Status
   readonly certificates?: readonly CertificateStatus[]
 }

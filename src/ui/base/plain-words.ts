@@ -1,4 +1,4 @@
-/** What etcd's errors mean for somebody at the page. The others stay as they are. */
+/** User-friendly versions of etcd's error messages. */
 const plainWords: Readonly<Record<string, string>> = {
   'authentication failed, invalid user ID or password': 'invalid username or password',
 
@@ -24,7 +24,7 @@ const plainWords: Readonly<Record<string, string>> = {
 }
 
 export function inPlainWords(message: string): string {
-  // etcd's texts name the part of the server that refuses.
+  // Strip etcd's component prefix.
   const text = message.replace(/^etcdserver: /, '')
   return plainWords[text] ?? text
 }

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { type Bytes, bytesOf } from './bytes.js'
 
-/** What the address says after `#`: `/keys/config%2Fport` is the page `keys` with a key. */
+/** The parsed URL fragment: `/keys/config%2Fport` is the `keys` view with a key. */
 export interface Route {
   readonly page: string
   readonly key: Bytes | undefined
@@ -18,7 +18,7 @@ export function useRoute(): Route {
   return { page, key: key === undefined ? undefined : unescapeBytes(key) }
 }
 
-/** Where a key is shown. Bytes are escaped one by one, so text looks as browsers escape it. */
+/** Returns the link to a key, percent-encoding each byte. */
 export function linkToKey(key: Bytes, page = 'keys'): string {
   const escaped = key.replace(
     /[^\w.~!*'()-]/g,

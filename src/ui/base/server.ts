@@ -1,10 +1,10 @@
 import { inPlainWords } from './plain-words.js'
 
-/** What the server answers instead of a response. */
+/** A failed request. */
 export class CallError extends Error {
-  /** One of gRPC's codes. 0: the server did not answer. */
+  /** The gRPC status code, or 0 without a valid response. */
   readonly code: number
-  /** Whether the server wants to know who asks, or has forgotten it. */
+  /** Whether credentials are missing or expired. */
   readonly needsLogIn: boolean
 
   constructor(code: number, message: string) {
@@ -21,9 +21,9 @@ export class CallError extends Error {
 const tokenName = 'metastore.token'
 const userName = 'metastore.user'
 
-/** Calls of the server that the page came from, as JSON. */
+/** A JSON client for the server that hosts the web UI. */
 export class Server {
-  /** Who has logged in; undefined: nobody. */
+  /** The logged-in user, if any. */
   get user(): string | undefined {
     return sessionStorage.getItem(userName) ?? undefined
   }
@@ -46,7 +46,6 @@ export class Server {
     throw new CallError(answer.code ?? 2, answer.message ?? '')
   }
 
-  /** The numbers at `/metrics`. */
   async metrics(): Promise<string> {
     return (await this.#fetch('metrics', {})).text()
   }

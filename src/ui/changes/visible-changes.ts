@@ -5,7 +5,7 @@ import { readReadable } from '../users/user-store.js'
 
 const allKeys = { key: '\0', end: '\0' }
 
-/** The last changes of all keys; for somebody who may not read all, of those that he may. */
+/** Reads recent changes to the keys the user can read. */
 export async function readVisibleChanges(server: Server, request: object): Promise<Changes> {
   const read = ({ key, end }: typeof allKeys) => {
     const range = { key: toBase64(key || '\0'), range_end: toBase64(end) }
@@ -19,7 +19,7 @@ export async function readVisibleChanges(server: Server, request: object): Promi
   }
 }
 
-/** Ends where the first of the ranges is not known further back. */
+/** Merges results back to the oldest revision that all ranges cover. */
 function merged(found: readonly Changes[]): Changes {
   const ends = found.flatMap(({ nextBefore }) => (nextBefore === undefined ? [] : +nextBefore))
   const end = Math.max(0, ...ends)

@@ -12,9 +12,9 @@ export interface EditorProps {
   readonly label: string
   readonly text: string
   readonly language: Language
-  /** Undefined: the text cannot be changed. */
+  /** Undefined makes the editor read-only. */
   readonly onChange?: ((text: string) => void) | undefined
-  /** What is different from this text is marked. */
+  /** The base text for a diff. */
   readonly original?: string | undefined
 }
 
@@ -45,7 +45,7 @@ const look = EditorView.theme({
 
 const languages = { json: [json()], yaml: [yaml()], text: [] }
 
-/** Shows a text, or the difference between two, with colours for what it is written in. */
+/** A syntax-highlighting editor and diff viewer. */
 export function Editor({ label, text, language, onChange, original }: EditorProps) {
   const place = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView | undefined>(undefined)
@@ -55,7 +55,7 @@ export function Editor({ label, text, language, onChange, original }: EditorProp
   useEffect(() => {
     const { current } = place
     if (current === null) return undefined
-    // In a shadow root the editor's styles come as style sheets of the program, which a strict policy allows.
+    // In a shadow root the editor uses constructed style sheets, which the CSP allows.
     const root = current.shadowRoot ?? current.attachShadow({ mode: 'open' })
     const editor = new EditorView({
       root,

@@ -1,6 +1,6 @@
 export type Language = 'json' | 'yaml' | 'text'
 
-/** What a value is written in, as far as one can see. */
+/** Guesses a value's language. */
 export function languageOf(text: string): Language {
   if (/^\s*[[{]/.test(text) && isJson(text)) return 'json'
   return /^(?:---|[\w.-]+:(?: .*)?)$/m.test(text.slice(0, 2000)) && text.includes('\n')
@@ -8,11 +8,11 @@ export function languageOf(text: string): Language {
     : 'text'
 }
 
-/** With a line for each member; undefined: it is so already, or no JSON. */
+/** Pretty-prints JSON. Returns undefined if it is already formatted or not JSON. */
 export function tidied(text: string): string | undefined {
   if (languageOf(text) !== 'json') return undefined
   const tidy = JSON.stringify(JSON.parse(text), null, 2)
-  // Numbers that JavaScript cannot hold would become others.
+  // Avoid changing numbers that JavaScript cannot represent.
   return tidy === text || !sameNumbers(text, tidy) ? undefined : tidy
 }
 

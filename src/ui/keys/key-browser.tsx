@@ -12,14 +12,14 @@ import { KeyTree, type Row } from './key-tree.js'
 export type Layout = 'tree' | 'list'
 
 export interface KeyBrowserProps {
-  /** What the keys begin with, or what a search looks for. */
+  /** The prefix or search term. */
   readonly text: Bytes
   readonly selected: Bytes | undefined
-  /** Somebody wants to see the keys with this prefix instead. */
+  /** Called when the user picks another prefix. */
   readonly onChoose: (prefix: Bytes) => void
 }
 
-/** Keys as a tree or a list. They follow what is changed elsewhere. */
+/** A live tree or list of keys. */
 export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout }) {
   const { text, layout, selected, onChoose } = props
   const { server, revision } = useSurroundings()
@@ -52,7 +52,7 @@ export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout })
   )
 }
 
-/** The keys that have a text in their name or value, as they are found. It reads all values, so it can be stopped. */
+/** Incremental search results. The search scans all values, so it can be stopped. */
 export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   const { server } = useSurroundings()
   const redraw = useRedraw()

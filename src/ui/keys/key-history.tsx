@@ -13,7 +13,7 @@ export interface KeyHistoryProps {
   readonly onRestored: () => void
 }
 
-/** All that happened to a key, and what each change did to its value. */
+/** A key's history, with a diff per change. */
 export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
   const [chosenRevision, setChosen] = useState<string>()
   const { changes, nextBefore, isLoaded, error, loadMore } = useChanges(name, (server, before) =>
@@ -70,7 +70,7 @@ export function describeChange({ put }: Change): string {
   return put.version === '1' ? 'Created' : 'Modified'
 }
 
-/** JSON is laid out in one way, so that only what it says makes a difference. Undefined: this is no text. */
+/** Normalizes JSON formatting for diffs. Returns undefined for binary values. */
 function comparable(version: Version | undefined): string | undefined {
   const text = version === undefined ? '' : textOf(version.value)
   return text === undefined ? undefined : (tidied(text) ?? text)
@@ -81,10 +81,10 @@ interface ShownChangeProps extends KeyHistoryProps {
   readonly before: Version | undefined
 }
 
-/** The difference that a change made, and the way back to it. */
+/** One change's diff and restore button. */
 function ShownChange({ name, latest, change, before, onRestored }: ShownChangeProps) {
   const { server, mayEdit, tell } = useSurroundings()
-  // What a deletion took away is worth more than the nothing that it left.
+  // For a deletion, restore the previous value.
   const restored = change.put ?? before
   const after = comparable(change.put)
   const original = comparable(before)

@@ -4,17 +4,17 @@ import type { Server } from '../base/server.js'
 import { keyRow, type Row, type Rows } from './key-tree.js'
 
 const pageSize = 200
-/** Read above and below what can be seen. */
+/** Rows prefetched around the viewport. */
 const spareRows = 100
-/** What was read longest ago is forgotten beyond this. */
+/** Page cache size; the oldest page is evicted. */
 const maxPages = 100
 
-/** All keys with a prefix, of which those are read that somebody looks at. */
+/** A lazily loaded list of keys with a prefix. */
 export class KeyList {
   readonly #server: Server
   readonly #prefix: Bytes
   readonly #onChange: () => void
-  /** By their number, the last read one at the end. */
+  /** Keyed by page number, oldest first. */
   readonly #pages = new Map<number, readonly Row[]>()
   #rows: Rows = []
   #isLoaded = false
@@ -32,7 +32,6 @@ export class KeyList {
     return this.#rows
   }
 
-  /** Whether the first answer is there. */
   get isLoaded(): boolean {
     return this.#isLoaded
   }
@@ -41,19 +40,19 @@ export class KeyList {
     return this.#rows.length
   }
 
-  /** Reads again what is seen, and forgets the rest. */
+  /** Reloads the visible rows and drops the rest. */
   async refresh(): Promise<void> {
     this.#isOutdated = true
     await this.#load()
   }
 
-  /** Somebody looks at these rows. */
+  /** Reports the visible rows. */
   async see(first: number, last: number): Promise<void> {
     this.#seen = { first, last }
     await this.#load()
   }
 
-  /** One page at a time, so that fast scrolling asks for no more than what it ends at. */
+  /** Loads one page at a time, so fast scrolling skips intermediate pages. */
   async #load(): Promise<void> {
     if (this.#isLoading) return
     this.#isLoading = true

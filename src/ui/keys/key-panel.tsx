@@ -44,7 +44,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
         <>
           <Facts latest={latest} />
           {showsHistory && <KeyHistory name={name} latest={latest} onRestored={reload} />}
-          {/* What is typed there stays while the history is looked at. */}
+          {/* Keep the draft while the history is shown. */}
           <div hidden={showsHistory}>
             <Value name={name} latest={latest} onWritten={reload} />
           </div>
@@ -54,7 +54,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
   )
 }
 
-/** A long name is broken behind a slash, if it can be. */
+/** Lets long names wrap after slashes. */
 function withBreaks(name: string) {
   return name.split(/(?<=\/)/).flatMap((part) => [part, <wbr key={part} />])
 }
@@ -100,7 +100,7 @@ function DeleteButton({ name, latest, onDone }: ChangeProps & { onDone(): void }
   )
 }
 
-/** The value in an editor. What is typed there is kept until it is saved, whatever others do to the key. */
+/** The value editor. Drafts survive concurrent changes to the key. */
 function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void }) {
   const { server, mayEdit, tell } = useSurroundings()
   const current = textOf(latest.value)
@@ -160,13 +160,13 @@ function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void })
   )
 }
 
-/** What is typed, and what the key was when the typing began. */
+/** The edited text and the version it is based on. */
 interface Draft {
   readonly text: string
   readonly seen: Version
 }
 
-/** Forgets the draft when the key has become just that, whoever wrote it. */
+/** Clears the draft once the stored value matches it. */
 function useDraft(latest: Version, current: string | undefined) {
   const [draft, setDraft] = useState<Draft>()
   const isWritten = draft?.text === current && latest.modRevision !== '0'
@@ -199,7 +199,7 @@ interface OvertakenProps {
   onTakeTheirs(): void
 }
 
-/** Somebody else has changed the key while its value was edited here. */
+/** Resolves an edit conflict. */
 function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: OvertakenProps) {
   return (
     <div class="value overtaken">
@@ -223,7 +223,7 @@ function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: Ove
 
 const shownBytes = 4096
 
-/** Bytes that are no text, as hexadecimal numbers. */
+/** A hex dump of a binary value. */
 function Binary({ value }: { readonly value: Bytes }) {
   const lines = value.slice(0, shownBytes).match(/.{1,16}/gs) ?? []
   const numbers = (line: string) =>

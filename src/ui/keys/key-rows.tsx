@@ -9,15 +9,15 @@ import { VirtualRows } from './virtual-rows.js'
 export interface KeyRowsProps {
   readonly rows: Rows
   readonly selected: Bytes | undefined
-  /** How many rows have this one's parent; undefined: nobody knows yet. */
+  /** The number of sibling rows, if known. */
   readonly siblingsOf: (row: Row) => number | undefined
   /** Opens or closes a folder. */
   readonly onToggle: (row: Row) => void
-  /** Somebody looks at these rows. */
+  /** Reports the visible rows. */
   readonly onSeen: (first: number, last: number) => void
 }
 
-/** Keys and folders, to be walked through with the mouse or the arrows. */
+/** Key and folder rows with mouse and keyboard navigation. */
 export function KeyRows({ rows, selected, siblingsOf, onToggle, onSeen }: KeyRowsProps) {
   const [active, setActive] = useActiveRow(rows)
   const choose = (row: Row) => {
@@ -60,10 +60,10 @@ export function KeyRows({ rows, selected, siblingsOf, onToggle, onSeen }: KeyRow
   )
 }
 
-/** So far a row is looked for when others have come or gone above it. */
+/** How far to search for the active row after rows shift. */
 const maxShift = 1000
 
-/** The row that keys on the keyboard act on; -1: none yet. It stays with its key when others come and go. */
+/** The active row, or -1. It follows its key as rows are added and removed. */
 function useActiveRow(rows: Rows): [number, (index: number) => void] {
   const [{ index, name }, setActive] = useState<{ index: number; name?: Bytes | undefined }>({
     index: -1,
@@ -90,7 +90,7 @@ interface TreeMovesOptions extends Pick<KeyRowsProps, 'rows' | 'onToggle'> {
   choose(row: Row): void
 }
 
-/** What keys on the keyboard do in a tree, by their names. */
+/** Keyboard handlers by key name. */
 function treeMoves(options: TreeMovesOptions): Readonly<Record<string, () => void>> {
   const { rows, active, setActive, choose, onToggle } = options
   const row = rows[active]

@@ -3,10 +3,10 @@ import type { KeyValue } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import { keyRow, type Row } from './key-tree.js'
 
-/** So many more keys are found before a search waits until somebody looks at them. */
+/** The search pauses after this many results until the user scrolls. */
 const pageSize = 200
 
-/** Keys that have a text in their name or value. Each call looks at a part of the data, and says how far it came. */
+/** Searches keys and values incrementally, one cursor step per request. */
 export class KeySearch {
   readonly #server: Server
   readonly #text: Bytes
@@ -14,7 +14,7 @@ export class KeySearch {
   #rows: readonly Row[] = []
   #call: AbortController | undefined
   #isStopped = false
-  /** The last key that was looked at; undefined: all were. */
+  /** The last key scanned, or undefined when finished. */
   #position: Bytes | undefined = ''
 
   constructor(server: Server, text: Bytes, onChange: () => void) {
@@ -31,7 +31,6 @@ export class KeySearch {
     return this.#call !== undefined
   }
 
-  /** Whether somebody has stopped it. */
   get isStopped(): boolean {
     return this.#isStopped
   }
@@ -40,7 +39,7 @@ export class KeySearch {
     return this.#position
   }
 
-  /** Looks on, until it has found another page of keys or looked at all. @throws CallError */
+  /** Continues until another page is found or the scan finishes. @throws CallError */
   async run(): Promise<void> {
     if (this.isRunning) return
     const call = new AbortController()
@@ -60,7 +59,7 @@ export class KeySearch {
     }
   }
 
-  /** What was found stays, and {@link run} goes on from there. */
+  /** Keeps the results, so {@link run} can resume. */
   stop(): void {
     this.#isStopped = true
     this.#call?.abort()

@@ -43,11 +43,11 @@ export interface Change {
 
 export interface Changes {
   readonly changes: readonly Change[]
-  /** Where to go on; undefined: earlier changes are compacted, or there are none. */
+  /** Cursor for older changes, if any remain. */
   readonly nextBefore: string | undefined
 }
 
-/** The newest changes first. `request`: which keys, and from where on. */
+/** Returns changes, newest first. */
 export async function readChanges(server: Server, request: object): Promise<Changes> {
   const {
     events = [],
@@ -72,7 +72,7 @@ export async function readKey(server: Server, key: Bytes): Promise<Version> {
   return versionOf(kvs?.[0])
 }
 
-/** Writes the value if the key is still as in `seen`. Answers false if somebody else has changed it. */
+/** Compare-and-swap against `seen`. Returns false on a conflict. */
 export function writeKey(
   server: Server,
   key: Bytes,

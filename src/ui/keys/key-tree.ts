@@ -13,38 +13,36 @@ export interface Entry {
 
 export interface Row {
   readonly entry: Entry
-  /** What its name begins with, and the rows above say already. */
+  /** The parent folder's prefix. */
   readonly parent: Bytes
   readonly depth: number
-  /** Its place among the rows of the same parent, from 1 on. */
+  /** 1-based position among siblings. */
   readonly position: number
   readonly isOpen: boolean
 }
 
-/** What was read of a folder, from its beginning on. */
+/** The loaded part of a folder. */
 interface Folder {
   readonly entries: Entry[]
-  /** After what to read on; undefined: all was read. */
+  /** Cursor for the next page, if any. */
   readonly next: Bytes | undefined
 }
 
 const pageSize = 200
-/** Pages grow up to this with what was scrolled through already. */
+/** Pages grow with scrolling, up to this size. */
 const maxPageSize = 1000
-/** A page is read when so many rows are left before it. */
+/** Prefetch distance in rows. */
 const rowsAhead = 500
 
-/** What a tree or a list of keys has to draw. */
 export interface Rows {
   readonly length: number
-  /** Undefined: it is not read yet. */
+  /** Undefined until loaded. */
   readonly [index: number]: Row | undefined
 }
 
-/** Keys and folders, as far as somebody has opened and scrolled them. */
+/** A lazily loaded tree of keys and folders. */
 export class KeyTree {
   readonly #server: Server
-  /** What the keys begin with. */
   readonly #prefix: Bytes
   readonly #onChange: () => void
   readonly #folders = new Map<Bytes, Folder>()
@@ -61,12 +59,11 @@ export class KeyTree {
     return this.#rows
   }
 
-  /** Whether the first answer is there. */
   get isLoaded(): boolean {
     return this.#folders.has(this.#prefix)
   }
 
-  /** How many rows have this one's parent; undefined: not all are read. */
+  /** The number of sibling rows, if all are loaded. */
   siblingsOf({ parent }: Row): number | undefined {
     const folder = this.#folders.get(parent)
     return folder?.next === undefined ? folder?.entries.length : undefined
@@ -81,7 +78,7 @@ export class KeyTree {
     this.#changed()
   }
 
-  /** Somebody looks at the rows up to `index`. If little is left of what was read of the folder there, it is read on. */
+  /** Loads another page when `index` nears the end of a folder's loaded rows. */
   async see(_first: number, index: number): Promise<void> {
     const row = this.#rows[index]
     const folder = row && this.#folders.get(row.parent)
@@ -97,7 +94,7 @@ export class KeyTree {
     }
   }
 
-  /** Puts a page behind the rows of its folder, of which `row` is one. The others stay as they are: there may be many. */
+  /** Inserts a page after its folder's rows, without rebuilding the others. */
   #append({ parent, depth }: Row, folder: Folder, { entries, next }: Folder): void {
     const known = folder.entries.length
     folder.entries.push(...entries)
@@ -112,7 +109,7 @@ export class KeyTree {
     this.#onChange()
   }
 
-  /** Reads again what is open. */
+  /** Reloads open folders. */
   async refresh(): Promise<void> {
     await Promise.all(
       [...new Set([this.#prefix, ...this.#folders.keys()])].map((each) => this.#refresh(each)),
@@ -125,7 +122,7 @@ export class KeyTree {
     await this.#load(prefix, limit)
   }
 
-  /** Reads the beginning of a folder. What is known of the rest stays. */
+  /** Reloads the start of a folder and keeps the rest. */
   async #load(prefix: Bytes, limit: number): Promise<void> {
     if (this.#loading.has(prefix)) return
     this.#loading.add(prefix)

@@ -20,7 +20,7 @@ export interface KeysProps {
   readonly showsHistory: boolean
 }
 
-/** All keys on one side, and one of them on the other. A phone shows one of the two. */
+/** The key browser and detail panel. Phones show one at a time. */
 export function Keys({ selected, showsHistory }: KeysProps) {
   const { mayEdit } = useSurroundings()
   const [text, setText] = useState('')

@@ -3,7 +3,7 @@ import type { EditorProps } from './editor.js'
 
 type Editor = typeof import('./editor.js').Editor
 
-/** The editor is larger than all the rest, so it comes when there is something to show in it. */
+/** Loads the editor on demand, because it dominates the bundle size. */
 export function LazyEditor(props: EditorProps) {
   const [Loaded, setLoaded] = useState<Editor>()
   useEffect(() => {

@@ -15,7 +15,7 @@ const nothing: Changes = { changes: [], nextBefore: undefined }
 /** Reads changes, the newest first: those before a revision, or the last ones. */
 export type ReadChanges = (server: Server, before: string | undefined) => Promise<Changes>
 
-/** The changes that `read` finds. New ones are put before them as they come. `name` tells what is read apart. */
+/** Loads changes with `read` and prepends new ones. `name` identifies the query. */
 export function useChanges(name: string, read: ReadChanges): LoadedChanges {
   const { server, revision } = useSurroundings()
   const [state, setState] = useState<{ name: string; found: Changes; error?: Error }>()
@@ -43,7 +43,7 @@ export function useChanges(name: string, read: ReadChanges): LoadedChanges {
   return { ...(known ?? nothing), isLoaded: known !== undefined, error: state?.error, loadMore }
 }
 
-/** Where the newest changes do not reach back to those that are known, these are forgotten. */
+/** Drops the known changes if there is a gap before the newest ones. */
 function joined(newest: Changes, known: Changes): Changes {
   if (newest.nextBefore === undefined) return newest
   const isNew = ({ revision }: Change) => BigInt(revision) >= BigInt(newest.nextBefore ?? 0)

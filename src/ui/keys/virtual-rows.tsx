@@ -4,31 +4,31 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 export interface VirtualRowsProps {
   readonly label: string
   readonly count: number
-  /** The row that keys on the keyboard act on. */
+  /** The keyboard-active row. */
   readonly active: number
   readonly render: (index: number) => ComponentChildren
-  /** Somebody looks at these rows. */
+  /** Reports the visible rows. */
   readonly onSeen: (first: number, last: number) => void
-  /** Somebody has come here by keyboard, and sees this row at the top. */
+  /** Called on keyboard focus with the top visible row. */
   readonly onFocus: (top: number) => void
   readonly onKeyDown: (event: KeyboardEvent) => void
 }
 
-/** Fingers need more room than a mouse. */
+/** Touch targets need taller rows. */
 const rowHeight = matchMedia('(pointer: coarse)').matches ? 44 : 32
-/** Drawn above and below what can be seen, so that fast scrolling shows no gaps. */
+/** Overscan, so fast scrolling shows no gaps. */
 const spareRows = 12
-/** Browsers draw nothing that is much higher (px). Then a step of the scrollbar passes over more than it shows. */
+/** Browsers limit element height (px). Above this, scrolling is scaled. */
 const maxHeight = 15_000_000
 
-/** A tree of any length, of which only the part that can be seen is in the page. */
+/** A virtualized tree that renders only visible rows. */
 export function VirtualRows(props: VirtualRowsProps) {
   const { label, count, active, render, onSeen, onFocus, onKeyDown } = props
   const box = useRef<HTMLDivElement>(null)
   const [window, setWindow] = useState({ top: 0, height: 600 })
   const height = count * rowHeight
   const drawnHeight = Math.min(height, maxHeight)
-  /** So many pixels of rows pass for each one that is scrolled. */
+  /** Row pixels per scrolled pixel. */
   const pace = height > drawnHeight ? (height - window.height) / (drawnHeight - window.height) : 1
   const top = window.top * pace
   const first = Math.max(0, Math.floor(top / rowHeight) - spareRows)

@@ -5,18 +5,18 @@ import { CallError, type Server } from '../base/server.js'
 export interface Lease {
   readonly id: string
   readonly grantedSeconds: number
-  /** By the reader's clock. */
+  /** By the browser's clock. */
   readonly endsAtMs: number
   /** The first few. */
   readonly keys: readonly Bytes[]
   readonly keyCount: number
 }
 
-/** A lock or an election: who is first in the queue has it. */
+/** A lock or election, held by the first entry. */
 export interface Queue {
   readonly name: Bytes
   readonly places: readonly Place[]
-  /** How many wait behind those. */
+  /** The number of further waiters. */
   readonly others: number
 }
 
@@ -27,7 +27,7 @@ export interface Place {
   readonly lease: string
 }
 
-/** Of leases, and of queues. Each of them takes a call. */
+/** Maximum leases and queues; each costs one request. */
 const limit = 100
 const maxPlaces = 10
 
@@ -52,7 +52,7 @@ interface LeasedResponse {
   readonly more_queues?: boolean
 }
 
-/** etcd's own list of leases does not do: it is refused as a whole where one key may not be read. */
+/** etcd's lease APIs reject the whole request if any attached key is unreadable. */
 export async function readLeases(server: Server): Promise<Leases> {
   const found = await server.call<LeasedResponse>('metastore/keys/leased', { limit })
   const { leases: listed = [], queues: names = [] } = found
@@ -76,7 +76,7 @@ export async function readLeases(server: Server): Promise<Leases> {
   }
 }
 
-/** With these the members say that they are there. */
+/** Whether this is a broker heartbeat lease. */
 function isOfMember({ keys = [] }: LeasedKeys): boolean {
   return keys.length > 0 && keys.map(fromBase64).every(isBrokerHeartbeat)
 }
@@ -90,7 +90,7 @@ function isBrokerQueue(name: Bytes): boolean {
   return /^__metastore\/online\/?$/.test(name)
 }
 
-/** Undefined: it has just ended. */
+/** Returns undefined if the lease has expired. */
 async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | undefined> {
   const { lease: id, keys = [], count = '0' } = listed
   const answer = await server.call<{ TTL?: string; grantedTTL?: string }>('lease/timetolive', {
@@ -107,7 +107,7 @@ async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | un
   }
 }
 
-/** Undefined: all have just left it, or the reader may not see all of it, and so not who is first. */
+/** Returns undefined if the queue is empty or not fully readable. */
 async function readQueue(server: Server, name: Bytes): Promise<Queue | undefined> {
   const request = {
     ...prefixRange(`${name}/`),

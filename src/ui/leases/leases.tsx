@@ -9,7 +9,7 @@ import { type Lease, type Leases, type Place, readLeases, revokeLease } from './
 const readIntervalMs = 5000
 const maxNameCharacters = 200
 
-/** What ends by itself: leases with their keys, and the locks and leads that stand on them. */
+/** Leases with their keys, locks and elections. */
 export function LeasesPage() {
   const { server } = useSurroundings()
   const [found, setFound] = useState<Leases>()

@@ -4,13 +4,13 @@ import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import type { CertificateStatus, Member, MemberStatus, Status } from '../base/messages.js'
 
 const askIntervalMs = 5000
-/** So many entries of the log are applied in a moment. */
+/** Lag below this is normal and not shown. */
 const unworthyLag = 1000
 const certificateWarningSeconds = 14 * 24 * 60 * 60
 
-/** A member, and how it says that it is. */
+/** A member and its reported status. */
 export interface KnownMember extends Member {
-  /** Undefined: nobody has asked yet. */
+  /** Undefined until the first poll. */
   readonly answer: MemberStatus | undefined
 }
 
@@ -27,7 +27,7 @@ export function useMembers(): readonly KnownMember[] {
       const path = 'metastore/cluster/status'
       setAnswers((await server.call<{ members?: MemberStatus[] }>(path)).members ?? [])
     } catch {
-      // The head of the page says that the server does not answer.
+      // The banner already reports connection errors.
     }
   }, askIntervalMs)
   return members.map((member) => ({
@@ -73,7 +73,6 @@ export function Members({ status, members }: MembersProps) {
   )
 }
 
-/** What needs somebody's attention, in words. */
 export function problemsOf(members: readonly KnownMember[]): string[] {
   return members.flatMap((member) => [
     ...(isSilent(member) ? [`${nameOf(member)} is unreachable.`] : []),

@@ -1,7 +1,4 @@
-/**
- * What the plots show of one moment, and of the time since the moment before. Durations are averages. Undefined: there was no
- * moment before, or nothing to be timed.
- */
+/** One data point. Durations are averages, undefined if nothing was measured. */
 export interface Sample {
   readonly writesPerSecond: number | undefined
   readonly readsPerSecond: number | undefined
@@ -17,7 +14,7 @@ export interface Sample {
 /** Two minutes, with a sample every 2 s. */
 const maxSamples = 60
 
-/** The sums of Prometheus' counters over their labels, made into rates. */
+/** Sums Prometheus counters across labels and converts them to rates. */
 export class Samples {
   #samples: readonly Sample[] = []
   #last: { readonly atMs: number; readonly sums: ReadonlyMap<string, number> } | undefined
@@ -33,7 +30,7 @@ export class Samples {
 
   add(text: string, atMs: number): void {
     const sums = sumsOf(text)
-    // Counters of a member that has started anew begin with 0.
+    // Counters reset when the member restarts.
     const before = this.#last?.sums.get(startedAt) === sums.get(startedAt) ? this.#last : undefined
     this.#last = { atMs, sums }
     const grown = (name: string) => sumOf(sums, name) - sumOf(before?.sums ?? sums, name)
@@ -67,7 +64,7 @@ function sumOf(sums: ReadonlyMap<string, number>, name: string): number {
 function sumsOf(text: string): Map<string, number> {
   const sums = new Map<string, number>()
   for (const [line, name = '', value] of text.matchAll(/^(\w+)(?:\{.*\})? (\S+)$/gm)) {
-    // A watch or a lock lasts as long as clients like, which says nothing of the member.
+    // Watch and lock durations depend on clients, so exclude them.
     const isOfKeys = line.includes('"etcdserverpb.KV"') && line.includes('"unary"')
     if (name.startsWith(request) && !isOfKeys) continue
     sums.set(name, (sums.get(name) ?? 0) + Number(value))

@@ -16,7 +16,7 @@ export function Overview({ samples }: { readonly samples: Samples }) {
       samples.add(await server.metrics(), Date.now())
       setRound((last) => last + 1)
     } catch {
-      // The head of the page says that the server does not answer.
+      // The banner already reports connection errors.
     }
   }, sampleIntervalMs)
   const members = useMembers()
@@ -47,7 +47,7 @@ function Health({ status, members }: MembersProps) {
           {problem}
         </p>
       ))}
-      {/* The space is there before the members are known, so that nothing moves. */}
+      {/* Reserve the space to avoid a layout shift. */}
       <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
     </section>
   )

@@ -5,11 +5,11 @@ export interface PlotProps {
   /** From old to new; undefined: nothing was measured then. */
   readonly values: readonly (number | undefined)[]
   readonly format: (value: number) => string
-  /** Beside the title. */
+  /** Shown next to the title. */
   readonly note?: string | undefined
 }
 
-/** So many values fill the plot. */
+/** Points per plot. */
 const places = 60
 const height = 40
 

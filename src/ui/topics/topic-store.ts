@@ -18,13 +18,12 @@ export interface Partition {
   readonly partition?: number
   readonly leader_id?: string
   readonly replicas?: readonly Broker[]
-  /** How many records it keeps; undefined: its leader does not say. */
+  /** The record count, if the leader reported it. */
   readonly records: number | undefined
   /** How many entries of the leader's log a broker lacks, by its id. */
   readonly lags: ReadonlyMap<string, number>
 }
 
-/** What the leader of a partition says of it. */
 interface LeaderStatus {
   readonly partition?: number
   readonly state?: string
@@ -60,7 +59,7 @@ async function readLeaders(server: Server, name: string): Promise<LeaderStatus[]
     const { replicas = [] } = await server.call<{ replicas?: LeaderStatus[] }>(path, { name })
     return replicas.filter(({ state }) => state === 'leader')
   } catch {
-    // Not everybody may ask for this.
+    // The user may lack permission.
     return []
   }
 }

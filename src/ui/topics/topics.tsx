@@ -11,10 +11,9 @@ import {
 } from './topic-store.js'
 
 const readIntervalMs = 5000
-/** So many entries are on their way at any time. */
+/** Lag below this is normal and not shown. */
 const noticeableLag = 100
 
-/** Topics, and how their partitions are. */
 export function Topics() {
   const { server, revision } = useSurroundings()
   const { value, error } = useLoaded(() => readTopics(server), [server, revision])

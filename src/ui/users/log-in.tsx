@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { Server } from '../base/server.js'
 
-/** Asks who somebody is, by the server's own users. */
 export function LogIn({ server, onDone }: { readonly server: Server; onDone(): void }) {
   const [name, setName] = useState(server.user ?? '')
   const [password, setPassword] = useState('')

@@ -4,7 +4,7 @@ import { linkToKey } from '../base/route.js'
 import { describeKeys } from './permission-text.js'
 import { prefixOf, readReadable } from './user-store.js'
 
-/** For those who may not read all keys: the way to those that they may. */
+/** Links to the ranges that a restricted user can read. */
 export function ReadableKeys({ onChoose }: { onChoose(prefix: Bytes): void }) {
   const { server } = useSurroundings()
   const { user } = server

@@ -10,11 +10,11 @@ export interface ChangingProps {
   readonly onClose: () => void
 }
 
-/** Changes users and roles, one call at a time, and keeps what came of the last one. */
+/** Sends auth changes and tracks the latest outcome. */
 export function useChange(onChanged: () => void) {
   const { server } = useSurroundings()
   const [outcome, setOutcome] = useState<{ readonly text: string; readonly failed: boolean }>()
-  /** Answers whether it was done. */
+  /** Returns whether the change succeeded. */
   const change = async (path: string, request: object, done: string): Promise<boolean> => {
     try {
       await server.call(`auth/${path}`, request)
@@ -121,7 +121,7 @@ interface NewDialogProps {
   readonly onClose: () => void
 }
 
-/** Makes a user or a role; what it may do is said afterwards. */
+/** Creates a user or role. Permissions are granted afterwards. */
 export function NewDialog({ kind, onMade, onClose }: NewDialogProps) {
   const { change, said } = useChange(() => {})
   const [name, setName] = useState('')

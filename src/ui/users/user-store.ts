@@ -20,17 +20,17 @@ export interface Role {
   readonly permissions: readonly Permission[]
 }
 
-/** Users and roles, as far as the reader may see them. */
+/** The users and roles visible to the current user. */
 export interface Access {
   /** Whether users have to log in. */
   readonly isEnabled: boolean
-  /** Whether the reader may change users and roles. */
+  /** Whether the current user can manage users and roles. */
   readonly isManager: boolean
   readonly users: readonly User[]
   readonly roles: readonly Role[]
 }
 
-/** Who may not see the others sees himself. */
+/** Non-admin users see only themselves. */
 export async function readAccess(server: Server): Promise<Access> {
   const { enabled = false } = await server.call<{ enabled?: boolean }>('auth/status')
   try {
@@ -71,13 +71,13 @@ async function readRoles(server: Server): Promise<Role[]> {
   return Promise.all(roles.map((name) => readRole(server, name)))
 }
 
-/** What all keys of a permission begin with; undefined: it is one key, or a range between two. */
+/** The permission's prefix, or undefined for a single key or other range. */
 export function prefixOf({ key, end }: Permission): Bytes | undefined {
   if (end === '\0' && (key === '\0' || key === '')) return ''
   return end !== '' && fromBase64(prefixRange(key).range_end) === end ? key : undefined
 }
 
-/** What somebody may read, by all his roles. */
+/** The read permissions from all of a user's roles. */
 export async function readReadable(server: Server, user: string): Promise<Permission[]> {
   const { roles } = await readUser(server, user)
   const found = await Promise.all(roles.map((role) => readRole(server, role)))

@@ -7,13 +7,12 @@ import { RoleDialog } from './role-dialog.js'
 import { NewDialog, UserDialog } from './user-dialog.js'
 import { type Access, type Role, readAccess, type User } from './user-store.js'
 
-/** What is being changed. A name that is empty: a new one is made. */
+/** The open dialog. An empty name creates a new entry. */
 interface Opened {
   readonly kind: 'user' | 'role'
   readonly name: string
 }
 
-/** Who may do what. */
 export function Users() {
   const { server, mayEdit } = useSurroundings()
   const { value, error, reload } = useLoaded(() => readAccess(server), [server])
@@ -89,7 +88,7 @@ interface LogInRuleProps {
   onChanged(): void
 }
 
-/** Says whether users have to log in, and changes it. */
+/** Shows and toggles authentication. */
 function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRuleProps) {
   const { server, tell } = useSurroundings()
   const turn = async (path: string) => {
@@ -128,7 +127,7 @@ function LogInRule({ access: { isEnabled }, mayChange, onChanged }: LogInRulePro
 }
 
 interface OpenerProps {
-  /** Undefined: the reader may not change it. */
+  /** Undefined if read-only. */
   readonly onOpen: ((opened: Opened) => void) | undefined
 }
 
