@@ -7,15 +7,15 @@ import { Metastore } from '../../src/index.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { projectRoot } from '../tidy/source-tree.js'
 
-/** Returns the files listed in a section of the architecture notes, in order. */
+/** The files that a section of the architecture page names, in order. */
 async function filesNamedIn(section: string): Promise<readonly string[]> {
-  const map = await readFile(join(projectRoot, 'src', 'README.md'), 'utf8')
+  const map = await readFile(join(projectRoot, 'docs', 'architecture.md'), 'utf8')
   const [, text = ''] = map.split(`## ${section}\n`)
   const [body = ''] = text.split('\n## ')
   return [...body.matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => path)
 }
 
-/** Returns the source files in which a function ran during `work`. */
+/** The source files in which any function ran during `work`. */
 async function filesRunBy(work: () => Promise<unknown>): Promise<ReadonlySet<string>> {
   const session = new Session()
   session.connect()
@@ -35,15 +35,15 @@ async function filesRunBy(work: () => Promise<unknown>): Promise<ReadonlySet<str
   }
 }
 
-test('a put and a range run through the files listed in the architecture notes', async () => {
-  await using folder = await temporaryFolder('way')
+test('a put and a range go through the files that the architecture page names', async () => {
+  await using folder = await temporaryFolder('path')
   await using server = await Metastore.create({ dataDirectory: folder.path })
   const client = connect(server.endpoints)
   await client.put('key', 'before')
   await client.get('key')
   for (const [section, call] of [
-    ['The way of a put', () => client.put('key', 'value')],
-    ['The way of a range', () => client.get('key')],
+    ['The path of a put', () => client.put('key', 'value')],
+    ['The path of a range', () => client.get('key')],
   ] as const) {
     const named = await filesNamedIn(section)
     expect(named.length).toBeGreaterThan(2)

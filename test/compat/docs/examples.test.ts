@@ -1,0 +1,131 @@
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { freePorts } from '../../../src/testing/free-ports.js'
+import { StartedProcess } from '../../support/started-process.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
+
+const projectRoot = join(import.meta.dirname, '..', '..', '..')
+const usePages = ['embedding', 'testing-with-metastore', 'client', 'topics', 'http-api']
+const pages = ['README.md', ...usePages.map((name) => `docs/${name}.md`)]
+/** The first starts the server for every page below; the second is what CI runs. */
+const readmeCommands = ['npm ci && npm start', 'npm test']
+
+async function codeBlocks(page: string) {
+  const text = await readFile(join(projectRoot, page), 'utf8')
+  return [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([, language, code]) => ({
+    language,
+    code,
+  }))
+}
+
+/** A user's project with the package installed, and a server started by `npm start`. */
+async function startProject() {
+  const folder = await temporaryFolder('manual')
+  const modules = join(folder.path, 'node_modules')
+  await mkdir(join(modules, '.bin'), { recursive: true })
+  await symlink(projectRoot, join(modules, 'metastore-server'))
+  await symlink(join(projectRoot, 'dist', 'main.js'), join(modules, '.bin', 'metastore'))
+  await symlink(join(projectRoot, 'node_modules', 'vitest'), join(modules, 'vitest'))
+  const [port] = await freePorts(1)
+  const address = `127.0.0.1:${port}`
+  const server = await StartedProcess.start({
+    command: 'npm',
+    args: ['start'],
+    cwd: projectRoot,
+    env: { ETCD_LISTEN_CLIENT_URLS: `http://${address}`, ETCD_DATA_DIR: join(folder.path, 'data') },
+    readyText: 'ready to serve client requests',
+  })
+  return {
+    path: folder.path,
+    address,
+    async [Symbol.asyncDispose]() {
+      await server.stop()
+      await folder.remove()
+    },
+  }
+}
+
+async function runExample(project, code: string) {
+  const isTest = code.includes("from 'vitest'")
+  const file = join(project.path, isTest ? 'example.test.ts' : 'example.mts')
+  await writeFile(file, code)
+  const { code: exitCode, output } = await StartedProcess.run({
+    command: join(projectRoot, 'node_modules', '.bin', isTest ? 'vitest' : 'tsx'),
+    args: isTest ? ['run', '--root', project.path] : [file],
+    cwd: project.path,
+  })
+  expect(exitCode, output).toBe(0)
+  if (isTest) expect(output).toMatch(/\d passed/)
+  else {
+    const expected = [...code.matchAll(/\/\/ => (.*)/g)].map(([, line]) => line)
+    expect(output.trimEnd().split('\n')).toEqual(expected)
+  }
+}
+
+async function runCommand(project, line: string) {
+  const [command, expected] = line.split(/ +# => /)
+  if (readmeCommands.includes(command.replace(/ +#.*/, ''))) return
+  expect(expected, `"${command}" has no "# => output" comment`).toBeDefined()
+  const isStream = / -N | --follow/.test(command)
+  // npx does not forward signals, so a stream that must be stopped runs the command directly.
+  const script = isStream ? `exec ${command.replace('npx ', 'node_modules/.bin/')}` : command
+  const options = {
+    command: 'sh',
+    args: ['-c', script],
+    cwd: project.path,
+    env: { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: project.address },
+  }
+  if (isStream) {
+    await using stream = await StartedProcess.start({ ...options, readyText: expected })
+    expect(stream.running).toBe(true)
+    return
+  }
+  const { code, output } = await StartedProcess.run(options)
+  expect(output, command).toContain(expected)
+  expect(code, output).toBe(0)
+}
+
+describe('the manual', () => {
+  test.each(pages)('has examples that work as written in %s', async (page) => {
+    const blocks = await codeBlocks(page)
+    expect(blocks.length).toBeGreaterThan(0)
+    await using project = await startProject()
+    for (const block of blocks) {
+      const code = block.code.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
+      if (block.language === 'ts') await runExample(project, code)
+      else for (const line of code.trimEnd().split('\n')) await runCommand(project, line)
+    }
+  })
+
+  test('starts the README with the commands to install, run and test', async () => {
+    const [first] = await codeBlocks('README.md')
+    expect(first.code.replace(/ +#.*/g, '').trimEnd().split('\n')).toEqual(readmeCommands)
+  })
+})
+
+test('npm run cluster starts three members whose topic survives the loss of one', async () => {
+  await using cluster = await StartedProcess.start({
+    command: 'npm',
+    args: ['run', 'cluster'],
+    cwd: projectRoot,
+    stdin: 'pipe',
+    readyText: 'etcdctl --endpoints=',
+  })
+  const env = { ETCDCTL_ENDPOINTS: /--endpoints=(\S+)/.exec(cluster.output)?.[1] ?? '' }
+  const topic = async (...args: string[]) => {
+    const command = join(projectRoot, 'dist', 'main.js')
+    const { code, output } = await StartedProcess.run({ command, args: ['topic', ...args], env })
+    expect(code, output).toBe(0)
+    return output
+  }
+  await topic('create', 'orders', '--partitions', '3', '--replicas', '3')
+  await topic('append', 'orders', 'first record', 'second record')
+  cluster.write('k\n')
+  await waitFor('a member is killed', () => cluster.output.includes('SIGKILL'))
+  expect(await topic('read', 'orders')).toBe('first record\nsecond record\n')
+  await topic('delete', 'orders')
+  cluster.write('q\n')
+  expect(await cluster.ended).toMatchObject({ code: 0 })
+})
