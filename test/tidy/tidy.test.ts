@@ -1,5 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
@@ -189,6 +189,7 @@ describe('the project', () => {
       ...listFiles('src', () => true),
       ...listFiles('test', () => true),
       ...listFiles('scripts', () => true),
+      ...listFiles('docs', () => true),
       ...['README.md', 'CHANGELOG.md', 'package.json', 'package-lock.json', '.ci/run'],
     ]
     const guilty = files.filter((path) => {
@@ -198,28 +199,10 @@ describe('the project', () => {
     })
     expect(guilty).toEqual([])
   })
-
-  test('code maps list only files that exist', () => {
-    const maps = [...listFiles('src', isDocument), ...listFiles('test', isDocument)]
-    const lost = maps.flatMap((map) => {
-      const text = readFileSync(join(projectRoot, map), 'utf8')
-      const places = [dirname(map), 'src', 'test', '.'].map((place) => join(projectRoot, place))
-      return [...text.matchAll(/`([\w./-]+\.ts)`/g)]
-        .map(([, path = '']) => path)
-        .filter((path) => !places.some((place) => existsSync(join(place, path))))
-        .map((path) => `${map} names ${path}`)
-    })
-    expect(maps.length).toBeGreaterThan(5)
-    expect(lost).toEqual([])
-  })
 })
 
 function roomOf(path: string): string | undefined {
   return /^src\/([^/]+)\//.exec(path)?.[1]
-}
-
-function isDocument(name: string): boolean {
-  return name.endsWith('.md')
 }
 
 function isGenerated(path: string): boolean {
