@@ -10,14 +10,14 @@ import {
 import { expect } from 'vitest'
 import { serveMember } from '../support/served-member.js'
 
-/** The browser stays at home, and takes `db.example` for this machine. */
+/** Disables background traffic and maps `db.example` to loopback. */
 const flags = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync',
   '--disable-quic',
   '--no-first-run',
-  // Its sandbox does not start for root, as whom containers run.
+  // The sandbox does not start as root, which is common in containers.
   ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
   '--host-resolver-rules=MAP db.example 127.0.0.1',
 ]
@@ -33,7 +33,7 @@ export function launchBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args: flags })
 }
 
-/** Somebody who looks at the page, and whatever the browser complains about. */
+/** A browser session and its console errors. */
 export interface Visitor extends AsyncDisposable {
   readonly page: Page
   readonly complaints: readonly string[]
@@ -49,7 +49,7 @@ export async function visit(
   const page = await context.newPage()
   const complaints: string[] = []
   page.on('console', (message) => {
-    // A server that is away, or that refuses, is no fault of the page.
+    // Failed requests are not web UI bugs.
     const isAnswer = message.text().startsWith('Failed to load resource')
     if (message.type() === 'error' && !isAnswer) complaints.push(message.text())
   })
@@ -77,7 +77,7 @@ export async function visitWithClock(browser: Browser, url: string): Promise<Vis
   return visitor
 }
 
-/** Moves the page's clock on, so that it asks for news at once, until it shows something. */
+/** Advances the page's clock to trigger polling until `shown` is visible. */
 export async function passTimeUntil(shown: Locator): Promise<void> {
   const look = async () => {
     await shown.page().clock.runFor(2000)

@@ -36,7 +36,7 @@ function valueBox(page: Page, key: string) {
   return page.getByRole('textbox', { name: `Value of ${key}` })
 }
 
-/** The page says in passing that something is done. */
+/** Waits for a status message. */
 async function hear(page: Page, text: string): Promise<void> {
   await page.getByRole('status').getByText(text).waitFor()
 }
@@ -168,7 +168,7 @@ describe('keys', () => {
     await page.getByRole('treeitem', { name: 'größe/ 1' }).waitFor()
     await page.getByRole('button', { name: 'Delete' }).click()
     await hear(page, 'Deleted größe/neu.')
-    // The button has gone. The keyboard goes on from where it was.
+    // Focus must stay nearby after the button is removed.
     await page.locator('main :focus').waitFor()
     expect(await stored('größe/neu')).toBeUndefined()
     await page.getByRole('button', { name: 'Undo' }).click()

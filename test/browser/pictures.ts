@@ -24,7 +24,7 @@ const seed = {
 interface View {
   readonly name: string
   readonly link: string
-  /** What can be read there when all has come. */
+  /** Text that appears once the view has loaded. */
   readonly text: string
 }
 
@@ -109,7 +109,7 @@ function urlOf({ endpoints }: MetastoreCluster, link: string): string {
   return `http://${endpoints[0]}/${link}`
 }
 
-/** What makes the pages look lived in: changes, leases, a lock that others wait for, and users. */
+/** Adds sample changes, leases, locks and users. */
 async function addWork(cluster: MetastoreCluster): Promise<void> {
   const { client, store } = await cluster.leader()
   await client.put('config/web', JSON.stringify({ ...web, workers: 3 }, null, 2))

@@ -1,7 +1,6 @@
 import { type Client, connect, type Metastore, type MetastoreOptions } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 
-/** Every way from a client to its data. */
 export const ways = ['embedded', 'network'] as const
 export type Way = (typeof ways)[number]
 

@@ -38,7 +38,7 @@ describe.each(ways)('a client (%s)', (way) => {
     expect(await client.list('x')).toEqual([])
   })
 
-  test('lists more than one message of usual size holds', async () => {
+  test('lists more than the default message size', async () => {
     await using served = await ServedClient.create(way)
     const value = 'x'.repeat(1_000_000)
     for (let at = 0; at < 8; at++) await served.client.put(`large/${at}`, value)
@@ -46,7 +46,7 @@ describe.each(ways)('a client (%s)', (way) => {
     expect(entries.map((entry) => entry.value === value)).toEqual(Array(8).fill(true))
   })
 
-  test('keeps values as JSON and as bytes, and says which key holds something else', async () => {
+  test('stores JSON and bytes, and names the key of an undecodable value', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     const configs = client.json<{ host: string }>()
@@ -75,7 +75,7 @@ describe.each(ways)('a client (%s)', (way) => {
     )
   })
 
-  test('writes only where nobody else has written meanwhile', async () => {
+  test('writes conditionally on the revision', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     const made = await client.put('doc', 'one', { ifRevision: 0 })
@@ -89,7 +89,7 @@ describe.each(ways)('a client (%s)', (way) => {
     expect(await client.delete('doc', { ifRevision: made + 1 })).toBe(true)
   })
 
-  test('puts keys that go by themselves, and leaves no lease where a put was refused', async () => {
+  test('expires keys with a TTL, and leaks no lease on a rejected put', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     const refused = client.put('k', 'v', { ttlSeconds: 60, ifRevision: 7 })
@@ -113,7 +113,7 @@ describe.each(ways)('a client (%s)', (way) => {
 })
 
 describe.each(ways)('a watch (%s)', (way) => {
-  test('sees what is written after it was made, before anybody reads from it', async () => {
+  test('buffers changes before the first read', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     await client.put('config/a', 'before')
@@ -128,7 +128,7 @@ describe.each(ways)('a watch (%s)', (way) => {
     ])
   })
 
-  test('sees a put that follows in the same turn, a hundred times', async () => {
+  test('always sees a put from the same event loop turn', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     for (let round = 0; round < 100; round++) {
@@ -138,7 +138,7 @@ describe.each(ways)('a watch (%s)', (way) => {
     }
   })
 
-  test('is of one key, or of all that begin with it', async () => {
+  test('matches a single key or a prefix', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     const one = client.watchKey('a')
@@ -148,7 +148,7 @@ describe.each(ways)('a watch (%s)', (way) => {
     expect((await take(all, 3)).map(({ revision }) => revision)).toEqual([2, 3, 5])
   })
 
-  test('begins in the past, and says so when that is compacted', async () => {
+  test('starts from a past revision and reports compaction', async () => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     for (const value of ['2', '3', '4', '5']) await client.put('k', value)
@@ -162,7 +162,7 @@ describe.each(ways)('a watch (%s)', (way) => {
     expect(() => client.watch('k', { from: -1 })).toThrow('must be a revision, not -1')
   })
 
-  test('ends when its loop is left, by a signal and with the client, and leaves nothing behind', async () => {
+  test('cleans up on loop exit, abort and client close', async () => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     const control = new AbortController()
@@ -182,7 +182,7 @@ describe.each(ways)('a watch (%s)', (way) => {
     expect(await last).toEqual(over)
   })
 
-  test('with a slow reader holds little, and then gets everything', async () => {
+  test('applies backpressure to a slow reader without losing changes', async () => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     const changes = client.watch('k/')

@@ -41,7 +41,7 @@ describe.each(ways)('a lock (%s)', (way) => {
     expect(served.server.store.watchStatus().watchers).toBe(0)
   })
 
-  test('is kept longer than its time to live, and lost when its lease or key is gone', async () => {
+  test('outlives its TTL, and is lost with its lease or key', async () => {
     await using served = await ServedClient.create(way, { electionTimeoutMs: 500 })
     const { client, server } = served
     const [kept, revoked, deleted] = await Promise.all(
@@ -62,7 +62,7 @@ describe.each(ways)('a lock (%s)', (way) => {
     expect((await server.store.leaseLeases()).leases).toEqual([])
   })
 
-  test('never goes to a waiter whose lease has ended meanwhile', async () => {
+  test('is never granted to a waiter whose lease expired', async () => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     const first = await client.lock('jobs')
@@ -74,7 +74,7 @@ describe.each(ways)('a lock (%s)', (way) => {
     expect(await outcome).toMatchObject({ code: 'session-expired' })
   })
 
-  test('can be waited for in vain, and then the place is given back', async () => {
+  test('leaves the queue when the wait is aborted', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     await using first = await client.lock('jobs')
@@ -91,7 +91,7 @@ describe.each(ways)('a lock (%s)', (way) => {
 })
 
 describe.each(ways)('an election (%s)', (way) => {
-  test('has one leader at a time, of whom everybody hears', async () => {
+  test('has one leader at a time, visible to all', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     expect(await client.leader('scheduler')).toBeUndefined()
@@ -111,7 +111,7 @@ describe.each(ways)('an election (%s)', (way) => {
     expect(two.lost.aborted).toBe(false)
   })
 
-  test('is the same one for candidates of etcd3', async () => {
+  test('interoperates with etcd3 candidates', async () => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     const etcd3 = new Etcd3({ hosts: [...server.endpoints] })
@@ -135,7 +135,7 @@ describe.each(ways)('an election (%s)', (way) => {
   })
 })
 
-test('a lock is one for the embedded client and those on the network', async () => {
+test('embedded and network clients share locks', async () => {
   await using served = await ServedClient.create('embedded')
   await using remote = connect(served.server.endpoints)
   let holders = 0

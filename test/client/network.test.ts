@@ -45,7 +45,7 @@ class Writer {
         await this.#client.put('numbers', `${at}`)
         this.acknowledged.push(`${at}`)
       } catch (error) {
-        // Whether such a put took place is not known, and so it is not tried again.
+        // The outcome is unknown, so do not retry.
         if (!(error instanceof MetastoreError) || error.status !== 'Unavailable') throw error
       }
     }
@@ -63,7 +63,7 @@ async function readUntil(changes: AsyncIterable<Change<string>>, end: string): P
 }
 
 describe('a client on the network', () => {
-  test('goes on where it was when its server has been started again', async () => {
+  test('resumes after a server restart', async () => {
     await using folder = await temporaryFolder('client')
     const options = { port: await freePort(), dataDirectory: folder.path }
     const server = await createMetastore(options)
@@ -82,7 +82,7 @@ describe('a client on the network', () => {
     expect(writer.acknowledged.filter((value) => !values.has(value))).toEqual([])
   })
 
-  test('moves to other members when its own is killed or stopped, with all that it watches', async () => {
+  test('fails over with its watches when its member stops', async () => {
     await using cluster = await MetastoreCluster.create(3)
     await using client = connect(cluster.endpoints)
     const read = readUntil(client.watch(''), 'end')
@@ -117,7 +117,7 @@ describe('a client on the network', () => {
     expect(await take(changes, 1)).toMatchObject([{ value: 'value', revision: 2 }])
   })
 
-  test('gives up soon where no server has ever been', async () => {
+  test('fails fast if no server was ever reached', async () => {
     const address = `127.0.0.1:${await freePort()}`
     await using client = connect(address)
     const unreachable = {
@@ -130,7 +130,7 @@ describe('a client on the network', () => {
     ])
   })
 
-  test('passes over a server that accepts connections and says nothing', async () => {
+  test('skips an unresponsive server', async () => {
     const sockets = new Set<Socket>()
     const silent = createServer((socket) => sockets.add(socket))
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve))
@@ -142,7 +142,7 @@ describe('a client on the network', () => {
     silent.close()
   })
 
-  test('refuses calls once it is closed, and ends those under way', async () => {
+  test('rejects new and pending calls once closed', async () => {
     const client = connect(`127.0.0.1:${await freePort()}`)
     const under = client.get('key')
     await Promise.all([
@@ -187,7 +187,7 @@ describe('a client on the network', () => {
     }
   })
 
-  test('that nobody closes lets its process end', async () => {
+  test('does not keep the process alive', async () => {
     await using server = await createMetastore()
     const program = join(import.meta.dirname, 'idle-client.js')
     const args = [program, ...server.endpoints]

@@ -8,7 +8,7 @@ import { PartitionMembers, recordsOf, textsOf } from './partition-members.js'
 const memberIds = [1n, 2n, 3n, 4n]
 const replicas = [1n, 2n, 3n]
 const groupIds = [101n, 102n, 103n]
-/** So small that the log gives up segments all the time. */
+/** Small enough to recycle segments constantly. */
 const smallLog = { segmentBytes: 16 * 1024, maxSealedBytes: 32 * 1024 }
 
 /** Members that append to a few partitions, exchange replicas, and crash all the time. */
@@ -59,7 +59,7 @@ class CrashRun {
     }
   }
 
-  /** Lets `member` take the place of a replica, which goes on running as one that has not heard of it. */
+  /** Replaces a replica with `member`, leaving the old one running. */
   async #exchangeReplica(member: bigint): Promise<void> {
     const id = this.#any(groupIds)
     const leader = this.#leaderOf(id)

@@ -53,7 +53,7 @@ describe('a partition', () => {
     expect(vain).toMatchObject({ records: [], nextOffset: 1, endOffset: 1 })
   })
 
-  test('takes records only on its leader', async () => {
+  test('accepts appends only on the leader', async () => {
     members = await PartitionMembers.start()
     const leader = await members.create(topic)
     const follower = members.at(members.ids.find((id) => id !== leader) ?? 0n)
@@ -68,7 +68,7 @@ describe('a partition', () => {
     await expect(members.at(leader).append(topic, [])).rejects.toMatchObject({ code: 'no-records' })
   })
 
-  test('does a repeated append once, and none before those that come first', async () => {
+  test('deduplicates appends and rejects sequence gaps', async () => {
     members = await PartitionMembers.start()
     await members.create(topic, [1n, 2n, 3n])
     const append = (to: bigint, text: string, sequence: number) => {
@@ -93,7 +93,7 @@ describe('a partition', () => {
     expect(await append(2n, 'b', 1)).toMatch(/is too old: only the last 16 appends can be retried$/)
   })
 
-  test('keeps a negative sequence out of its log, and is not set back by a repeated one', async () => {
+  test('rejects negative sequences, and is not rewound by a duplicate', async () => {
     members = await PartitionMembers.start()
     const leader = members.at(await members.create(topic))
     const append = (sequence: number) =>
@@ -137,7 +137,7 @@ describe('idle groups', () => {
     expect(members.clock.nowMs() - startMs).toBeLessThan(3_000)
   })
 
-  test('find a leader again when theirs was cut off, and when it is back', async () => {
+  test('elect a leader after a network partition and after it heals', async () => {
     members = await PartitionMembers.start()
     await members.create(topic, [1n, 2n, 3n])
     await members.clock.advance(5_000)

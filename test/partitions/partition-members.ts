@@ -97,7 +97,7 @@ export class PartitionMembers {
     return leader()
   }
 
-  /** Ends a member at once: no message leaves it any more. */
+  /** Stops a member immediately. */
   async kill(memberId: bigint): Promise<void> {
     const groups = this.at(memberId)
     this.#members.delete(memberId)
@@ -106,7 +106,7 @@ export class PartitionMembers {
     for (const network of this.#networks.values()) network.heal()
   }
 
-  /** Ends a member in the middle of what it does. With `losesPower` its disk loses what was not synced. */
+  /** Crashes a member. With `losesPower`, unsynced data is lost. */
   crash(memberId: bigint, losesPower: boolean): void {
     this.#members.delete(memberId)
     this.#processes.get(memberId)?.end()
@@ -129,7 +129,7 @@ export class PartitionMembers {
     await this.clock.complete(Promise.all(members.map((groups) => groups.close())))
   }
 
-  /** Nothing reaches a process that has ended. */
+  /** Drops messages to a stopped process. */
   #transport(groupId: bigint, memberId: bigint, process: SimulatedProcess): Transport {
     const network = this.#networks.get(groupId) ?? new InMemoryNetwork(this.clock.defer)
     this.#networks.set(groupId, network)

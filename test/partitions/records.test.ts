@@ -6,7 +6,7 @@ import { Records } from '../../src/partitions/records.js'
 const batch = (sequence: number) =>
   encodeRecords([Buffer.alloc(1000)], { producerId: 1n, sequence }, 0)
 
-/** Ends a loop that would never give way to the time limit of a test. */
+/** Breaks a busy loop that would block the test timeout. */
 class CountingStore extends MemoryRecordStore {
   #reads = 0
 
@@ -27,7 +27,7 @@ test.each([2, 3])('a transfer fails when %i of its 3 batches are removed under i
   await expect(transfer.next()).rejects.toMatchObject({ code: 'offset-out-of-range' })
 })
 
-test('appends that are repeated or refused count towards a checkpoint', async () => {
+test('duplicate and rejected appends count towards a checkpoint', async () => {
   const records = new Records(new MemoryRecordStore())
   for (const sequence of [0, 0, 7]) records.add(batch(sequence))
   expect(records.newBytes).toBeGreaterThan(3000)

@@ -4,7 +4,7 @@ import { PartitionMembers, recordsOf, textsOf } from './partition-members.js'
 
 const topic = 7n
 const replicas = [1n, 2n, 3n]
-/** So small that the log gives up segments all the time. */
+/** Small enough to recycle segments constantly. */
 const smallLog = { segmentBytes: 16 * 1024, maxSealedBytes: 32 * 1024 }
 let members: PartitionMembers
 
@@ -36,7 +36,7 @@ function upTo(count: number): number[] {
   return [...Array(count).keys()]
 }
 
-test('records are there again after all members were restarted', async () => {
+test('records survive a restart of all members', async () => {
   members = await PartitionMembers.start(replicas, {})
   await members.create(topic)
   await appendNumbers(0, 50)
@@ -50,7 +50,7 @@ test('records are there again after all members were restarted', async () => {
   expect(await readNumbers(members.at(await members.leaderOf(topic)))).toEqual(upTo(60))
 })
 
-test('the log gives up its space although some groups are idle, and nothing is lost', async () => {
+test('the log reclaims space despite idle groups', async () => {
   members = await PartitionMembers.start([1n], smallLog)
   for (const id of [11n, 12n, 13n]) {
     await members.create(id, [1n])
@@ -82,7 +82,7 @@ test('a replica that was down gets what it lacks, from records that left the log
   expect(await readNumbers(groups)).toEqual(upTo(2100))
 })
 
-test('an append that comes once more is known to those who got its records as a whole, and after a restart', async () => {
+test('deduplication survives a record transfer and a restart', async () => {
   members = await PartitionMembers.start(replicas, smallLog)
   await members.create(topic)
   const append = async (to: bigint) => {
@@ -167,7 +167,7 @@ test('nothing of a removed group is left on the disk', async () => {
   expect((await members.open(1n)).list()).toEqual([])
 })
 
-test('a member whose disk is full lets others lead, and can still be read', async () => {
+test('a member with a full disk gives up leadership but stays readable', async () => {
   members = await PartitionMembers.start(replicas, smallLog)
   await members.create(topic, replicas)
   await appendNumbers(0, 100)

@@ -22,7 +22,7 @@ const calls = Object.values(TopicsService)
     return damagedMessage(type).map((message) => ({ method, message }))
   })
 
-test('damaged and absurd requests for topics are refused, and do no harm', async () => {
+test('rejects malformed topic requests without side effects', async () => {
   await using cluster = await TopicsCluster.create(1)
   const a = cluster.at('a')
   await a.create('orders', 1, 1)

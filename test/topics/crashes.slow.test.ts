@@ -25,7 +25,7 @@ const plantedBugs: Record<string, AlterGroups> = {
   }),
 }
 
-test.each(Object.entries(plantedBugs))('it would be found that %s', async (_bug, alter) => {
+test.each(Object.entries(plantedBugs))('detects when %s', async (_bug, alter) => {
   const play = fc.asyncProperty(fc.nat(), (seed) => new TopicsRun(seed, alter).play())
   const report = await fc.check(play, { numRuns: 5, endOnFailure: true })
   expect(report.failed).toBe(true)
@@ -62,7 +62,7 @@ const reusingIds: AlterGroups = (groups) => {
   }
 }
 
-test('it would be found by its records that a topic gets the groups of an earlier one', async () => {
+test("detects a topic that reuses an earlier topic's groups", async () => {
   const play = async () => {
     for (let seed = 1; seed <= 20; seed++)
       await new TopicsRun(seed, reusingIds, { names: ['a'], replicas: [3] }).play()

@@ -44,7 +44,7 @@ test.each([
   { replicas: 2, hosts: [1n, 2n], removed: 3n, brokers: ['m1', 'm2'] },
   { replicas: 1, hosts: [], removed: 1n, brokers: ['m1', 'm2', 'm3'] },
 ])(
-  'a removed member is a broker as long as a partition is on it, which never begins anew: $brokers',
+  'a removed member stays a broker while it hosts a partition: $brokers',
   async ({ replicas, hosts, removed, brokers }) => {
     const topic = await SimulatedTopic.withReplicas(replicas)
     const { store, topics } = topic.at(2n)
@@ -75,7 +75,7 @@ async function restore({ store }: Metastore, folder: string): Promise<Metastore>
   return createMetastore({ dataDirectory })
 }
 
-test('topics begin anew in a restored cluster with other members', async () => {
+test('topics restart empty in a restored cluster with different members', async () => {
   await using folder = await temporaryFolder('healing')
   await using cluster = await TopicsCluster.create()
   await cluster.at('a').create('orders', 2, 3)
@@ -89,7 +89,7 @@ test('topics begin anew in a restored cluster with other members', async () => {
   )
 })
 
-test('the leaders of partitions that begin anew on the same members are recorded, whatever their terms', async () => {
+test('leaders of restored partitions are recorded regardless of term', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   await topic.clock.advance(1_000)
   const transfer = topic.at(1n).groups?.transferLeadership(topic.groupId, 2n)

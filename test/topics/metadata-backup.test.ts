@@ -4,7 +4,7 @@ import type { BackupDatabase } from '../../src/topics/index.js'
 import { CreateTopicRequest, DeleteTopicRequest } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 
-test('the leader copies the records of topics, and begins anew after an error', async () => {
+test('the leader backs up topic metadata, and restarts after an error', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   const copies = new Map<bigint, Map<string, string>>()

@@ -16,12 +16,12 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]())
 
 describe('topic metadata keys', () => {
-  test('do not hinder anybody as long as there are none', async () => {
+  test('do not restrict the prefix until topics are used', async () => {
     await store.put({ key: bytes('a'), value: bytes('b') })
     expect((await store.deleteRange({ key: bytes('\0'), rangeEnd: bytes('\0') })).deleted).toBe(1)
   })
 
-  test('are keys that everybody can read, and nobody else can change', async () => {
+  test('are read-only for clients', async () => {
     await cluster.at('a').register()
     await waitFor('the broker is online', async () => (await cluster.at('a').brokers()).a === true)
     const { start, end } = reservedSpan

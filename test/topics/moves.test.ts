@@ -51,7 +51,7 @@ test('a move to a broker that is down can be taken back', async () => {
   expect([await topic.moves(), await topic.append('one')]).toEqual([[], 0])
 })
 
-test('a broker that has yet to hear that it lost a partition does not get it back before', async () => {
+test('a broker regains a partition only after learning that it lost it', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   topic.network().isolate(2n)
   await topic.move([1n, 3n])

@@ -22,7 +22,7 @@ test('a new leader is read only when it knows all that was acknowledged', async 
   expect(await topic.read(leader())).toEqual(['one'])
 })
 
-test('a leader that has not heard of its successor is not read', async () => {
+test('a stale leader serves no reads', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
   await topic.clock.advance(1_000)
   topic.network().isolate(1n)
@@ -66,7 +66,7 @@ test('a follower stops receiving records after losing read permission', async ()
   expect(await topic.clock.complete(next)).toMatchObject({ code: 'permission-denied' })
 })
 
-test('an append that is tried again does not reach the successor of its topic', async () => {
+test('a retried append does not reach a re-created topic', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   await topic.read(3n)
   topic.isolate(3n)
@@ -78,7 +78,7 @@ test('an append that is tried again does not reach the successor of its topic', 
   expect(await topic.read()).toEqual([])
 })
 
-test('an append says whether its records may be appended when its time is over', async () => {
+test('a timed-out append reports whether its outcome is unknown', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   topic.crash(2n, false)
   await expect(topic.append('one', 1n, { producerId: 1n })).rejects.toThrow(
@@ -87,7 +87,7 @@ test('an append says whether its records may be appended when its time is over',
   await expect(topic.append('two')).rejects.toThrow('partition 0 of topic orders has no leader')
 })
 
-test('an append that waits for a disk until its time is over may be appended', async () => {
+test('an append that times out on the disk has an unknown outcome', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   topic.disk(1n).hung = new Promise(() => {})
   await expect(topic.append('one')).rejects.toThrow('may or may not have been appended')

@@ -63,7 +63,7 @@ test('a partition moves to another broker with its records', async () => {
   expect(await a.failure(move('a', 'b'))).toContain('needs exactly 1 distinct')
 })
 
-test('every replica says how its group is, and the preferred leaders can be elected', async () => {
+test('reports quorum status and elects preferred leaders', async () => {
   const a = cluster.at('a')
   const { topic } = await a.create('watched', 2, 3)
   await a.append('watched', 1, 'one')

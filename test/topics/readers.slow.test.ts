@@ -3,7 +3,7 @@ import { TopicsService } from '../../src/api/generated/services.js'
 import { ReadRequest } from '../../src/wire/index.js'
 import { TopicsCluster } from './topics-cluster.js'
 
-test('readers that wait on another member leave room for leases, appends and other reads', async () => {
+test('waiting readers do not starve leases, appends or other reads', async () => {
   await using cluster = await TopicsCluster.create(2)
   const { topic } = await cluster.at('a').create('orders', 2, 1)
   const leader = await cluster.members.leader()

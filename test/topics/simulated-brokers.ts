@@ -25,7 +25,7 @@ export interface RunningBroker {
   groups: PartitionGroups | undefined
 }
 
-/** Puts a bug into the partitions of a member. */
+/** Injects a bug into a member's partitions. */
 export type AlterGroups = (groups: PartitionGroups, memberId: bigint) => PartitionGroups
 
 /** Whole members with topics, over simulated time, network and disks. */
@@ -34,7 +34,7 @@ export class SimulatedBrokers {
   readonly random: Random
   readonly ids = [1n, 2n, 3n] as const
   readonly fatal: unknown[] = []
-  /** Where members write the backup of their records; default: nowhere. */
+  /** Opens a member's metadata backup, if set. */
   openBackup: ((memberId: bigint) => Promise<BackupDatabase>) | undefined
   readonly #running = new Map<bigint, RunningBroker>()
   readonly #processes = new Map<bigint, SimulatedProcess>()
@@ -88,7 +88,7 @@ export class SimulatedBrokers {
     )
   }
 
-  /** Ends a member in the middle of what it does. With `losesPower` its disk loses what was not synced. */
+  /** Crashes a member. With `losesPower`, unsynced data is lost. */
   crash(id: bigint, losesPower: boolean): void {
     this.#processes.get(id)?.end()
     this.#processes.delete(id)
@@ -184,7 +184,7 @@ export class SimulatedBrokers {
     if (process.alive) this.fatal.push(error)
   }
 
-  /** Nothing reaches a process that has ended. */
+  /** Drops messages to a stopped process. */
   #transport(groupId: bigint, id: bigint, process: SimulatedProcess): Transport {
     const network = this.network(groupId)
     const transport = network.transport(id)

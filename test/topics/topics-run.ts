@@ -24,7 +24,7 @@ interface TopicChoices {
 
 const allChoices: TopicChoices = { names: ['a', 'b', 'c', 'd'], replicas: [1, 2, 3] }
 
-/** A topic that was answered, and that nobody has tried to delete since. */
+/** A topic that was created and never targeted for deletion. */
 interface KnownTopic {
   readonly id: number
   readonly partitions: number
@@ -32,11 +32,10 @@ interface KnownTopic {
   readonly replicas: readonly unknown[]
   /** Acknowledged records, by partition and offset such as `0/7`. */
   readonly acknowledged: Map<string, string>
-  /** A client for each partition, which has begun so many appends. */
+  /** The number of appends started, per partition. */
   readonly appended: number[]
 }
 
-/** An append that is repeated so often before the client gives up has no more chance. */
 const maxAttempts = 100
 
 /** Clients that create, fill, move and delete topics while members crash and are cut off. */

@@ -34,7 +34,7 @@ test('a new topic can be written to at once, everywhere, and each partition has 
   expect(await cluster.at('b').read('orders', 1, 5)).toEqual(['c2'])
 })
 
-test('what makes no sense is refused before anything is written', async () => {
+test('rejects invalid topics before writing anything', async () => {
   const a = cluster.at('a')
   const { header } = await a.create('checked', 1, 1)
   const refused = (name: string, partitions: number, replicas: number) =>
@@ -57,7 +57,7 @@ test('what makes no sense is refused before anything is written', async () => {
   expect(planned.header?.revision).toBeGreaterThanOrEqual(header?.revision ?? 0)
 })
 
-test('a topic that exists is answered, and never made another one', async () => {
+test('creating an existing topic returns it unchanged', async () => {
   const { topic } = await cluster.at('a').create('once', 2, 3)
   expect((await cluster.at('b').create('once', 2, 3)).topic).toEqual(topic)
   const other = cluster.at('b').create('once', 3, 3)
@@ -74,7 +74,7 @@ test('an unknown topic cannot be deleted', async () => {
   expect(cluster.members.member('a').store.header().revision).toBe(revision)
 })
 
-test('a deleted topic is gone everywhere, and its successor begins anew', async () => {
+test('a deleted topic is gone everywhere, and its successor starts empty', async () => {
   const first = await cluster.at('a').create('again', 3, 3)
   await cluster.at('a').append('again', 1, 'old')
   expect(await cluster.at('b').delete('again')).toMatchObject({
@@ -120,7 +120,7 @@ test('a watch brings the changes of a topic in order, and can be resumed on anot
   expect([live.seen(), resumed.seen()]).toEqual([changes, changes.slice(1)])
 })
 
-test('every member answers what topics there are', async () => {
+test('every member lists the topics', async () => {
   for (const name of ['list1', 'list2', 'list3']) await cluster.at('a').create(name, 1, 1)
   const revisionAt = (name: string) => cluster.members.member(name).store.header().revision
   const created = revisionAt('a')
@@ -136,7 +136,7 @@ test('every member answers what topics there are', async () => {
   }
 })
 
-test('a read beyond the end and an append of nothing are refused', async () => {
+test('a read beyond the end and an empty append are rejected', async () => {
   const a = cluster.at('a')
   await a.create('bounds', 1, 3)
   await a.append('bounds', 0, 'only')
@@ -149,7 +149,7 @@ test('a read beyond the end and an append of nothing are refused', async () => {
   expect(await a.failure(a.read('bounds', -1))).toBe(`${partition} -1 (valid range: 0 to 0)`)
 })
 
-test('who follows a partition gets each record once, also those to come', async () => {
+test('following a partition delivers each existing and new record once', async () => {
   const a = cluster.at('a')
   await a.create('followed', 1, 3)
   await a.append('followed', 0, '1', '2')
