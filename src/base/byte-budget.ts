@@ -22,7 +22,7 @@ export class ByteBudget {
   }
 }
 
-/** The bytes that one user has taken from a {@link ByteBudget}. */
+/** The bytes that one consumer has reserved from a {@link ByteBudget}. */
 export class ByteShare {
   readonly #draw: (bytes: number) => boolean
   #sizeBytes = 0
@@ -35,7 +35,7 @@ export class ByteShare {
     return this.#sizeBytes
   }
 
-  /** @throws MetastoreError `too-many-requests` when the budget is used up */
+  /** @throws MetastoreError `too-many-requests` if the budget is exhausted */
   take(bytes: number): void {
     this.#sizeBytes += bytes
     if (!this.#draw(bytes)) throw new MetastoreError('too-many-requests')

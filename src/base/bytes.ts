@@ -1,12 +1,12 @@
 /**
  * Bytes as a string of code units 0 to 255. JavaScript compares and hashes such strings natively,
- * in byte order, which measures several times faster than comparing buffers in trees and maps.
+ * in byte order, which is several times faster than using buffers as tree or map keys.
  */
 export type ByteString = string
 
 export const emptyBuffer: Buffer = Buffer.alloc(0)
 
-/** A view as Buffer on the same memory; no copy. */
+/** Wraps `bytes` in a Buffer without copying. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes)
     ? bytes
@@ -21,7 +21,7 @@ export function fromByteString(text: ByteString): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-/** Eight bytes, big-endian, so that byte order is number order. `value`: 0 to 2^53 - 1. */
+/** Encodes `value` (0 to 2^53 - 1) as eight big-endian bytes, so that it sorts numerically. */
 export function orderedNumber(value: number): ByteString {
   return orderedWords(Math.floor(value / 0x1_0000_0000), value >>> 0)
 }
@@ -44,14 +44,17 @@ function orderedWords(high: number, low: number): ByteString {
   )
 }
 
-/** Reads what {@link orderedNumber} wrote at `offset`. */
+/** Decodes an {@link orderedNumber} at `offset`. */
 export function readOrderedNumber(text: ByteString, offset: number): number {
   let value = 0
   for (let index = offset; index < offset + 8; index++) value = value * 256 + text.charCodeAt(index)
   return value
 }
 
-/** The smallest string above every string that starts with `prefix`; undefined: there is none. */
+/**
+ * Returns the exclusive upper bound of the strings that start with `prefix`, or undefined if there
+ * is none.
+ */
 export function prefixEnd(prefix: ByteString): ByteString | undefined {
   for (let index = prefix.length - 1; index >= 0; index--) {
     const unit = prefix.charCodeAt(index)
@@ -73,18 +76,18 @@ export function prefixRange(prefix: ByteString): {
 export interface Codec<T> {
   /** The full name of the message, such as `etcdserverpb.PutRequest`. */
   readonly name: string
-  /** The canonical encoding. The bytes belong to the caller. */
+  /** Returns the canonical encoding. The caller owns the buffer. */
   encode(message: T): Buffer
   /** Encodes into immutable parts, or returns undefined if that has no benefit. */
   encodeParts?(message: T): readonly Buffer[] | undefined
   /**
-   * Reads a whole message. `bytes` fields of the result are views into `bytes`, not copies.
+   * Decodes a complete message. `bytes` fields of the result are views into the input, not copies.
    * @throws MetastoreError `malformed-message`
    */
   decode(bytes: Uint8Array): T
 }
 
-/** The lowest key above `key`. */
+/** Returns the smallest key greater than `key`. */
 export function keyAfter(key: Uint8Array): Buffer {
   const next = Buffer.alloc(key.length + 1)
   next.set(key)

@@ -1,16 +1,14 @@
 import { hasCode, MetastoreError } from './errors.js'
 
-/** Called on cancellation. An object saves the closure that a function needs. */
+/** Called on cancellation. The object form avoids allocating a closure. */
 export type CancelListener = (() => void) | { handleEvent(): void }
 
 /**
- * The part of AbortSignal that this program uses. Every AbortSignal is a CancelSignal. Calls inside
- * the program use {@link CancelSource}, because creating an AbortController takes about a tenth of
- * the time of a whole call.
+ * The subset of AbortSignal that metastore uses. Internal code uses {@link CancelSource}, because
+ * creating an AbortController costs about 10% of a request's CPU time.
  */
 export interface CancelSignal {
   readonly aborted: boolean
-  /** Why it was aborted. */
   readonly reason: unknown
   /** `listener` is called at most once. Adding one to an aborted signal does nothing. */
   addEventListener(type: 'abort', listener: CancelListener, options?: { once: boolean }): void
@@ -31,7 +29,7 @@ export function isSignal(value: unknown): value is CancelSignal {
 export class CancelSource implements CancelSignal {
   aborted = false
   reason: unknown
-  /** Most signals have one listener, and need no list. */
+  /** Stored separately, because most signals have only one listener. */
   #first: CancelListener | undefined
   #others: CancelListener[] | undefined
 
@@ -51,7 +49,7 @@ export class CancelSource implements CancelSignal {
     if (index >= 0) this.#others?.splice(index, 1)
   }
 
-  /** Calls the listeners. Later calls do nothing. */
+  /** Notifies the listeners. Idempotent. */
   abort(reason: unknown): void {
     if (this.aborted) return
     this.aborted = true
@@ -71,8 +69,8 @@ function notify(listener: CancelListener): void {
 }
 
 /**
- * The error of a read whose signal aborted for `reason`. A program that embeds the store may abort
- * with any value; all but our own errors count as a cancellation.
+ * The error for a read whose signal aborted. An embedding program can abort with any value, so
+ * anything but a MetastoreError is reported as a cancellation.
  */
 export function readCanceledError(reason: unknown): MetastoreError {
   return reason instanceof MetastoreError ? reason : new MetastoreError('context-canceled')

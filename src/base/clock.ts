@@ -1,7 +1,7 @@
 import type { CancelSignal } from './cancel-signal.js'
 import { clearTimeout, monotonicMs, setTimeout } from './timers.js'
 
-/** A running timer; cancelling one that has fired or was cancelled does nothing. */
+/** A scheduled timer. Canceling it after it has fired or been canceled is a no-op. */
 export interface Timer {
   cancel(): void
 }
@@ -10,7 +10,7 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary origin. */
   nowMs(): number
-  /** Calls `callback` once, no earlier than `delayMs` from now. A timer keeps no process alive. */
+  /** Calls `callback` once, after at least `delayMs`. The timer does not keep the process alive. */
   schedule(delayMs: number, callback: () => void): Timer
 }
 
@@ -24,7 +24,7 @@ export const systemClock: Clock = {
   },
 }
 
-/** Resolves after a while, or at once when the signal aborts. */
+/** Resolves after `durationMs`, or as soon as the signal aborts. */
 export function pause(clock: Clock, durationMs: number, signal: CancelSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {

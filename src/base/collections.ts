@@ -1,16 +1,17 @@
 import { invariant } from './errors.js'
 
-/** The links of an item in a {@link LinkedSet}. Only the set changes them. */
+/** Intrusive list pointers, managed by {@link LinkedSet}. */
 export interface Linked {
   linkedBefore: Linked | undefined
   linkedAfter: Linked | undefined
 }
 
 /**
- * A set in insertion order, for items that are added and deleted all the time. With a `Set` the pauses of V8's garbage
- * collector would grow: a `Set` replaces its table after many changes, and each old table points to the next one, so
- * one old table that survives keeps all later ones and their items in memory. Here a deleted item points to nothing. An
- * item can be in one such set at a time.
+ * An insertion-ordered set for items with high churn. An item can belong to only one such set at a
+ * time.
+ * A built-in `Set` would lengthen GC pauses: V8 rehashes it after many changes and links each old
+ * table to the next, so one surviving table retains all later tables and their items. Here, a
+ * deleted item holds no references.
  */
 export class LinkedSet<Item extends Linked> {
   /** Sentinel node of the circular list. */
@@ -26,7 +27,7 @@ export class LinkedSet<Item extends Linked> {
     return this.#size
   }
 
-  /** Whether the item is in this set, or another one. */
+  /** Whether the item is in any LinkedSet, not necessarily this one. */
   has(item: Item): boolean {
     return item.linkedAfter !== undefined
   }

@@ -1,10 +1,10 @@
 import type { EventEmitter } from 'node:events'
 
 /**
- * Passes whatever a listener of `emitter` throws to `onThrown`, and ignores `error` events that have no other listener.
- * Either would otherwise stop the process. This also covers the listeners that Node and libraries add.
- *
- * Use it only for emitters that belong to one connection. The remaining listeners of that event are skipped, so
+ * Forwards exceptions thrown by the listeners of `emitter` to `onThrown`, and ignores unhandled
+ * `error` events. Either would otherwise crash the process. This includes listeners added by Node
+ * and libraries.
+ * Use it only for per-connection emitters. The event's remaining listeners are skipped, so
  * `onThrown` must close the connection. It must not throw.
  */
 export function containErrors(emitter: EventEmitter, onThrown: (thrown: unknown) => void): void {

@@ -4,8 +4,8 @@ const stepBytes = 8
 const tables = buildTables()
 
 /**
- * CRC-32C (Castagnoli) of `bytes`, continuing from `seed`, the checksum of what came before. It takes eight bytes a step,
- * and allocates nothing, because most calls are for one short row.
+ * Computes the CRC-32C (Castagnoli) of `bytes`, continuing from the checksum `seed`. Processes
+ * eight bytes per step and does not allocate, because most inputs are a single short row.
  */
 export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   const all = tables

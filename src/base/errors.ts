@@ -2,8 +2,8 @@ import { type ErrorCode, errorCatalogue, type StatusName } from './error-catalog
 import { isError } from './realm.js'
 
 /**
- * The one error type. `code` names the row of the catalogue; `status` is the gRPC status the row
- * maps to; `message` is the exact text a client sees.
+ * The error type of metastore. `code` identifies the error, `status` is the corresponding gRPC
+ * status, and `message` is the exact text that clients receive.
  */
 export class MetastoreError extends Error {
   override readonly name = 'MetastoreError'
@@ -20,7 +20,7 @@ export class MetastoreError extends Error {
   }
 }
 
-/** Whether what was thrown is an error with one of these codes. */
+/** Whether `thrown` is a MetastoreError with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is MetastoreError {
   return thrown instanceof MetastoreError && codes.includes(thrown.code)
 }
@@ -30,7 +30,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
   if (!condition) throw new MetastoreError('invariant-violated', `invariant violated: ${message}`)
 }
 
-/** The message of whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown)
 }

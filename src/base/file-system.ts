@@ -9,15 +9,17 @@ import { type PlatformFiles, platformFiles } from './platform-files.js'
  * reject with system errors that have a `code`, such as `ENOSPC`.
  */
 export interface FileSystem {
-  /** Names in a directory, sorted; a missing directory is an error with code `ENOENT`. */
+  /** Returns the sorted entry names. Rejects with `ENOENT` if the directory does not exist. */
   list(directory: string): Promise<string[]>
   exists(path: string): Promise<boolean>
   /** Creates the directory and its parents. The caller syncs the parent directory. */
   makeDirectory(directory: string): Promise<void>
-  /** `create`: a new file, for reading and writing; an existing one is an error `EEXIST`. */
+  /**
+   * Mode `create` opens a new file for reading and writing, and rejects with `EEXIST` if it exists.
+   */
   open(path: string, mode: 'read' | 'read-write' | 'create'): Promise<FileHandle>
   rename(from: string, to: string): Promise<void>
-  /** Deletes a file, or a directory with everything in it. Does nothing when there is none. */
+  /** Recursively removes a file or directory, if it exists. */
   remove(path: string): Promise<void>
   /** Makes creations, renames and removals inside the directory durable. */
   syncDirectory(directory: string): Promise<void>
@@ -31,7 +33,7 @@ export interface FileHandle {
    * not be called concurrently or retried after an error.
    */
   writeSynced(bytes: Uint8Array, position: number): Promise<void>
-  /** Up to `length` bytes from `position`; fewer only at the end of the file. */
+  /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
   read(length: number, position: number): Promise<Buffer>
   size(): Promise<number>
   truncate(length: number): Promise<void>
@@ -82,19 +84,19 @@ export function createFileSystem(system: PlatformFiles): FileSystem {
   }
 }
 
-/** The files of the operating system. */
+/** The real file system. */
 export const systemFileSystem: FileSystem = createFileSystem(platformFiles)
 
 /**
- * Creates a directory and its parents. Node's recursive mkdir never returns for a path below /proc,
- * which reports ENOENT although the parent exists.
+ * Creates a directory and its parents. Node's recursive mkdir hangs on paths under /proc, which
+ * reports ENOENT even though the parent exists.
  */
 async function makeDirectory(directory: string): Promise<void> {
   const make = () => files.mkdir(directory, { mode: 0o700 })
   try {
     await make()
   } catch (error) {
-    // An existing directory is not always EEXIST: a drive root on Windows is EPERM.
+    // An existing directory does not always yield EEXIST: a Windows drive root yields EPERM.
     const existing = await files.stat(directory).catch(() => undefined)
     if (existing?.isDirectory()) return
     const parent = dirname(directory)
@@ -112,7 +114,7 @@ class SystemFileHandle implements FileHandle {
   private closing: Promise<void> | undefined
   /** The same file opened with O_DSYNC, so that a write takes one system call instead of two. */
   private opening: Promise<SyncedFile | undefined> | undefined
-  /** The result of {@link opening}, once there is one. */
+  /** The resolved value of {@link opening}. */
   private synced: SyncedFile | undefined
 
   constructor(
@@ -166,8 +168,8 @@ class SystemFileHandle implements FileHandle {
   }
 
   /**
-   * Reopens the file by its descriptor, because it may have been renamed. Returns undefined where that
-   * is not possible. Linux only: other systems have no /proc, and O_DSYNC on macOS does not flush the
+   * Reopens the file through its descriptor, because it may have been renamed. Returns undefined if
+   * that fails. Linux only: other systems have no /proc, and O_DSYNC on macOS does not flush the
    * drive's cache.
    */
   private async openSynced(): Promise<SyncedFile | undefined> {
@@ -175,7 +177,8 @@ class SystemFileHandle implements FileHandle {
     const openFile = `/proc/self/fd/${this.handle.fd}`
     const flags = constants.O_RDWR | constants.O_DSYNC
     try {
-      // Outside Node, `fd` can be a runtime's own resource id, and so name an unrelated file.
+      // In other runtimes, `fd` may be an internal resource ID that refers to an unrelated file
+      // here.
       const [own, found] = await Promise.all([this.handle.stat(), files.stat(openFile)])
       if (own.dev !== found.dev || own.ino !== found.ino) return undefined
       return new SyncedFile(await files.open(openFile, flags))
@@ -205,8 +208,8 @@ async function writeAll(
 }
 
 /**
- * A file opened with O_DSYNC: a write returns when it is on the disk. It uses the descriptor and callbacks, because the
- * promises of Node's file handles take a tenth of the time of a single write.
+ * A file opened with O_DSYNC, so each write is durable when it completes. Uses the callback API,
+ * because FileHandle promises add about 10% to the latency of a write.
  */
 class SyncedFile {
   readonly #handle: files.FileHandle
@@ -219,7 +222,7 @@ class SyncedFile {
     this.#handle = handle
   }
 
-  /** Writes all of `bytes`. One call at a time, and none after {@link close}. */
+  /** Writes all of `bytes`. Must not be called concurrently or after {@link close}. */
   write(bytes: Uint8Array, position: number): Promise<void> {
     invariant(
       !this.#writing && this.#closing === undefined,
@@ -229,7 +232,7 @@ class SyncedFile {
     return new Promise((resolve, reject) => this.#writeFrom(0, bytes, position, resolve, reject))
   }
 
-  /** Waits for the current write first, because the system may give its descriptor to another file. Idempotent. */
+  /** Waits for any pending write, because the OS may reuse the descriptor. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

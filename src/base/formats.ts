@@ -1,9 +1,12 @@
 import { metastoreVersion } from './version.js'
 
 interface StoredFormat {
-  /** Its name in messages. */
+  /** The name used in error messages. */
   readonly name: string
-  /** The release that introduced each version, with the commit for the two builds that were both called 0.1.0. */
+  /**
+   * The release that introduced each version. Two builds were labeled 0.1.0, so those include the
+   * commit.
+   */
   readonly introducedIn: Readonly<Record<number, string>>
 }
 
@@ -11,16 +14,17 @@ const first = '0.1.0 (cabc7d8)'
 const second = '0.1.0 (da2ccf3)'
 
 /**
- * Every stored format. The highest version of each is the one that is written. A release that adds a version must raise
- * the directory's `min-version` file before it writes the new format, so that older releases can name the one to use.
+ * All on-disk formats. New data is written in the highest version. A release that adds a version
+ * must raise the directory's `min-version` file before writing it, so that older releases can
+ * report which release is required.
  */
 const storedFormats = {
   memberRecord: { name: 'member record', introducedIn: { 1: first } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** In LevelDB and in snapshot files. */
+  /** Used in LevelDB and in snapshot files. */
   rows: { name: 'row', introducedIn: { 2: first, 3: second } },
-  /** Also the partition log. Record files have no version of their own: they are covered by that of this log. */
+  /** Also covers partition logs and their record files, which are not versioned separately. */
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
   snapshot: { name: 'snapshot', introducedIn: { 2: first } },
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
@@ -30,7 +34,7 @@ const storedFormats = {
 
 export type FormatKind = keyof typeof storedFormats
 
-/** The versions that this release or an earlier one wrote. */
+/** Returns the versions written by this or any earlier release. */
 export function knownFormats(kind: FormatKind): number[] {
   return Object.keys(storedFormats[kind].introducedIn).map(Number)
 }

@@ -1,4 +1,4 @@
-/** `count` bounds, each twice the one before. */
+/** Returns `count` exponential bucket bounds with a factor of 2. */
 export function doubled(first: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, at) => first * 2 ** at)
 }

@@ -14,7 +14,7 @@ export function clusterIdOf(memberIds: readonly bigint[]): bigint {
   return leadingId(sorted.map(eightBytes))
 }
 
-/** 16 lower-case hexadecimal digits. */
+/** Formats an ID as 16 lowercase hex digits. */
 export function toHexId(id: bigint): string {
   return id.toString(16).padStart(16, '0')
 }

@@ -3,15 +3,19 @@ import { hasCode, MetastoreError, messageOf } from './errors.js'
 import { isError } from './realm.js'
 
 /**
- * - `corruption`: a failed checksum or a broken structure. Only this may cause stored data to be discarded.
- * - `no-space`: the disk is full, or a disk quota is used up.
+ * - `corruption`: a checksum mismatch or invalid structure. Only this kind may cause data to be
+ * discarded.
+ * - `no-space`: the disk is full or a disk quota is exceeded.
  * - `missing`: the path does not exist.
- * - `unavailable`: descriptors, memory or permissions are lacking. The data is intact, and a retry may succeed.
- * - `failed`: anything else, such as EIO. It says nothing about the data.
+ * - `unavailable`: out of descriptors or memory, or access denied. The data is intact; a retry may
+ * succeed.
+ * - `failed`: anything else, such as EIO. The state of the data is unknown.
  */
 export type IoErrorKind = 'corruption' | 'no-space' | 'missing' | 'unavailable' | 'failed'
 
-/** LevelDB reports system errors by their text alone: that of glibc, musl, macOS or Windows. */
+/**
+ * LevelDB reports system errors only as text, which differs between glibc, musl, macOS and Windows.
+ */
 const systemErrors: readonly (readonly [code: string, kind: IoErrorKind, text: RegExp])[] = [
   ['ENOSPC', 'no-space', /No space left on device|not enough space on the disk|disk is full/i],
   ['EDQUOT', 'no-space', /quota exceeded|Not enough quota/i],
@@ -30,13 +34,15 @@ const systemErrors: readonly (readonly [code: string, kind: IoErrorKind, text: R
   ['EIO', 'failed', /Input\/output error|I\/O error/i],
 ]
 
-/** The system error code, such as `EMFILE`, of an error from Node or LevelDB, or of its direct cause. */
+/**
+ * Returns the system error code, such as `EMFILE`, of a Node or LevelDB error or its direct cause.
+ */
 export function systemCodeOf(error: unknown): string | undefined {
   if (!isError(error)) return undefined
   return ownSystemCode(error) ?? (isError(error.cause) ? ownSystemCode(error.cause) : undefined)
 }
 
-/** The one place that decides what a failed file or LevelDB operation means. */
+/** Classifies a file system or LevelDB error. */
 export function classifyIoError(error: unknown): IoErrorKind {
   if (hasCode(error, 'data-corrupt', 'log-corrupt')) return 'corruption'
   if (hasCode(error, 'no-space')) return 'no-space'
@@ -49,7 +55,7 @@ export function isNoSpace(error: unknown): boolean {
   return classifyIoError(error) === 'no-space'
 }
 
-/** Converts the error of a failed read. A MetastoreError stays what it is. */
+/** Wraps a read error in a MetastoreError, unless it already is one. */
 export function readFailure(cause: unknown): MetastoreError {
   if (cause instanceof MetastoreError) return cause
   const message = messageOf(cause)
@@ -63,7 +69,7 @@ function ownSystemCode(error: Error): string | undefined {
   if ('errno' in error && error.errno === -constants.errno.EDQUOT) return 'EDQUOT'
   const code = codeOf(error)
   if (typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)) return code
-  // The reason comes last. The path before it may contain any words.
+  // Match only the trailing reason, because the path before it can contain arbitrary text.
   const reason = error.message.split(': ').at(-1) ?? ''
   return systemErrors.find(([known, , text]) => known === code || text.test(reason))?.[0]
 }

@@ -3,10 +3,10 @@ import type { LogFields } from './logger.js'
 import { abridge, maxMessageBytes, maxQuotedBytes } from './quoting.js'
 import { isError } from './realm.js'
 
-/** Applied to every string after it has been cut. */
+/** Applied to every string after truncation. */
 export type TextFilter = (text: string) => string
 
-/** Fields that hold a sentence of ours. Any other string may be a name that a client chose. */
+/** Fields that hold server-generated messages. Any other string may be client input. */
 const sentenceFields: ReadonlySet<string> = new Set(['error', 'reason', 'problem', 'because'])
 const maxItems = 32
 const maxDepth = 3
@@ -14,7 +14,7 @@ const maxStackBytes = 4096
 
 const unchanged: TextFilter = (text) => text
 
-/** Returns the fields with errors as text, and with strings, lists and nesting cut to a bounded size. */
+/** Converts errors to text and limits string length, array length and nesting depth. */
 export function boundFields(fields: LogFields, filter = unchanged, depth = 0): LogFields {
   const entries = Object.entries(fields).map(([name, value]) => {
     const maxBytes = sentenceFields.has(name) ? maxMessageBytes : maxQuotedBytes

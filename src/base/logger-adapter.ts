@@ -2,7 +2,10 @@ import { boundFields } from './log-fields.js'
 import { type LogFields, type Logger, silentLogger } from './logger.js'
 import { abridge } from './quoting.js'
 
-/** The part of `console` that metastore uses: the message comes first. Fatal lines go to `error`. */
+/**
+ * The subset of `console` that metastore uses, with the message first. Fatal messages go to
+ * `error`.
+ */
 export interface ConsoleLike {
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void
@@ -10,7 +13,7 @@ export interface ConsoleLike {
   error(message: string, fields?: LogFields): void
 }
 
-/** The part of a pino logger that metastore uses: the fields come first. */
+/** The subset of a pino logger that metastore uses, with the fields first. */
 export interface PinoLike {
   debug(fields: object, message: string): void
   info(fields: object, message: string): void
@@ -59,7 +62,7 @@ function hasMethods(value: unknown, ...names: readonly string[]): boolean {
   return names.every((name) => typeof Reflect.get(value, name) === 'function')
 }
 
-/** Merges the fields itself, because pino's `child` repeats a field that its parent also has. */
+/** Merges bound fields here, because pino's `child` duplicates fields that the parent also has. */
 function adapter(write: WriteLine, bound: LogFields): Logger {
   const method = (level: Level) => (message: string, fields?: LogFields) => {
     const entries = Object.entries(boundFields({ ...bound, ...fields }))
@@ -76,7 +79,7 @@ function adapter(write: WriteLine, bound: LogFields): Logger {
   }
 }
 
-/** Readers of JSON would round a 64-bit ID. */
+/** Converts bigints to strings, because JSON parsers would round 64-bit IDs. */
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString()
   return Array.isArray(value) ? value.map(plain) : value

@@ -3,7 +3,7 @@ import type { Clock } from './clock.js'
 /** Structured fields of a log line. A `bigint` is written as an integer. */
 export type LogFields = Readonly<Record<string, unknown>>
 
-/** Writes log lines. Messages are constant texts; values that vary go into the fields. */
+/** A structured logger. Messages are constant strings; variable data goes in the fields. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void
@@ -12,13 +12,13 @@ export interface Logger {
   /** Logs an unrecoverable error. The caller exits the process. */
   fatal(message: string, fields?: LogFields): void
   /**
-   * Makes a logger that adds `fields` to each line; they replace earlier fields of the same name. `caller` is the file
-   * that writes the lines, such as `peers/peer.ts`.
+   * Returns a child logger that adds `fields` to each line, overriding existing fields of the same
+   * name. The `caller` field names the source file, such as `peers/peer.ts`.
    */
   with(fields: LogFields): Logger
 }
 
-/** Writes nothing. */
+/** Discards all output. */
 export const silentLogger: Logger = {
   debug() {},
   info() {},
@@ -28,7 +28,7 @@ export const silentLogger: Logger = {
   with: () => silentLogger,
 }
 
-/** Counters of the log outputs, which belong to the process and not to one member. */
+/** Process-wide log counters, shared by all members in the process. */
 export const logCounts = { droppedLines: 0 }
 
 const warningIntervalMs = 30_000
@@ -57,7 +57,7 @@ export class RateLimitedLogger {
     this.#logger.warn(message, suppressed === 0 ? fields : { ...fields, suppressed })
   }
 
-  /** Lets the next warning with this message through. */
+  /** Resets the rate limit for this message. */
   reset(message: string): void {
     this.#written.delete(message)
   }

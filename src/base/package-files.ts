@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /**
- * Returns the path of a file or folder that ships with the package. The package root is searched for, because this module
- * sits at different depths in `src` and in the compiled output.
+ * Returns the path of a file or folder that ships with the package. Searches upward for the package
+ * root, because this module's depth differs between `src` and the compiled output.
  */
 export function packagePath(...parts: readonly string[]): string {
   let folder = dirname(fileURLToPath(import.meta.url))

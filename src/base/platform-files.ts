@@ -14,7 +14,7 @@ export interface FilePrimitives {
 /** Backoff for files that another process holds open on Windows: about five seconds in total. */
 const retryDelaysMs = [10, 20, 40, 80, 160, 320, 640, 1280, 2560] as const
 
-/** What Windows reports while a virus scanner, an indexer or a backup agent has a file open. */
+/** Errors that Windows reports while a virus scanner, indexer or backup agent has a file open. */
 const transientCodes: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY']
 
 /** File operations with the same contract on Linux, macOS and Windows. See docs/platforms.md. */
@@ -33,7 +33,7 @@ export class PlatformFiles {
     this.#wait = wait
   }
 
-  /** A file that this creates is private to its owner, where the platform has file modes. */
+  /** Creates new files with mode 0600 on platforms that support file modes. */
   async open(path: string, flags: 'r' | 'r+' | 'w' | 'wx+'): Promise<nodeFiles.FileHandle> {
     const handle = await this.#retrying(() => this.#files.open(path, flags, 0o600))
     return process.versions.pnp === undefined ? handle : withSync(handle)
@@ -82,7 +82,7 @@ export class PlatformFiles {
   }
 }
 
-/** The file operations of the operating system that this process runs on. */
+/** File operations for the current platform. */
 export const platformFiles: PlatformFiles = new PlatformFiles()
 
 async function syncAndClose(handle: nodeFiles.FileHandle): Promise<void> {

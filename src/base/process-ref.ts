@@ -4,8 +4,8 @@ import { clearInterval, setInterval } from './timers.js'
 const longestIntervalMs = 2 ** 31 - 1
 
 /**
- * Keeps the process alive while a program waits for a server or client inside it. Their own sockets and timers do not,
- * so a program that forgets to close them still ends.
+ * Keeps the process alive while the program awaits an in-process server or client. Their sockets
+ * and timers are unref'd, so a program that forgets to close them still exits.
  */
 export class ProcessRef {
   #timer: NodeJS.Timeout | undefined
@@ -19,7 +19,7 @@ export class ProcessRef {
     return work
   }
 
-  /** Keeps the process alive until {@link unref} has been called as often as this. */
+  /** Keeps the process alive until the matching {@link unref}. */
   ref(): void {
     if (this.#count++ === 0) this.#timer = setInterval(() => {}, longestIntervalMs)
   }
@@ -29,7 +29,9 @@ export class ProcessRef {
   }
 }
 
-/** The same `object`, but each promise that its methods return keeps the process alive until it has settled. */
+/**
+ * Wraps `object` so that promises returned by its methods keep the process alive until they settle.
+ */
 export function withProcessRef<T extends object>(processRef: ProcessRef, object: T): T {
   const methods = new Map<unknown, unknown>()
   return new Proxy(object, {

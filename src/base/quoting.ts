@@ -1,9 +1,12 @@
 // Bounds and escapes untrusted text before it goes into an error, a log line or a terminal.
 
-/** How much of one piece of user input an error or a log line may repeat. */
+/** Maximum length of user input quoted in an error or log line. */
 export const maxQuotedBytes = 200
 
-/** The limit for a whole error message. Percent-encoded, it still fits gRPC's default 8 KiB of trailers. */
+/**
+ * Maximum length of an error message. Even percent-encoded, it fits gRPC's default 8 KiB trailer
+ * limit.
+ */
 export const maxMessageBytes = 1024
 
 const ellipsis = '...'
@@ -20,7 +23,7 @@ export function escapeControls(text: string): string {
   })
 }
 
-/** Returns user input for use in a message: escaped, and cut after {@link maxQuotedBytes}. */
+/** Escapes user input for use in a message and truncates it to {@link maxQuotedBytes}. */
 export function excerpt(text: string): string {
   return escapedPrefix(text, escapeControls)
 }
@@ -33,8 +36,8 @@ export function quote(text: string): string {
 }
 
 /**
- * Limits a finished message to `maxBytes` of UTF-8. Removes the middle, because the end usually says what is wrong.
- * Shorter messages are returned unchanged, so the texts that clients match on stay exact.
+ * Truncates a message to `maxBytes` of UTF-8. Removes the middle, because the cause is usually at
+ * the end. Shorter messages are returned unchanged, so clients can still match on them.
  */
 export function abridge(text: string, maxBytes = maxMessageBytes): string {
   // A UTF-16 code unit takes at most three bytes.

@@ -21,7 +21,7 @@ export class SystemRandom implements Random {
   }
 }
 
-/** A deterministic source (the mulberry32 recurrence): same seed, same numbers. */
+/** Returns a deterministic generator (mulberry32). */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0
   return {
@@ -34,7 +34,7 @@ export function seededRandom(seed: number): Random {
   }
 }
 
-/** A random positive 63-bit number, as etcd draws lease ids. Never 0. */
+/** Returns a random nonzero 63-bit integer, like etcd's lease IDs. */
 export function randomPositiveId(random: Random): bigint {
   const high = BigInt(random.below(0x8000_0000))
   const low = BigInt(random.below(0x1_0000_0000))

@@ -1,5 +1,5 @@
-// Jest's jsdom environment lacks these two globals, and classic-level needs them to load.
-// Import this module before it. Everywhere else it changes nothing.
+// Polyfills two globals that classic-level needs at load time and that Jest's jsdom environment
+// lacks. Import this module before classic-level.
 import { TextDecoder, TextEncoder } from 'node:util'
 
 for (const [name, value] of Object.entries({ TextDecoder, TextEncoder })) {

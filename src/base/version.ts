@@ -1,4 +1,4 @@
-/** Whether a version such as 3.7.1 comes before another one. */
+/** Whether `version`, such as 3.7.1, is older than `than`. */
 export function isOlder(version: string, than: string): boolean {
   const left = numbersOf(version)
   const right = numbersOf(than)
@@ -9,7 +9,7 @@ export function isOlder(version: string, than: string): boolean {
   return false
 }
 
-/** The version with patch number 0: 3.7.0 for 3.7.1. */
+/** Zeroes the patch number: 3.7.1 becomes 3.7.0. */
 export function minorVersionOf(version: string): string {
   const [major, minor] = numbersOf(version)
   return `${major}.${minor}.0`

@@ -8,7 +8,7 @@ import type { Field, MessageFields } from '../wire/message-fields.js'
 
 /** Maximum nesting depth, in path steps. A nested transaction takes three. */
 const maxPathSteps = 600
-/** Longer paths and names are cut in messages. */
+/** Longer paths and names are truncated in error messages. */
 const maxShownSteps = 12
 const maxShownCharacters = 40
 
@@ -21,7 +21,7 @@ const comparedFields: Readonly<Record<number, keyof Compare>> = {
   [CompareTarget.LEASE]: 'lease',
 }
 
-/** Reads the real length, even if a program has given its object another property of that name. */
+/** The built-in getter, which still works if the caller has shadowed `byteLength`. */
 const byteLengthOf = Object.getOwnPropertyDescriptor(
   Object.getPrototypeOf(Uint8Array.prototype),
   'byteLength',
@@ -29,25 +29,25 @@ const byteLengthOf = Object.getOwnPropertyDescriptor(
 
 type Values = Readonly<Record<string, unknown>>
 
-/** The options of a call, after they were checked. */
+/** Validated request options. */
 export interface CheckedOptions {
   readonly values: Omit<MembersOptions, 'signal'>
   readonly signal: ProgramSignal | undefined
 }
 
 /**
- * Checks and copies the arguments of one call by the embedding program. Each value is read only once, so the program
- * cannot change it after the check. The methods throw a TypeError that names the wrong value and what was expected, or
- * a MetastoreError `request-too-large`.
+ * Validates and copies the arguments of one embedded API call. Each value is read only once, so the
+ * caller cannot change it after validation. Methods throw a TypeError that names the invalid value
+ * and the expected type, or a MetastoreError `request-too-large`.
  */
 export class ArgumentReader {
   readonly #method: string
-  /** The path to the value that is being read, for messages. */
+  /** Path to the current value, for error messages. */
   readonly #path: (string | number)[] = []
   #bytesLeft: number
 
   /**
-   * `maxBytes` is the approximate request size limit. It also bounds the reading of circular
+   * `maxBytes` is the approximate request size limit. It also bounds the traversal of circular
    * objects.
    */
   constructor(method: string, maxBytes: number) {
@@ -55,7 +55,7 @@ export class ArgumentReader {
     this.#bytesLeft = maxBytes
   }
 
-  /** Fields that are left out get their default, also in nested messages. */
+  /** Omitted fields take their defaults, including in nested messages. */
   message<Message>(value: unknown, description: MessageFields<Message>): Message {
     return this.#withPath(() => this.#message(value, description))
   }
@@ -78,7 +78,7 @@ export class ArgumentReader {
     })
   }
 
-  /** `flags`: the names of the boolean options. The caller has to release the signal that is returned. */
+  /** `flags` lists the boolean options. The caller must release the returned signal. */
   options(value: unknown, flags: readonly (keyof MembersOptions)[] = []): CheckedOptions {
     return this.#withPath(() => {
       if (value === undefined) return { values: {}, signal: undefined }
@@ -95,7 +95,7 @@ export class ArgumentReader {
     })
   }
 
-  /** Adds the method and the path of the value to errors. */
+  /** Prefixes errors with the method name and value path. */
   #withPath<Result>(read: () => Result): Result {
     try {
       return read()
@@ -107,7 +107,7 @@ export class ArgumentReader {
     }
   }
 
-  /** Extends the path before it reads the value, because a getter of the program may throw. */
+  /** Extends the path first, because a user-defined getter may throw. */
   #enter(values: Values, name: string): unknown {
     this.#path.push(name)
     return values[name]
@@ -180,7 +180,7 @@ export class ArgumentReader {
   #bytes(value: unknown): Buffer {
     if (typeof value === 'string') {
       this.#countBytes(value.length)
-      // UTF-8 cannot encode one, so different texts would become the same key.
+      // UTF-8 cannot encode lone surrogates, so distinct strings would map to the same key.
       if (/\p{Surrogate}/u.test(value)) throw new InvalidValue('must not contain a lone surrogate')
       return Buffer.from(value, 'utf8')
     }
@@ -188,14 +188,14 @@ export class ArgumentReader {
     const size = byteLengthOf.call(value)
     this.#countBytes(size)
     const copy = Buffer.allocUnsafe(size)
-    // Throws when the memory was transferred to another thread; its length then reads as 0.
+    // Throws if the buffer is detached, in which case its length reads as 0.
     copy.set(value)
     return copy
   }
 
   #countBytes(bytes: number): void {
     this.#bytesLeft -= bytes
-    // True also for NaN, which comes from an array whose length is not a number.
+    // Also catches NaN, which results from an array with a non-numeric length.
     if (!(this.#bytesLeft >= 0)) throw new MetastoreError('request-too-large')
   }
 }
@@ -256,8 +256,8 @@ function checkTarget({ target }: Compare, given: string | undefined): void {
 }
 
 /**
- * The signal that a program gave for one call. The server only uses `source`, which aborts with it, because the
- * program's object may behave in any way.
+ * Wraps a caller-supplied signal. The server sees only `source`, which mirrors it, because the
+ * caller's object may misbehave.
  */
 class ProgramSignal {
   readonly source = new CancelSource()
@@ -279,7 +279,7 @@ class ProgramSignal {
     try {
       this.#signal.removeEventListener('abort', this.#abort)
     } catch {
-      // An error of the program's object must not change the result of a call that is over.
+      // A faulty signal must not change the result of a completed call.
     }
   }
 
@@ -324,7 +324,7 @@ function described(value: unknown): string {
   }
 }
 
-/** Such as `Object`, `Map` or `Promise`. */
+/** Returns the built-in type tag, such as `Object`, `Map` or `Promise`. */
 function typeNameOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }

@@ -60,15 +60,15 @@ import { ArgumentReader, type CheckedOptions } from './argument-reader.js'
 import type { EmbeddedStore, EmbeddedWatchStream, MessageInit } from './embedded-store.js'
 
 export interface CheckedStoreOptions {
-  /** The size of the largest request, the same as over the network. */
+  /** Maximum request size, the same as for network requests. */
   readonly maxRequestBytes: number
-  /** Called with the error of a sink, after its stream was closed. */
+  /** Called when a sink throws, after its stream has been closed. */
   readonly onSinkFailure: (error: unknown) => void
 }
 
 /**
- * The store for programs in the same process. It checks and copies their arguments. Requests over the network do not
- * need this, because decoding them has checked the types.
+ * Wraps the store for in-process callers, validating and copying their arguments. Network requests
+ * skip this, because decoding already guarantees their types.
  */
 export class CheckedStore implements EmbeddedStore {
   readonly #store: Store
@@ -289,7 +289,7 @@ export class CheckedStore implements EmbeddedStore {
   }
 }
 
-/** Calls `open` at the first step of the loop, and stops listening to the program's signal when the loop ends. */
+/** Calls `open` on the first iteration, and releases the caller's signal when iteration stops. */
 async function* stream<Response>(
   options: () => CheckedOptions,
   open: (options: CallOptions | undefined) => AsyncIterable<Response>,
@@ -302,7 +302,7 @@ async function* stream<Response>(
   }
 }
 
-/** Calls `run` at once. The function that it returns gives the result, or throws the error. */
+/** Calls `run` immediately and returns a function that returns its result or rethrows its error. */
 function runNow<Result>(run: () => Result): () => Result {
   try {
     const result = run()
@@ -314,7 +314,7 @@ function runNow<Result>(run: () => Result): () => Result {
   }
 }
 
-/** Calls `run` with the options, and stops listening to the program's signal afterwards. */
+/** Calls `run` with the options, then releases the caller's signal. */
 async function withOptions<Response>(
   { values, signal }: CheckedOptions,
   run: (options: MembersOptions) => Promise<Response>,
@@ -328,18 +328,21 @@ async function withOptions<Response>(
 }
 
 /**
- * Passes responses on to the sink of a program, in a microtask of their own. So the sink may call any method of the
- * store, and one that throws closes only its own stream.
+ * Delivers responses to the caller's sink in a separate microtask, so the sink can safely call back
+ * into the store, and an exception closes only its own stream.
  */
 class AsyncSink implements WatchSink {
   readonly stream: WatchStream
   readonly #sink: WatchSink
   readonly #onFailure: (error: unknown) => void
-  /** Responses for the next microtask. They stay few, because {@link send} tells the server when the sink is full. */
+  /**
+   * Responses for the next microtask. The queue stays short, because {@link send} applies
+   * backpressure.
+   */
   #queue: WatchResponse[] = []
   #isDelivering = false
   #isSinkFull = false
-  /** Whether the server waits for {@link WatchStream.drained}. */
+  /** Whether the server is waiting for {@link WatchStream.drained}. */
   #isServerWaiting = false
   /** The error that closed the stream, until it is delivered to the sink. */
   #endError: MetastoreError | undefined
@@ -408,7 +411,7 @@ class AsyncSink implements WatchSink {
     }
   }
 
-  /** A method of the sink may be async, and fail after it has returned. */
+  /** Handles the rejection of an async sink method. */
   #catchLater(answer: unknown): unknown {
     if (types.isPromise(answer)) answer.catch(this.#fail)
     return answer
@@ -420,7 +423,7 @@ class AsyncSink implements WatchSink {
   }
 }
 
-/** The watches of a program, with checked arguments. */
+/** A watch stream that validates its arguments. */
 class CheckedWatchStream implements EmbeddedWatchStream {
   readonly #sink: AsyncSink
   readonly #reader: (method: string) => ArgumentReader

@@ -75,10 +75,11 @@ type CheckedMethod =
 export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
-   * Reads a range in key order, in several responses of about 1 MiB. All of them show the store at the same revision.
-   * Header, `more` and `count` come with the last one. Each response is read when the loop asks for it. The store keeps
-   * the data of that revision until the loop ends. The first step of the loop throws the errors of {@link range}, and
-   * also `unimplemented` for sorts and revision filters, and `too-many-requests` when too many streams are open.
+   * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last
+   * response carries the header, `more` and `count`. Responses are read on demand, and the revision
+   * is retained until iteration stops. The first iteration throws the same errors as {@link range},
+   * plus `unimplemented` for sorting and revision filters, and `too-many-requests` if too many
+   * streams are open.
    */
   rangeStream(
     request: MessageInit<RangeRequest>,
@@ -127,9 +128,9 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
    */
   hashKv(request: MessageInit<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse>
   /**
-   * Opens a stream for any number of watches, whose responses go to `sink`. The sink is never called while a method of
-   * the store or the stream runs. The caller has to close the stream. When the sink throws, its stream is closed, and
-   * the error is logged.
+   * Opens a watch stream that sends its responses to `sink`. The sink is never called synchronously
+   * from a store or stream method. The caller must close the stream. If the sink throws, the stream
+   * is closed and the error is logged.
    */
   watch(sink: WatchSink): EmbeddedWatchStream
   /**
@@ -145,10 +146,9 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
    */
   alarm(request: MessageInit<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse>
   /**
-   * Checks whether the cluster can be downgraded to an earlier version of etcd's API, enables such a downgrade, or
-   * cancels it.
-   * @throws MetastoreError `malformed-downgrade-version`, `invalid-downgrade-version`, `downgrade-under-way`,
-   *   `no-cluster-version`, `unknown-method`
+   * Validates, enables or cancels a downgrade to an earlier etcd API version.
+   * @throws MetastoreError `malformed-downgrade-version`, `invalid-downgrade-version`,
+   * `downgrade-under-way`, `no-cluster-version`, `unknown-method`
    */
   downgrade(
     request: MessageInit<DowngradeRequest>,
@@ -156,10 +156,10 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
   ): Promise<DowngradeResponse>
 }
 
-/** A stream with any number of watches. Their ids are unique within the stream. */
+/** A stream that multiplexes watches. Watch IDs are unique within the stream. */
 export interface EmbeddedWatchStream extends Omit<WatchStream, 'create' | 'cancel'> {
-  /** @throws TypeError naming the field that is wrong */
+  /** @throws TypeError naming the invalid field */
   create(request: MessageInit<WatchCreateRequest>): void
-  /** Does nothing for an unknown id. */
+  /** Ignores unknown IDs. */
   cancel(watchId: bigint | number): void
 }
