@@ -210,14 +210,14 @@ const hashedBytes = 1024 * 1024
 
 export interface SnapshotSummary {
   readonly revision: number
-  /** Changes of keys that compaction has not removed. */
+  /** Number of uncompacted key changes. */
   readonly changes: number
   readonly leases: number
   /** Without the checksum. */
   readonly sizeBytes: number
 }
 
-/** A snapshot or a database of etcd. */
+/** An etcd snapshot or database file. */
 export class EtcdSnapshot implements StateContents {
   /** Whether the file ends with a SHA-256 of the database. */
   readonly hasChecksum: boolean

@@ -14,7 +14,7 @@ export interface Row {
  */
 export type ScanPriority = 'start' | 'read' | 'background'
 
-/** Which rows to scan: from `gte` (included) to `lt` (excluded). Without `lt`, to the last row. */
+/** The rows in [gte, lt). Unbounded if `lt` is undefined. */
 export interface RowRange {
   readonly gte: ByteString
   readonly lt: ByteString | undefined
@@ -50,9 +50,9 @@ export interface EngineView {
 export type RowChanges = ReadonlyMap<ByteString, Buffer | undefined>
 
 export interface EngineSizes {
-  /** An estimate of the bytes on the disk, or in memory for the memory engine. */
+  /** Estimated size on disk, or in memory for the memory engine. */
   readonly totalBytes: number
-  /** An estimate of the bytes of rows that are not deleted. */
+  /** Estimated size of the live rows. */
   readonly inUseBytes: number
 }
 
@@ -82,7 +82,7 @@ export interface Engine {
    * snapshot and the log.
    */
   readonly durablePosition: number
-  /** Sets the listener that is called whenever {@link durablePosition} has grown. */
+  /** Sets the listener that is called whenever {@link durablePosition} advances. */
   onDurable(listener: (position: number) => void): void
   /** Set once commits can no longer become durable: `no-space`, `disk-failed` or `data-corrupt`. */
   readonly failure: MetastoreError | undefined
@@ -91,7 +91,7 @@ export interface Engine {
   /** Whether the write backlog is large enough that callers should apply backpressure. */
   readonly congested: boolean
   sizes(): EngineSizes
-  /** Resolves when every commit until now is durable. The memory engine resolves at once. */
+  /** Resolves once all earlier commits are durable. The memory engine resolves immediately. */
   flush(): Promise<void>
   /**
    * Incrementally reclaims the disk space of deleted and overwritten rows, after waiting for open

@@ -61,7 +61,7 @@ export class MemoryEngine implements ReplaceableEngine {
     this.#mustBeOpen()
   }
 
-  /** There is nothing to do: deleted rows take no memory. */
+  /** No-op: deleted rows use no memory. */
   async reclaim(): Promise<void> {
     this.#mustBeOpen()
   }

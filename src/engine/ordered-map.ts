@@ -59,7 +59,7 @@ export class OrderedMap {
     return this.#size
   }
 
-  /** The bytes of all keys and values. */
+  /** Total size of keys and values. */
   get byteCount(): number {
     return this.#byteCount
   }
@@ -112,7 +112,7 @@ export class OrderedMap {
     return copy
   }
 
-  /** Moves over the rows with `gte` <= key < `lt`. The map must not change while the cursor is in use. */
+  /** Iterates over the rows in [gte, lt). The map must not change while the cursor is in use. */
   cursor(gte: ByteString, lt: ByteString | undefined): OrderedMapCursor {
     return new OrderedMapCursor(this.#root, gte, lt)
   }
@@ -125,7 +125,7 @@ export class OrderedMap {
       : branchNode(this.#owner, keys, node.children.slice())
   }
 
-  /** Returns the child at `index`, which is first replaced by a copy if it is shared. */
+  /** Returns the child at `index`, copying it first if it is shared. */
   #writableChild(children: TreeNode[], index: number): TreeNode {
     const child = children[index] as TreeNode
     if (child.owner === this.#owner) return child
@@ -246,21 +246,21 @@ export class OrderedMap {
   }
 }
 
-/** Inserts an item. `splice` would also allocate an array for the items that it removes. */
+/** Avoids `splice`, which allocates an array for the removed items. */
 function insertAt<Item>(items: Item[], index: number, item: Item): void {
   items.push(item)
   for (let at = items.length - 1; at > index; at--) items[at] = items[at - 1] as Item
   items[index] = item
 }
 
-/** A position in an ordered map. It moves over a range of rows. */
+/** A cursor over a range of an ordered map. */
 export class OrderedMapCursor {
   /** Undefined at the end of the range. */
   key: ByteString | undefined
   /** Undefined if the row is deleted. */
   value: Buffer | undefined
 
-  /** Where the range ends. */
+  /** Exclusive end of the range. */
   readonly #end: ByteString | undefined
   /** The branches from the root to the leaf, and in `#taken` the index of the child in each. */
   readonly #branches: TreeNode[] = []
@@ -354,7 +354,7 @@ function branchNode(owner: object, keys: ByteString[], children: TreeNode[]): Tr
   return { owner, keys, values: noValues, children }
 }
 
-/** The index of the first key that is equal to `key` or above it. */
+/** The index of the first key greater than or equal to `key`. */
 function lowerBound(keys: readonly ByteString[], key: ByteString): number {
   let low = 0
   let high = keys.length

@@ -13,7 +13,7 @@ export interface RowCursor {
 export class MergingCursor implements RowCursor {
   key: ByteString | undefined
   readonly #cursors: readonly RowCursor[]
-  /** The one that has the current row. */
+  /** The cursor positioned at the current row. */
   #current: RowCursor | undefined
   /** The other cursors have no more rows, so their keys need not be compared. */
   #isAlone = false
@@ -58,7 +58,7 @@ export class MergingCursor implements RowCursor {
   }
 }
 
-/** Returns the next rows that are not deleted: at most `limit`, and none after `mustStop` returns true. */
+/** Returns up to `limit` live rows, stopping early if `mustStop` returns true. */
 export function takeLiveRows(cursor: RowCursor, limit: number, mustStop: () => boolean): Row[] {
   const rows: Row[] = []
   while (rows.length < limit && !mustStop()) {

@@ -11,7 +11,7 @@ export class AlarmTable {
     return this.#alarms
   }
 
-  /** The alarms of one kind, as clients see them. NONE: of all kinds. */
+  /** The alarms of one kind as reported to clients, or all of them for NONE. */
   list(kind: number = AlarmType.NONE): AlarmMember[] {
     const asked = this.#alarms.filter((each) => kind === AlarmType.NONE || each.kind === kind)
     return asked.map((each) => ({ memberId: each.memberId, alarm: each.kind }))
@@ -42,7 +42,7 @@ export class AlarmTable {
     this.#alarms = alarms
   }
 
-  /** Activates an alarm. It replaces one of the same kind and member. An alarm of the kind NONE is ignored. */
+  /** Activates an alarm, replacing any with the same kind and member. NONE is ignored. */
   raise(stage: Stage, alarm: Alarm): void {
     if (alarm.kind === AlarmType.NONE) return
     const row = rowOf(alarm)

@@ -29,7 +29,7 @@ import type { Pause } from './steps.js'
 import { indexChange, leaseOf } from './stored-state.js'
 import { Stage } from './writes/stage.js'
 
-/** One change of a key. `keyValue` of a deletion holds the key alone. */
+/** A change to a key. For a deletion, `keyValue` contains only the key. */
 export interface Change {
   /** The revision. `sub` is the change's position within it. */
   readonly main: number
@@ -87,7 +87,8 @@ export function captureContents(
   const { index } = reader
   const view = reader.hold()
   const allChanges = new ChangeCensus(reader, revision, compactedRevision)
-  // A compacted deletion may be left out only when the put before it is gone too. Otherwise the key would come back.
+  // Omit a compacted deletion only if the preceding put is gone too, or the key would be
+  // resurrected.
   const deletionsFrom = index.past.canSweep(compactedRevision) ? 0 : compactedRevision
   return {
     ...{ appliedIndex, appliedTerm, revision, compactedRevision },

@@ -1,6 +1,6 @@
 import { type ByteString, toByteString } from '../base/bytes.js'
 
-/** The keys from `start` (included) to `end` (excluded). Without `end`, to the last key. */
+/** The keys in [start, end). Unbounded if `end` is undefined. */
 export interface KeyRange {
   readonly start: ByteString
   readonly end: ByteString | undefined
@@ -21,7 +21,7 @@ export function singleKey(key: ByteString): KeyRange {
   return { start: key, end: `${key}\x00` }
 }
 
-/** A set of keys, made of ranges. Ranges that touch are one: `a` to `b` and `b` to `c` cover `a` to `c`. */
+/** A set of key ranges. Adjacent ranges are merged: [a, b) and [b, c) become [a, c). */
 export class KeySet {
   /** Sorted, disjoint and non-adjacent. */
   #ranges: KeyRange[] = []
@@ -30,7 +30,7 @@ export class KeySet {
     for (const range of ranges) this.add(range)
   }
 
-  /** A range that ends before it begins has no keys. */
+  /** A reversed range is empty. */
   add({ start, end }: KeyRange): void {
     if (!isBefore(start, end)) return
     const ranges = this.#ranges
@@ -59,7 +59,10 @@ export class KeySet {
     return this.covers({ start: key, end: key })
   }
 
-  /** Whether every key of the range is in the set. As in etcd, a range without keys has to begin inside. */
+  /**
+   * Whether every key in the range is in the set. As in etcd, an empty range is covered if its
+   * start is.
+   */
   covers({ start, end }: KeyRange): boolean {
     const range = this.#ranges[this.#countUpTo(start) - 1]
     if (range === undefined) return false
@@ -77,7 +80,7 @@ export class KeySet {
     return other.#ranges.every((range) => this.covers(range))
   }
 
-  /** The number of ranges that begin at `start` or before it. */
+  /** The number of ranges that begin at or before `start`. */
   #countUpTo(start: ByteString): number {
     let low = 0
     let high = this.#ranges.length

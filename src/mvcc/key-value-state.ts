@@ -79,7 +79,10 @@ import { executeTxn } from './writes/txn.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
 export interface KeyValueStateOptions {
-  /** Called with the oldest release that understands the data: at the start, and whenever that may have risen. */
+  /**
+   * Called with the oldest release that can read the data, at startup and whenever it may have
+   * increased.
+   */
   readonly onRequiredVersion?: ((version: string) => void) | undefined
   /** Yields to the event loop during large writes and ranges. */
   readonly pause?: Pause | undefined
@@ -97,9 +100,9 @@ export interface KeyValueStateOptions {
 
 const defaultKeysPerTurn = 1024
 const defaultRowCacheBytes = 64 * 1024 * 1024
-/** The bytes that a row usually takes on the disk in addition to its key and value. */
+/** Typical on-disk overhead of a row, beyond its key and value. */
 const rowOverheadBytes = 48
-/** The same for a row with large revisions and a lease. */
+/** Overhead of a row with large revisions and a lease. */
 const maxRowOverheadBytes = 96
 
 /**
@@ -156,8 +159,8 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Stores a snapshot in `replacement`. This state stays as it is until {@link install}.
-   * @throws as {@link open}, and what the replacement and the pieces throw
+   * Stores a snapshot in `replacement`. This state is unchanged until {@link install}.
+   * @throws see {@link open}; also any error from `replacement` or `rows`
    */
   receive(replacement: EngineReplacement, rows: ReceivedRows): Promise<ReceivedState> {
     return receiveState(replacement, rows, this.#release)
@@ -218,12 +221,12 @@ export class KeyValueState implements History, SweepTarget {
     return this.#committed.appliedIndex
   }
 
-  /** Who may write under `__metastore/`. Do not keep it: installing a snapshot replaces it. */
+  /** Controls writes under `__metastore/`. Do not cache it: installing a snapshot replaces it. */
   get reservation(): PrefixReservation {
     return this.#reservation
   }
 
-  /** The oldest version of metastore that understands all that was applied. */
+  /** The oldest metastore version that supports all applied entries. */
   get requiredVersion(): string {
     return this.#requiredVersion
   }
@@ -300,7 +303,7 @@ export class KeyValueState implements History, SweepTarget {
    * @throws see {@link RangePieces}
    */
   rangePieces(request: RangeRequest, size: PieceSize, share: ByteShare): RangePieces {
-    // In key order no more than a piece is held at a time.
+    // In key order, only one chunk is in memory at a time.
     const reader = this.#reader(isInKeyOrder(request) ? undefined : share)
     return new RangePieces(reader, this.#committed, request, size)
   }
@@ -480,7 +483,8 @@ export class KeyValueState implements History, SweepTarget {
    */
   #require(version: string, index: number): void {
     if (!isOlder(this.#requiredVersion, version)) return
-    // Also if this release is too old: the entry is committed, so the next start could not get past it either.
+    // Report it even if this release is too old: the entry is committed, so a restart would fail on
+    // it too.
     this.#onRequiredVersion?.(version)
     requireVersion(this.#release.version, version, `entry ${index}`)
     this.#requiredVersion = version

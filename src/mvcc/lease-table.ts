@@ -16,7 +16,7 @@ export interface Lease {
   readonly grantIndex?: number | undefined
 }
 
-/** Called for each change of a lease. The leader uses it to keep the deadlines. */
+/** Notified of each lease change. The leader uses it to track deadlines. */
 export interface LeaseListener {
   /** Called before all leases are replaced. The new ones are reported next. */
   clear(): void
@@ -89,8 +89,9 @@ export class LeaseTable {
 }
 
 /**
- * The value of a lease's row: the granted seconds, the seconds left at a checkpoint (0: none), and the grant index.
- * Absent fields at the end are omitted, so a lease without a grant index has the row that version 0.1.0 writes.
+ * Encodes a lease row: the granted TTL, the checkpointed remaining TTL (0 for none) and the grant
+ * index. Absent trailing fields are omitted, so a lease without a grant index is encoded as in
+ * version 0.1.0.
  */
 export function encodeLease({ ttlSeconds, remainingSeconds, grantIndex }: Lease): Buffer {
   const length = grantIndex !== undefined ? 24 : remainingSeconds !== undefined ? 16 : 8

@@ -15,7 +15,7 @@ export function recordedMember(
   return row === undefined ? undefined : PublishMember.decode(row)
 }
 
-/** Whether there was a member with this id that was removed. */
+/** Whether the ID belongs to a removed member. */
 export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): boolean {
   return engine.get(removedMemberRow(memberId)) !== undefined
 }

@@ -153,7 +153,7 @@ export class RestoredPrefix {
   finish(stage: Stage, owner: PrefixOwner | undefined): void {
     if (owner === undefined || (owner === 'users' && !this.hasKeys)) return
     stage.set(prefixOwnerRow, Buffer.from(owner))
-    // Earlier versions would take the user keys for topic metadata.
+    // Earlier versions would mistake the user keys for topic metadata.
     if (owner === 'users') stage.set(requiredVersionRow, Buffer.from(userPrefixVersion))
   }
 }

@@ -105,8 +105,8 @@ export class SavedIndex {
       await this.#files.removeAllBut(this.#row)
       const image = imageOf(index, revision)
       const row = await this.#files.write(revision, image, pause, shouldContinue)
-      // The file lacks details of keys that changed while it was written. A start needs the rows of those changes,
-      // so wait until they are committed.
+      // The file lacks details of keys that changed during the save. Startup needs the rows for
+      // those changes, so wait until they are committed.
       const { newestRevision } = index
       while (committed().revision < newestRevision && shouldContinue()) await pause()
       if (row === undefined || !shouldContinue()) return

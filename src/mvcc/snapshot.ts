@@ -35,7 +35,7 @@ interface RowCheck {
   verify(): Promise<void>
 }
 
-/** Call in the turn in which `meta` and `tableSizes` were read. The result owns `reader`. */
+/** Call in the same tick as `meta` and `tableSizes` were read. The result owns `reader`. */
 export function captureRows(
   reader: CommittedReader,
   meta: Meta,

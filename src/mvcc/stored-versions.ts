@@ -2,7 +2,7 @@ import type { ByteString } from '../base/bytes.js'
 import { metaRow, requiredVersionRow, snapshotMetadataRow } from './rows/rows.js'
 import { decodeRows } from './snapshot.js'
 
-/** The rows that say which release can read the state. */
+/** The rows that determine which releases can read the state. */
 export const versionRows: readonly ByteString[] = [metaRow, snapshotMetadataRow, requiredVersionRow]
 
 export interface StoredVersions {

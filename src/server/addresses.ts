@@ -5,7 +5,8 @@ import { Listeners } from '../rpc/listeners.js'
 import type { HostUrl, SocketUrl } from './configuration/index.js'
 
 /**
- * Addresses reserved for documentation (RFC 5737, RFC 3849). The system routes them like any address on the internet.
+ * Addresses reserved for documentation (RFC 5737, RFC 3849), which are routed like any internet
+ * address.
  */
 const externalAddresses = { udp4: '192.0.2.1', udp6: '2001:db8::1' } as const
 

@@ -266,10 +266,10 @@ export class BootstrapCheck implements PeerReceiver {
   async hashOf(
     id: bigint,
     revision: number,
-    anew: boolean,
+    bypassCache: boolean,
     signal: CancelSignal,
   ): Promise<HashKVResponse> {
-    const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: anew })
+    const request = ProcessRequest.create({ hashKv: { revision }, hashAnew: bypassCache })
     const { transport } = this.#options
     const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
     return HashKVResponse.decode(response)
@@ -289,10 +289,15 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const { takenPart, hashKv, hashAnew: anew, memberStatus } = ProcessRequest.decode(request)
+    const {
+      takenPart,
+      hashKv,
+      hashAnew: bypassCache,
+      memberStatus,
+    } = ProcessRequest.decode(request)
     if (hashKv !== undefined && this.#history !== undefined) {
       return HashKVResponse.encode(
-        await this.#history.comparableHash(hashKv.revision, { signal, anew }),
+        await this.#history.comparableHash(hashKv.revision, { signal, anew: bypassCache }),
       )
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {

@@ -18,7 +18,7 @@ export interface CorruptionCheckOptions {
   readonly hashOf: (
     id: bigint,
     revision: number,
-    anew: boolean,
+    bypassCache: boolean,
     signal: CancelSignal,
   ) => Promise<HashKVResponse>
   readonly clock: Clock

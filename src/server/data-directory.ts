@@ -80,7 +80,7 @@ export class DataDirectory {
   }
 
   /**
-   * Rejects data of a newer release. Changes nothing on the disk.
+   * Rejects data from a newer release. Does not modify the disk.
    * @throws MetastoreError `data-directory-unusable` or `program-too-old`
    */
   static async checkVersions(options: DataDirectoryOptions): Promise<void> {
@@ -341,7 +341,7 @@ async function entriesOf(path: string): Promise<string[] | undefined> {
   }
 }
 
-/** Adds path and reason to errors of the operating system. */
+/** Adds the path and reason to system errors. */
 async function withReason<T>(spec: DirectorySpec, work: () => Promise<T>): Promise<T> {
   try {
     return await work()

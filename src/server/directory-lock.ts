@@ -14,7 +14,7 @@ const lockFileName = 'LOCK'
 /** Lock folders that are open in LevelDB. A second attempt to open one would release its lock. */
 const levelFolders = new Set<string>()
 
-/** Gives a directory one owner at a time, across processes and threads. A crash releases it. */
+/** An exclusive directory lock across processes and threads. It is released on a crash. */
 export class DirectoryLock {
   /** Whether this is a POSIX record lock, which is lost when the process closes any descriptor of the lock file. */
   readonly isFragile: boolean
@@ -28,7 +28,10 @@ export class DirectoryLock {
     this.#locker = locker
   }
 
-  /** Returns undefined if the directory has an owner. Rejects with the operating system's error `code`, if known. */
+  /**
+   * Returns undefined if the directory is already locked. Rejects with the system error `code`, if
+   * known.
+   */
   static async acquire(
     directory: string,
     locker: FileLocker = lockFile,
@@ -61,7 +64,8 @@ export class DirectoryLock {
 }
 
 /**
- * Clears whatever is in the way of the lock file. A regular lock file is never deleted, because someone may hold it.
+ * Removes anything that obstructs the lock file. A regular lock file is never deleted, because it
+ * may be held.
  */
 async function repairLockFolder(folder: string): Promise<void> {
   const folderStats = await stat(folder).catch(ignore('ENOENT', 'ELOOP', 'ENOTDIR'))
@@ -83,7 +87,7 @@ async function repairLockFolder(folder: string): Promise<void> {
 }
 
 async function grantOwner(path: string, mode: number, bits: number): Promise<void> {
-  // A failure shows when the file is opened.
+  // Any failure surfaces when the file is opened.
   if ((mode & bits) !== bits) await chmod(path, mode | bits).catch(() => {})
 }
 

@@ -8,8 +8,8 @@ export interface HeldLock {
 }
 
 /**
- * Locks a file, or returns `held` if someone else has locked it. `unsupported` means that the platform or the file system
- * lacks this kind of lock. `flags` are added to those with which the file is opened.
+ * Locks a file. Returns `held` if it is already locked, or `unsupported` if the platform or file
+ * system lacks this kind of lock. `flags` are additional open flags.
  */
 export type FileLocker = (path: string, flags: number) => Promise<HeldLock | 'held' | 'unsupported'>
 

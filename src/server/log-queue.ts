@@ -1,7 +1,10 @@
 import type { Clock } from '../base/clock.js'
 
 export interface LogQueueOptions {
-  /** Writes without blocking and returns the number of bytes taken: 0 if the output is full. Throws if it is broken. */
+  /**
+   * Writes without blocking. Returns the number of bytes written, or 0 if the output is full.
+   * Throws if it is broken.
+   */
   readonly write: (bytes: Buffer) => number
   /** Formats the line that reports a gap. */
   readonly describeGap: (droppedLines: number) => string
@@ -15,8 +18,8 @@ const flushTailBytes = 16 * 1024
 const retryMs = 20
 
 /**
- * Writes log lines synchronously while the output takes them, and queues them while it does not. A full queue drops
- * its oldest lines, so the reason for an exit is never the line that is lost.
+ * Writes log lines synchronously, and queues them while the output is full. A full queue drops its
+ * oldest lines, so the reason for an exit is never lost.
  */
 export class LogQueue {
   readonly #options: LogQueueOptions
@@ -60,7 +63,8 @@ export class LogQueue {
     try {
       if (this.#writeAll()) return true
     } catch {
-      // The reader has exited or the disk is full. The next line tries again, and first ends a partly written one.
+      // The reader has exited or the disk is full. The next write retries, first terminating any
+      // partial line.
       if (this.#rest !== undefined) this.#rest = Buffer.from('\n')
       while (this.#lines.length > 0) this.#dropOldest()
       return true
@@ -83,13 +87,16 @@ export class LogQueue {
     }
   }
 
-  /** The report shares a write with the next line: alone, it could fit into a pipe that is still too full for lines. */
+  /**
+   * The report is written together with the next line, because on its own it could fit in a pipe
+   * that is still too full for log lines.
+   */
   #withGapReport(line: Buffer): Buffer {
     if (this.#unreported === 0) return line
     return Buffer.concat([Buffer.from(this.#options.describeGap(this.#unreported)), line])
   }
 
-  /** Returns false if the output took nothing. */
+  /** Returns false if nothing was written. */
   #send(bytes: Buffer): boolean {
     const written = this.#options.write(bytes)
     if (written === 0) return false

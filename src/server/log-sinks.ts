@@ -1,11 +1,11 @@
-// Non-blocking writes to whatever a log output turns out to be. Writing from another thread would not do: a thread
-// that is blocked in write(2) keeps the process from exiting.
+// Non-blocking writes to any kind of log output. A writer thread would not work, because a thread
+// blocked in write(2) keeps the process from exiting.
 import { constants, fstatSync, openSync, statSync, writeSync } from 'node:fs'
 import { messageOf } from '../base/errors.js'
 import { configurationError, type LogOutput } from './configuration/index.js'
 
 export interface LogSink {
-  /** Returns the number of bytes taken: 0 if the output is full. Throws if it is broken. */
+  /** Returns the number of bytes written, or 0 if the output is full. Throws if it is broken. */
   readonly write: (bytes: Buffer) => number
   readonly isTTY: boolean
 }
@@ -33,7 +33,7 @@ function openFile(path: string): number {
     return openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, 0o600)
   } catch (error) {
     if (codeOf(error) !== 'ENXIO' || !statSync(path).isFIFO()) throw error
-    // A FIFO without a reader can only be opened for reading too. Its lines wait for the reader.
+    // A FIFO without a reader must be opened read-write. Lines are buffered until a reader appears.
     return openSync(path, O_RDWR | O_NONBLOCK)
   }
 }

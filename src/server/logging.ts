@@ -147,7 +147,7 @@ class PinoLogger implements Logger {
   }
 
   with(fields: LogFields): Logger {
-    // Made from the root, because pino writes a field twice when a child and its child both have it.
+    // Derive from the root, because pino duplicates a field that is bound by nested child loggers.
     return new PinoLogger(this.#root, { ...this.#fields, ...fields }, this.#filter)
   }
 

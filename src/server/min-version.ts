@@ -4,8 +4,9 @@ import { systemCodeOf } from '../base/io-errors.js'
 import { isOlder } from '../base/version.js'
 
 /**
- * Its first line is the oldest release that opens the directory. It is not a field of `member.json`, because that file is
- * locked and so cannot be replaced by a rename. Releases before 0.2.0 ignore it.
+ * The first line is the oldest release that can open the directory. This is separate from
+ * `member.json`, which is locked and so cannot be replaced by a rename. Releases before 0.2.0
+ * ignore it.
  */
 const minVersionFileName = 'min-version'
 const maxBytes = 200

@@ -20,8 +20,8 @@ export function printProblem(output: { write(text: string): unknown }, message: 
 }
 
 /**
- * Resolves when a pipe has taken everything printed so far, or when the signal aborts. Node queues what a full pipe
- * does not take, and discards that queue at exit.
+ * Resolves once all output has been written to the pipe, or when the signal aborts. Node buffers
+ * writes to a full pipe and discards them at exit.
  */
 export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

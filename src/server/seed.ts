@@ -29,7 +29,7 @@ const encodingOverheadBytes = 32
 const deleteBatchSize = 5000
 /** Leases revoked at the same time. */
 const revokeBatchSize = 1000
-/** How long a reset waits for slow watchers before it compacts the history that they still have to read. */
+/** How long a reset waits for slow watchers before compacting their unread history. */
 const watchersTimeoutMs = 1000
 const watchersPollMs = 1
 
@@ -58,7 +58,7 @@ function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
   return transactions
 }
 
-/** Writes the keys of the option `seed` to a new server, and resets a server to them. */
+/** Writes the `seed` option's keys to a new server, and restores them on reset. */
 export class SeedData {
   readonly #transactions: SeedTransactions
   #resetting: Promise<void> = Promise.resolve()
@@ -87,8 +87,8 @@ export class SeedData {
 }
 
 /**
- * Deletes all keys, leases and alarms, and compacts the history. Before that, it waits a limited time until the
- * watchers of all `members` have received the deletions.
+ * Deletes all keys, leases and alarms, then compacts the history once the watchers of all `members`
+ * have received the deletions or a timeout expires.
  */
 async function emptyStore(store: Store, members: readonly Store[]): Promise<void> {
   await deactivateAlarms(store)

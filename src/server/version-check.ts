@@ -24,10 +24,11 @@ interface CheckedDirectory {
 }
 
 /**
- * Rejects a data or WAL directory with data of a newer release. Only reads, and takes no lock. Older formats pass, and so
- * do damaged and unreadable files, which their own readers report.
- * @throws MetastoreError `program-too-old` if the needed release is known, `data-directory-unusable` if only a format
- *   number is; the error of the operating system if `min-version` cannot be read
+ * Rejects a data or WAL directory written by a newer release. Read-only and takes no lock. Older
+ * formats pass, as do corrupt or unreadable files, which are reported when they are opened.
+ * @throws MetastoreError `program-too-old` if the required release is known,
+ * `data-directory-unusable` if only the format number is; a system error if `min-version` is
+ * unreadable
  */
 export async function rejectNewerData(
   files: FileSystem,

@@ -117,7 +117,8 @@ export class EventBatch {
     }
     const responses = splitBetweenRevisions(wanted, responseBytes)
     return responses.map(({ firstRevision, lastRevision, events }, index) => {
-      // Some clients resume after the revision in the header, so it must not be above what they have received.
+      // Some clients resume after the header revision, so it must not exceed the last one they
+      // received.
       const isLast = index === responses.length - 1
       const ownHeader = header(isLast ? this.lastRevision : lastRevision)
       const parts = fragment ? splitIntoFragments(events, fragmentBytes) : [events]
@@ -129,7 +130,7 @@ export class EventBatch {
   }
 }
 
-/** An estimate of the memory that the events take, with their previous values. */
+/** Estimated memory use of the events, including previous values. */
 export function memoryBytesOf({ events }: RevisionEvents): number {
   let bytes = 0
   for (const event of events) bytes += event.sizeBytes

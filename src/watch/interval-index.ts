@@ -7,7 +7,7 @@ export const afterAllKeys: ByteString = '\u0100'
 /** New groups are sorted into the tree when there are more than this. */
 const minNewGroups = 32
 
-/** The keys from `start` (included) to `end` (excluded). Without `end`, only the key `start`. */
+/** The keys in [start, end), or only `start` if `end` is undefined. */
 export interface KeyInterval {
   readonly start: ByteString
   readonly end: ByteString | undefined
@@ -136,7 +136,7 @@ function takeEvents<Member>(group: Group<Member>): Matched<Member> {
  */
 export class IntervalTree<Member> {
   private sorted: Group<Member>[] = []
-  /** For each root of a subtree: the highest end of an interval in it. */
+  /** The maximum interval end in each subtree, indexed by its root. */
   private highestEnds: ByteString[] = []
   private newGroups: Group<Member>[] = []
   private emptyGroups = 0

@@ -9,7 +9,7 @@ import {
 import { IntervalIndex } from './interval-index.js'
 import { rangeOf, type Watcher } from './watcher.js'
 
-/** When more events than this wait to be sent, watchers read them from the history instead. */
+/** Maximum queued events. Beyond this, watchers read from history instead. */
 const maxWaitingEvents = 4096
 const maxWaitingBytes = 4 * 1024 * 1024
 
@@ -88,8 +88,8 @@ export class SyncedWatchers {
   }
 
   /**
-   * The revisions from `firstRevision` to `lastRevision` are not published, so watchers have to read them from the
-   * history. If `keys` is given, only the watchers of these keys do.
+   * Call when revisions `firstRevision` to `lastRevision` will not be published, so that watchers
+   * read them from history. If `keys` is given, only watchers of those keys are affected.
    */
   revisionsSkipped(firstRevision: number, lastRevision: number, keys?: KeySet): void {
     this.dropPending()
@@ -156,7 +156,7 @@ export class SyncedWatchers {
     return waiting
   }
 
-  /** Makes one delivery for each interval in turn, until there is none left or the budget is exhausted. */
+  /** Delivers to each interval in round-robin order until done or the budget is exhausted. */
   private sendPending(): void {
     for (const [watchers, pending] of this.pending) {
       if (this.beginDelivery(watchers, pending)) this.deliver(pending, true)

@@ -13,7 +13,9 @@ import { IntervalIndex, type Matched } from './interval-index.js'
 import { compactedResponse } from './watch-stream.js'
 import { rangeOf, type Watcher, type WatcherStream, wantsPrevKv } from './watcher.js'
 
-/** The bounds for the number of rows in a read. It is halved after a large read and doubled after a small one. */
+/**
+ * Bounds on rows per read. The limit is halved after a large read and doubled after a small one.
+ */
 const minRows = 16
 const maxRows = 512
 const largeReadBytes = 4 * 1024 * 1024
@@ -71,7 +73,7 @@ export class UnsyncedWatchers {
     if (this.queue.size === 0) this.lastChunk = undefined
   }
 
-  /** The client of this stream can take more responses. */
+  /** Call when the stream is writable again. */
   resume(stream: WatcherStream): void {
     this.queue.resume(stream)
     this.start()
@@ -99,7 +101,7 @@ export class UnsyncedWatchers {
   }
 
   private async run(): Promise<void> {
-    // Watchers that are created one after the other share the first read.
+    // Let watchers created in the same tick share the first read.
     await Promise.resolve()
     const { budget, clock } = this.options
     let turnStartMs = clock.nowMs()
@@ -121,7 +123,7 @@ export class UnsyncedWatchers {
     if (this.queue.size === 0) this.lastChunk = undefined
   }
 
-  /** Returns `undefined` if the read has to be tried again. */
+  /** Returns undefined if the read must be retried. */
   private async read({ fromRevision, previousOf }: NextRead): Promise<EventChunk | undefined> {
     const { history, publishedRevision } = this.options
     const toRevision = publishedRevision()
@@ -353,7 +355,7 @@ class UnsyncedQueue {
   /** Watchers that can be served, least recently served first. */
   private readonly ready = new Set<Watcher>()
   private readonly readyIndex = new IntervalIndex<Watcher>()
-  /** Watchers whose stream is paused, or was until a moment ago. */
+  /** Watchers whose stream is paused or has only just resumed. */
   private readonly waiting = new Map<WatcherStream, Set<Watcher>>()
   private waitingCount = 0
   /** Streams that are no longer paused, but still have waiting watchers. */
@@ -377,7 +379,7 @@ class UnsyncedQueue {
     return this.ready.size > 0
   }
 
-  /** Whether watchers still wait on a stream whose client has begun to read again. */
+  /** Whether any resumed stream still has waiting watchers. */
   get hasResumed(): boolean {
     return this.resumed.size > 0
   }
@@ -415,7 +417,7 @@ class UnsyncedQueue {
     this.ready.add(watcher)
   }
 
-  /** The client of this stream can take more responses. */
+  /** Call when the stream is writable again. */
   resume(stream: WatcherStream): void {
     if (!this.waiting.has(stream)) return
     this.resumed.add(stream)

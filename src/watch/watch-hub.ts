@@ -38,9 +38,9 @@ export interface WatchHubOptions {
   readonly header: () => ResponseHeader
   /** Idle time after which a `progress_notify` watch gets a notification. */
   readonly progressIntervalMs: number
-  /** Watches with `fragment` get larger responses in fragments of this size. 2 MiB by default. */
+  /** Fragment size for watches with `fragment` set. Default: 2 MiB. */
   readonly fragmentBytes?: number
-  /** A response with events of several revisions is smaller than this. Just below 4 MiB by default. */
+  /** Size limit for a response that spans several revisions. Default: just under 4 MiB. */
   readonly responseBytes?: number
   /** Yields to the event loop. */
   readonly nextTurn: () => Promise<void>
@@ -98,7 +98,7 @@ export class WatchHub {
     this.host = this.streamHost()
   }
 
-  /** The number of watches that were neither cancelled nor closed with their stream. */
+  /** The number of active watches. */
   get watcherCount(): number {
     return this.watchers
   }

@@ -27,7 +27,7 @@ export type WatchAccess = (
   watch: 'created' | 'running',
 ) => void
 
-/** The watches of one client. Their ids are unique in the stream. */
+/** One client's watches. Watch IDs are unique within the stream. */
 export interface WatchStream {
   create(request: Partial<WatchCreateRequest>): void
   /** Unknown ids are ignored. */
@@ -139,7 +139,7 @@ export class HubStream implements WatchStream, WatcherStream {
     this.host.closed(this)
   }
 
-  /** Closes the stream because the server stops. */
+  /** Closes the stream on server shutdown. */
   end(error: MetastoreError): void {
     this.close()
     this.sink.ended?.(error)

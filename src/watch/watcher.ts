@@ -8,9 +8,9 @@ import {
 } from '../wire/index.js'
 import type { KeyInterval } from './interval-index.js'
 
-/** The stream of a watcher, to which its responses are sent. */
+/** The stream that a watcher's responses are sent on. */
 export interface WatcherStream {
-  /** The client reads too slowly, so events have to wait. */
+  /** Whether delivery is paused because the client is slow. */
   readonly paused: boolean
   /** Does nothing once the stream is closed. */
   send(response: WatchResponse): void
@@ -74,7 +74,10 @@ export function rangeOf({ interval }: Watcher): KeyRange {
   return interval.end === undefined ? singleKey(interval.start) : interval
 }
 
-/** Which events a watcher wants, and whether with `prevKv`. It is a bit set, so that equal filters are easy to find. */
+/**
+ * A bit set of the event types that a watcher wants and whether to include `prevKv`, so that
+ * filters are cheap to compare.
+ */
 export type EventFilter = number
 
 const prevKvBit = 1

@@ -26,7 +26,7 @@ interface Waiter {
  * leave more disk bandwidth for the log.
  */
 const batchDelayMs = 20
-/** A batch with more bytes than this starts at once. */
+/** A batch larger than this is written immediately. */
 const fullBatchBytes = 1024 * 1024
 /** A larger batch is not reused, because it would keep its memory. */
 const maxReusedBytes = 8 * 1024 * 1024
@@ -34,9 +34,9 @@ const maxReusedBytes = 8 * 1024 * 1024
 const rowsBetweenPauses = 512
 
 /**
- * Writes rows to LevelDB in synced batches, one at a time. LevelDB runs concurrent batches on several threads, and an
- * older value could then replace a newer one. Rows that are committed during a batch go into the next one. A row that
- * was changed several times since the last batch is written once.
+ * Writes rows to LevelDB in synced batches, one at a time, because LevelDB runs concurrent batches
+ * on several threads and an older value could overwrite a newer one. Rows committed during a write
+ * go into the next batch, where repeated changes to a row are coalesced.
  */
 export class BatchWriter {
   readonly #database: LevelDatabase
@@ -45,7 +45,7 @@ export class BatchWriter {
   readonly #clock: Clock
   /** Callers of {@link flush}, and the batch that each waits for. */
   #waiters: Waiter[] = []
-  /** There are rows for another batch. */
+  /** Whether rows are waiting for the next batch. */
   #hasRows = false
   #reusable: ReusableBatch | undefined
   /** The position of the newest rows. */
@@ -83,7 +83,7 @@ export class BatchWriter {
   }
 
   /**
-   * Resolves when all rows that were committed before are durable.
+   * Resolves once all previously committed rows are durable.
    * @throws MetastoreError `disk-failed`, `no-space`
    */
   async flush(): Promise<void> {
@@ -190,7 +190,7 @@ export class ReusableBatch {
     this.#native = database.batch() as unknown as NativeBatch
   }
 
-  /** The bytes of all keys and values in it. */
+  /** Total size of keys and values. */
   get sizeBytes(): number {
     return this.#sizeBytes
   }
@@ -211,7 +211,7 @@ export class ReusableBatch {
     return this.#native._write({ sync: true })
   }
 
-  /** Removes all rows, and keeps the memory for the next ones. */
+  /** Removes all rows but keeps the memory for reuse. */
   clear(): void {
     this.#native._clear()
     this.#sizeBytes = 0
@@ -234,8 +234,8 @@ export function writeFailure(thrown: unknown): MetastoreError {
 }
 
 /**
- * The keys of the engine's own rows begin with this. Callers cannot reach them, because a byte string has no character
- * above 255.
+ * Key prefix for internal rows. It cannot collide with a caller's key, because a byte string has no
+ * character above 255.
  */
 export const internalPrefix = '\u0100'
 
@@ -272,9 +272,10 @@ function addSequenceRows(batch: Batch, checksum: RowChecksum, id: BatchId): void
 }
 
 /**
- * Returns the last batch, and makes sure that none is missing. Writes the first sequence rows into an empty database.
- * @throws MetastoreError `data-corrupt` if a batch is missing, `data-directory-unusable` if the database was not written
- *   by this engine
+ * Returns the last batch after verifying that none is missing. Initializes the sequence rows of an
+ * empty database.
+ * @throws MetastoreError `data-corrupt` if a batch is missing, `data-directory-unusable` if the
+ * database was not written by this engine
  */
 export async function readLastBatch(
   database: LevelDatabase,

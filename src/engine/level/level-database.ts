@@ -20,9 +20,12 @@ export interface StoredReadOptions {
 }
 
 export interface LevelTuning {
-  /** The number of tables that LevelDB keeps open. It maps up to 1,000 of them into memory, which then take no file descriptor. */
+  /**
+   * The number of tables that LevelDB keeps open. Up to 1,000 are memory-mapped and need no file
+   * descriptor.
+   */
   readonly maxOpenFiles: number
-  /** The cache for blocks that are not mapped into memory: those of further tables, and compressed ones. */
+  /** Block cache size. Used only for compressed blocks and tables that are not memory-mapped. */
   readonly cacheSizeBytes: number
   /** Memtable size. Up to two memtables exist at a time. */
   readonly writeBufferSizeBytes: number
@@ -30,8 +33,8 @@ export interface LevelTuning {
 }
 
 /**
- * The size of one table file. LevelDB keeps 1,000 tables open and reads the others slowly, so tables should be large.
- * But puts wait for the disk while a new table is synced, so they should be small.
+ * Table file size. Larger tables help reads, since LevelDB keeps only 1,000 open. Smaller ones help
+ * writes, which stall while a new table is synced.
  */
 const tableBytes = 4 * 1024 * 1024
 
@@ -63,7 +66,7 @@ export async function openLevelDatabase(
   } catch (thrown) {
     throw openFailure(folder, isError(thrown) ? (thrown.cause ?? thrown) : thrown)
   }
-  // Makes the buffer of `getSync` large enough for all keys that are passed to it as strings.
+  // Pre-size the `getSync` key buffer for the longest string key.
   database.getSync(' '.repeat(2 * longestStringKey))
   return database
 }
@@ -176,7 +179,7 @@ export class RowChecksum {
   /** Reused buffers by length. All of them begin at {@link valueStart} of the scratch buffer. */
   readonly #views = new Array<Buffer | undefined>(maxViewBytes + 1).fill(undefined)
 
-  /** Returns what to store. The next call overwrites it, so use it at once. */
+  /** Returns the bytes to store. The result is valid only until the next call. */
   encode(key: ByteString, value: Buffer): Buffer {
     const length = value.length + checksumBytes
     if (key.length <= valueStart && length <= maxViewBytes) {
@@ -190,8 +193,8 @@ export class RowChecksum {
   }
 
   /**
-   * Returns the value without its checksum. It is not copied.
-   * @throws MetastoreError `data-corrupt` if the checksum is wrong; the message names the row
+   * Returns the value without its checksum and without copying it.
+   * @throws MetastoreError `data-corrupt`, naming the row, on a checksum mismatch
    */
   decode(key: ByteString, stored: Buffer): Buffer {
     const end = stored.length - checksumBytes

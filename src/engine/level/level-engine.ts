@@ -36,7 +36,7 @@ export interface LevelEngineOptions extends Partial<LevelTuning> {
   readonly clock?: Clock
   /** Called with each batch's write latency. */
   readonly onBatchWritten?: (durationMs: number) => void
-  /** Creates the database. Tests pass one that fails or waits. */
+  /** Creates the database. Tests use this to inject failures and delays. */
   readonly createDatabase?: (folder: string, tuning: LevelTuning) => LevelDatabase
 }
 
@@ -59,8 +59,8 @@ export const defaultTuning: LevelTuning = {
 }
 
 /**
- * An engine that stores its rows in one LevelDB. A commit puts them into the overlay, in memory, where they can be read
- * at once. They are written to LevelDB in the background.
+ * An engine backed by a single LevelDB database. Committed rows are immediately readable from an
+ * in-memory overlay and are written to LevelDB in the background.
  */
 export class LevelEngine implements Engine {
   readonly kind = 'level'
@@ -236,7 +236,7 @@ export class LevelEngine implements Engine {
     await this.close()
   }
 
-  /** Waits for the views that are open now: LevelDB keeps the deleted rows that they show. */
+  /** Waits for the currently open views, since LevelDB retains deleted rows that they can see. */
   async #untilViewsClose(signal: CancelSignal): Promise<void> {
     const views = [...this.#views]
     const deadlineMs = this.#clock.nowMs() + maxViewWaitMs

@@ -13,7 +13,7 @@ const activeName = 'ACTIVE'
 /** Temporary file that is renamed to ACTIVE. */
 const nextActiveName = 'ACTIVE.new'
 const folderPattern = /^state-(\d{1,15})$/
-/** The files of LevelDB itself. */
+/** Matches LevelDB's own files. */
 const levelPattern = /^(CURRENT|LOCK|LOG|LOG\.old|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/
 
 /**
@@ -32,9 +32,9 @@ export class LevelFolders {
   }
 
   /**
-   * Returns the folder in use, or the root if there is no database yet.
-   * @throws MetastoreError `data-corrupt` if the file that names it is damaged or lost; `data-directory-unusable` if it
-   *   cannot be read
+   * Returns the active directory, or the root if there is no database yet.
+   * @throws MetastoreError `data-corrupt` if the ACTIVE file is corrupt or missing;
+   * `data-directory-unusable` if it is unreadable
    */
   async active(): Promise<string> {
     const names = await listFolder(this.#root)
@@ -63,7 +63,7 @@ export class LevelFolders {
     return join(this.#root, `state-${this.#lastNumber}`)
   }
 
-  /** Makes the files of a folder durable, so that {@link activate} takes little time. */
+  /** Syncs a directory's files in advance, so that {@link activate} is fast. */
   async prepare(folder: string): Promise<void> {
     for (const name of await readdir(folder)) {
       // Windows denies access to a held LOCK file. On POSIX, closing it would release the lock.
@@ -92,7 +92,7 @@ export class LevelFolders {
     await synced(this.#root, this.#files.syncDirectory(this.#root))
   }
 
-  /** Removes a folder that is not in use. If it is the root, only the files of LevelDB are removed. */
+  /** Removes an inactive directory. In the root, removes only LevelDB's files. */
   async remove(folder: string): Promise<void> {
     if (folder !== this.#root) {
       await this.#files.remove(folder)

@@ -286,7 +286,7 @@ type Entry = [string, Buffer]
 
 type RowIterator = LevelIterator<LevelDatabase, string, Buffer>
 
-/** A position in the rows of LevelDB, which are read in chunks. */
+/** A cursor that reads LevelDB rows in chunks. */
 class DiskCursor implements RowCursor {
   /** Undefined at the end of the range, or while {@link needsRead} is true. */
   key: ByteString | undefined
@@ -320,7 +320,7 @@ class DiskCursor implements RowCursor {
   }
 
   /**
-   * Reads the next chunk. `limit`: the rows that the caller wants.
+   * Reads the next chunk. `limit` is the number of rows requested.
    * @throws MetastoreError `data-corrupt`, `disk-failed`
    */
   async readChunk(limit: number): Promise<void> {
@@ -402,7 +402,7 @@ function sizeOf(entries: readonly Entry[]): number {
   return bytes
 }
 
-/** LevelDB returns fewer rows than it was asked for when they have more bytes than this. */
+/** Byte limit per chunk. LevelDB returns fewer rows than requested once it is exceeded. */
 function chunkBytesOf({ priority }: RowRange): number {
   if (priority === 'start') return 1024 * 1024
   return priority === 'background' ? 256 * 1024 : 64 * 1024

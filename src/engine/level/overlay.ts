@@ -6,25 +6,28 @@ import { OrderedMap } from '../ordered-map.js'
 /** Estimated per-row memory overhead. */
 const rowOverheadBytes = 96
 
-/** The rows of an overlay at one moment, the newest layer first. */
+/** A point-in-time view of an overlay, newest layer first. */
 export type OverlayLayers = readonly OrderedMap[]
 
 const noLayers: OverlayLayers = []
 
-/** The rows that are committed and not yet durable in LevelDB: those of the next batch, and below them those in flight. */
+/**
+ * Committed rows that are not yet durable in LevelDB: the next batch, layered over the one in
+ * flight.
+ */
 export class Overlay {
   #newest = new OrderedMap()
   /** The rows of the batch that is being written, if there is one. */
   #inFlight: OverlayLayers = noLayers
 
-  /** An estimate of the memory that all rows take. */
+  /** Estimated memory use. */
   get sizeBytes(): number {
     let bytes = layerBytes(this.#newest)
     for (const layer of this.#inFlight) bytes += layerBytes(layer)
     return bytes
   }
 
-  /** The bytes of the rows that are in no batch yet. */
+  /** Size of the rows not yet in a batch. */
   get waitingBytes(): number {
     return this.#newest.byteCount
   }
@@ -41,7 +44,7 @@ export class Overlay {
     })
   }
 
-  /** Returns all rows as they are now. */
+  /** Returns a point-in-time view of all rows. */
   snapshot(): OverlayLayers {
     if (this.#newest.size === 0) return this.#inFlight
     return [this.#newest.snapshot(), ...this.#inFlight]

@@ -20,8 +20,8 @@ import { defaultTuning, LevelEngine, type LevelEngineOptions } from './level-eng
 import { LevelFolders } from './level-folders.js'
 
 /**
- * A LevelDB engine whose database can be replaced by another one. Each database has a folder of its own in the data
- * directory, and a small file names the one in use.
+ * A LevelDB engine whose database can be replaced. Each database has its own directory, and a small
+ * file names the active one.
  */
 export class ReplaceableLevelEngine implements ReplaceableEngine {
   readonly kind = 'level'
@@ -51,7 +51,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   }
 
   /**
-   * Opens the database in use, or creates one, and removes others that a crash has left.
+   * Opens or creates the active database, and removes any others left by a crash.
    * @throws MetastoreError `data-directory-unusable`, or `data-corrupt` if rows were lost
    */
   static async open(options: LevelEngineOptions): Promise<ReplaceableLevelEngine> {
@@ -193,7 +193,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     this.#durableListener(engine.durablePosition)
   }
 
-  /** If it fails, the folder is removed at the next start. */
+  /** On failure, the directory is removed at the next startup. */
   async #removeAfterViews(engine: LevelEngine, folder: string): Promise<void> {
     try {
       await engine.closeAfterViews()
@@ -221,13 +221,15 @@ interface LevelReplacementParts {
   /** An open and empty database. */
   readonly database: LevelDatabase
   readonly folder: string
-  /** Opens the engine of the database, which was closed before. */
+  /** Opens an engine on the database, which must be closed first. */
   readonly openEngine: () => Promise<LevelEngine>
   /** Removes the folder. */
   readonly remove: () => Promise<void>
 }
 
-/** A new database, which is filled directly. While one batch is being written, the next one is filled. */
+/**
+ * A new database that is bulk-loaded. The next batch is filled while the previous one is written.
+ */
 class LevelReplacement implements EngineReplacement {
   readonly #parts: LevelReplacementParts
   readonly #checksum = new RowChecksum()
@@ -264,7 +266,10 @@ class LevelReplacement implements EngineReplacement {
     })
   }
 
-  /** The sequence rows come last. Without them the database cannot be opened, so it is never used unfinished. */
+  /**
+   * Writes the sequence rows last. The database cannot be opened without them, so an unfinished one
+   * is never used.
+   */
   finish(position: number): Promise<void> {
     return this.#step(async (database) => {
       await this.#writing
@@ -280,7 +285,7 @@ class LevelReplacement implements EngineReplacement {
     return this.#finished.view()
   }
 
-  /** Hands the engine of the new database over to the caller. */
+  /** Transfers ownership of the new engine to the caller. */
   take(): LevelEngine {
     const engine = this.#finished
     this.#state = 'taken'

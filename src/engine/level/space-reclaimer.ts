@@ -19,7 +19,7 @@ const defaultStepBytes = 32 * 1024 * 1024
 /** Approximate parts per step. Each is much smaller than a table. */
 const partsPerStep = 32
 
-/** A part of a range of rows. It begins where the one before it ends. */
+/** A subrange of rows that starts where the previous one ends. */
 interface Part {
   readonly end: ByteString
   readonly bytes: number
@@ -89,8 +89,8 @@ function rejectRead(thrown: unknown): never {
 }
 
 /**
- * Returns a byte string near the middle between `low` and `high`, or `undefined` if they are too close together. `low`
- * must be below `high`.
+ * Returns a byte string about halfway between `low` and `high`, or undefined if they are too close.
+ * Requires `low` < `high`.
  */
 export function between(low: ByteString, high: ByteString): ByteString | undefined {
   let common = 0
@@ -117,7 +117,7 @@ function fromNumber(number: number): ByteString {
 /** Cached sizes are refreshed after this time. */
 const maxAgeMs = 1000
 
-/** Measures the size of a database on the disk, in the background and only when it is asked for. */
+/** Measures a database's size on disk, on demand and in the background. */
 export class FolderSize {
   readonly #database: LevelDatabase
   readonly #folder: string
@@ -148,7 +148,7 @@ export class FolderSize {
     await this.#running
   }
 
-  /** If it fails, the last measurement is kept. */
+  /** Keeps the previous measurement on failure. */
   async measure(): Promise<void> {
     this.#measuredAtMs = this.#clock.nowMs()
     try {

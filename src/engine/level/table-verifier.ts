@@ -21,7 +21,7 @@ const footerBytes = 48
 const magic = 0xdb4775248b80fb57n
 /** Each block is followed by its type (0: not compressed) and a checksum over block and type. */
 const blockTrailerBytes = 5
-/** LevelDB stores checksums rotated and with this added. */
+/** LevelDB masks checksums by rotating them and adding this constant. */
 const maskDelta = 0xa282ead8
 
 interface ListedTable {
@@ -69,8 +69,9 @@ export class TableVerifier {
   }
 
   /**
-   * Verifies at least `sizeBytes` more of the tables, or all that is left.
-   * @throws MetastoreError `data-corrupt`; `disk-failed` if a table cannot be read: a later call tries it again
+   * Verifies at least `sizeBytes` more bytes, or all remaining tables.
+   * @throws MetastoreError `data-corrupt`; `disk-failed` if a table is unreadable, in which case a
+   * later call retries it
    */
   async verify(sizeBytes: number): Promise<void> {
     for (let bytes = 0; bytes < sizeBytes && !this.#isDone; ) {
@@ -147,9 +148,9 @@ export class TableVerifier {
 }
 
 /**
- * Verifies all checksums of a table, because LevelDB itself ignores them when it reads. Of a compressed table, only the
- * blocks at its end are verified.
- * @throws MetastoreError `data-corrupt`, and the errors of the operating system
+ * Verifies a table's checksums, which LevelDB ignores on reads. In a compressed table, only the
+ * trailing blocks are verified.
+ * @throws MetastoreError `data-corrupt`, or a system error
  */
 async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
   const footerAt = (await file.size()) - footerBytes
@@ -169,7 +170,7 @@ async function* verifyTable(file: FileHandle): AsyncGenerator<number, void> {
   yield* verifyBlocks(file, blocks, footerAt)
 }
 
-/** `blocks` have to follow each other without gaps, from the start of the file to `end`. */
+/** `blocks` must be contiguous from the start of the file to `end`. */
 async function* verifyBlocks(
   file: FileHandle,
   blocks: readonly BlockHandle[],
@@ -237,7 +238,7 @@ function damaged(problem: string): MetastoreError {
   return new MetastoreError('data-corrupt', problem)
 }
 
-/** Reads variable-length integers (varints). After the end of the buffer it reads zeros. */
+/** Reads varints. Returns zeros past the end of the buffer. */
 class VarintReader {
   offset: number
   readonly #bytes: Buffer

@@ -52,7 +52,7 @@ export interface AuthContents {
 export interface AuthListener {
   /** The user was deleted or its password changed. */
   userChanged(name: string): void
-  /** Authentication was turned off, or users and roles were replaced as a whole. */
+  /** Authentication was disabled, or all users and roles were replaced. */
   allChanged(): void
   tokenGranted(token: string, user: string): void
   /** Any user's permissions may have changed. */

@@ -45,7 +45,7 @@ export class EntryQueue {
     this.#origin += entriesPerSegment
   }
 
-  /** The memory of all entries before `end`. Entries that are added later do not change it. */
+  /** The memory of all entries before `end`, unaffected by later additions. */
   memoryUntil(end: number): Uint8Array[] {
     const bytesPerSegment = entriesPerSegment * this.#unitsPerEntry * 8
     const bytes = (end - this.#origin) * this.#unitsPerEntry * 8

@@ -194,7 +194,7 @@ export class KeyIndex {
     return version === 0 ? this.records.sub(record) : this.past.sub(version)
   }
 
-  /** The bytes of key and value of a version in {@link past}. */
+  /** Combined key and value size of a version in {@link past}. */
   pastBytes(version: number): number {
     return this.past.bytes(version) - versionOverheadBytes
   }
@@ -537,7 +537,7 @@ export class KeyIndex {
     this.#separators.addAfter(leafAt, this.records, first)
   }
 
-  /** Removes a key that is deleted. */
+  /** Removes a deleted key from the index. */
   #remove(record: number): void {
     this.find(this.records.key(record))
     this.records.remove(record)

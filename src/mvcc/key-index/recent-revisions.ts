@@ -1,7 +1,9 @@
 /** One bit per revision, 128 KiB in all. */
 const windowRevisions = 1 << 20
 
-/** Remembers which of the latest revisions consist of a single change, so that their end needs no lookup. */
+/**
+ * Tracks which recent revisions have a single change, so that finding their end needs no lookup.
+ */
 export class RecentRevisions {
   readonly #isSingle = new Uint8Array(windowRevisions / 8)
   /** All revisions from the first to the newest were added. */
@@ -18,7 +20,7 @@ export class RecentRevisions {
     this.#isSingle[slot >> 3] = sub === 0 ? others | bit : others
   }
 
-  /** False also if it is not known. */
+  /** Returns false if unknown. */
   hasSingleChange(revision: number): boolean {
     const oldest = Math.max(this.#first, this.#newest - windowRevisions + 1)
     if (revision < oldest || revision > this.#newest) return false

@@ -9,7 +9,7 @@ const recordWord = 3
 /** Key deletions in revision order, kept until they are compacted. */
 export class Tombstones {
   readonly #queue = new EntryQueue(unitsPerTombstone)
-  /** The oldest one that was not swept. */
+  /** The oldest unswept tombstone. */
   #unswept = 1
 
   add(record: number, main: number, sub: number): void {
@@ -23,7 +23,7 @@ export class Tombstones {
     return this.#queue.end - this.#queue.first
   }
 
-  /** The number of the oldest one. */
+  /** The number of the oldest tombstone. */
   get first(): number {
     return this.#queue.first
   }
@@ -60,7 +60,7 @@ export class Tombstones {
     return low
   }
 
-  /** Whether revision `main` has deleted the key of `record`. */
+  /** Whether the key of `record` was deleted at revision `main`. */
   has(record: number, main: number): boolean {
     const { first, end } = this.#queue
     for (let next = first; next < end && this.#main(next) <= main; next++) {

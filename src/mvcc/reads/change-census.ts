@@ -37,7 +37,7 @@ export class ChangeCensus {
   /** The keys that exist at the revision; undefined if the index has moved on, so that they must be counted. */
   readonly #keyCount: number | undefined
 
-  /** Create it in the same turn as the reader's view. */
+  /** Construct in the same tick as the reader's view. */
   constructor(reader: CommittedReader, revision: number, compactedRevision: number) {
     const { index } = reader
     this.#index = index
@@ -73,7 +73,8 @@ export class ChangeCensus {
 
   #isReadable(tally: Tally, row: Row, main: number): boolean {
     const change = KeyValue.fromEncoded(row.value)
-    // The key index's test for a deletion, so that both count a malformed row from a backup alike.
+    // Detect deletions as the key index does, so that both treat a malformed backup row the same
+    // way.
     if (change.createRevision <= 0) {
       if (this.#hasUnsweptPuts) tally.awaitingDeletion.delete(change.byteKey)
       return main === this.#compactedRevision

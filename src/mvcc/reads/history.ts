@@ -40,17 +40,17 @@ export interface History {
   /** -1 if never compacted. */
   readonly compactedRevision: number
   /**
-   * Events of the revisions `fromRevision` to `toRevision` (both included; `toRevision` at most the
-   * current revision), whole revisions only, as many as `maxRows` and `maxBytes` allow and at least one.
-   * `nextRevision` is above `fromRevision` and at most `toRevision` + 1. No event is missing from the
-   * result, even if its revision is compacted during the read.
-   * @throws MetastoreError `compacted` when `fromRevision` is below the compacted revision; `disk-failed` or
-   *   `data-corrupt` when an event cannot be read
+   * Reads the events from `fromRevision` to `toRevision` inclusive, which must not exceed the
+   * current revision. Returns as many whole revisions as `maxRows` and `maxBytes` allow, and at
+   * least one, so `fromRevision` < `nextRevision` <= `toRevision` + 1. The result is complete even
+   * if its revisions are compacted during the read.
+   * @throws MetastoreError `compacted` if `fromRevision` is below the compacted revision;
+   * `disk-failed` or `data-corrupt` if an event cannot be read
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
 }
 
-/** Reads past events from the rows of changes; see {@link History.read}. */
+/** Reads historical events from change rows; see {@link History.read}. */
 export async function readHistory(
   reader: CommittedReader,
   compactedRevision: number,

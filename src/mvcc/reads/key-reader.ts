@@ -12,7 +12,7 @@ type Rows = readonly (Buffer | undefined)[]
 export interface KeyReader {
   readonly index: KeyIndex
   readonly cache: RowCache
-  /** What is read counts against this memory limit. */
+  /** The memory budget that reads are charged to. */
   readonly share?: ByteShare | undefined
   /** Yields to the event loop during large reads. */
   readonly pause?: Pause | undefined

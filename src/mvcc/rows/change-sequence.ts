@@ -16,7 +16,7 @@ export interface ChangeRange {
   readonly priority?: ScanPriority
   /** Saves the lookup at the end of revisions that are known to have a single change. */
   readonly recent?: RecentRevisions
-  /** Accept gaps that are in the stored rows themselves. Rows that only the scan lacks are still an error. */
+  /** Tolerates gaps in the stored rows. A stored row that the scan skips is still an error. */
   readonly allowsLostRows?: boolean
 }
 

@@ -8,7 +8,7 @@ import { rowsWithPrefix } from './rows.js'
  */
 const chunkRows = { start: 1024, read: 64, background: 256 }
 
-/** Reads the rows of a range in chunks. The next chunk is read while the caller works on the last one. */
+/** Reads a range in chunks, prefetching the next while the caller processes the current one. */
 export async function* readRows(
   view: { scan(range: RowRange): RowScan },
   range: RowRange,

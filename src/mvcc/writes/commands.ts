@@ -52,7 +52,7 @@ import type { Stage } from './stage.js'
 import { executeTxn } from './txn.js'
 import type { WriteTransaction } from './write-transaction.js'
 
-/** The responses to commands. Their headers have only the revision. */
+/** Command responses. Their headers contain only the revision. */
 export type CommandResponse =
   | PutResponse
   | DeleteRangeResponse
@@ -82,7 +82,7 @@ export interface CommandContext {
   readonly readable: Readable
   /** A size of 0 means no limit. */
   readonly quota: SetQuota
-  /** The oldest version that understands the state, this command included. The same on all members. */
+  /** The oldest version that can read the state after this command. Identical on all members. */
   readonly requiredVersion: string
 }
 
@@ -358,7 +358,7 @@ export interface ApplyOutcome {
   readonly revision: number
   /** The number of {@link events}. */
   readonly eventCount: number
-  /** The keys of all events, and maybe others. Much faster to get than the events of a large deletion. */
+  /** A superset of the event keys. Much cheaper to compute than the events of a large deletion. */
   readonly affectedKeys: KeySet
   /** Built lazily. Read it in the same tick as the commit, while the rows still exist. */
   readonly events: readonly Event[]

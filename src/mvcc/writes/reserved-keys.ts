@@ -14,7 +14,7 @@ export function changesReservedKeys(index: KeyIndex, command: Command): boolean 
   return txn !== undefined && (changesAny(index, txn.success) || changesAny(index, txn.failure))
 }
 
-/** Both branches of a transaction count, whichever is taken, and all transactions inside. */
+/** Checks both branches of a transaction and all nested transactions. */
 function changesAny(index: KeyIndex, operations: readonly RequestOp[]): boolean {
   return operations.some(({ requestPut, requestDeleteRange, requestTxn }) => {
     if (requestPut !== undefined) return isReservedKey(requestPut.key)

@@ -43,12 +43,12 @@ interface TxnContext extends TxnParts {
   keysInTurn: number
 }
 
-/** To decide when a transaction pauses, each range in it is counted as this many keys. */
+/** Cost of a range in keys, used to decide when a transaction yields. */
 const keysPerRange = 128
 
 /**
- * The branch that a transaction takes, and those of the transactions in it. All are decided before the first
- * write.
+ * The branches chosen for a transaction and its nested transactions. All are chosen before the
+ * first write.
  */
 interface Decision {
   readonly succeeded: boolean

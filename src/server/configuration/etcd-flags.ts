@@ -114,7 +114,10 @@ export const otherFlagNames: {
   switches: [...ignoredSwitches, ...unsupportedSwitches],
 }
 
-/** Whether this is a known flag that is not a setting: a deprecated one, or one of any version of etcd. */
+/**
+ * Whether this is a recognized flag that is not a setting: either deprecated, or from any etcd
+ * version.
+ */
 export function isOtherFlag(name: string): boolean {
   return (
     isDeprecatedFlag(name) ||

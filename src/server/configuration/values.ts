@@ -20,7 +20,7 @@ const millisecondsPerUnit: Readonly<Record<string, number>> = {
   h: 3_600_000,
 }
 
-/** Returns the value of a text, or the first error. */
+/** Returns the parsed value, or the first error. */
 export function readValue<T>(
   schema: ValueSchema<T>,
   text: string,
@@ -65,7 +65,7 @@ export function integer(smallest: number, largest: number): ValueSchema<number> 
   )
 }
 
-/** As in etcd, a value below 0 means that there is no quota. */
+/** As in etcd, a negative value disables the quota. */
 export function quotaBytes(): ValueSchema<number> {
   const problem = `must be an integer no greater than ${Number.MAX_SAFE_INTEGER}`
   return v.pipe(
@@ -201,7 +201,7 @@ const supported = [
 ] as const
 const onByDefault: readonly FeatureGate[] = ['CompactHashCheck']
 
-/** Feature gates of etcd whose features do not exist here. They can only be turned off. */
+/** etcd feature gates for unsupported features. They can only be disabled. */
 const onlyOff: readonly string[] = [
   'AllAlpha',
   'AllBeta',
