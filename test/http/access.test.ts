@@ -26,10 +26,10 @@ describe('by default', () => {
   })
 
   test.each([
-    ['a page of another site', 'http://site.example', 'localhost:2379'],
-    ['a page whose name was made to point here', 'http://site.example:2379', 'site.example:2379'],
-    ['a page without an origin', 'null', 'localhost:2379'],
-    ['a page of another server on this machine', 'http://localhost:3000', 'localhost:2379'],
+    ['a cross-origin page', 'http://site.example', 'localhost:2379'],
+    ['a page using DNS rebinding', 'http://site.example:2379', 'site.example:2379'],
+    ['a page with a null origin', 'null', 'localhost:2379'],
+    ['a page from another local port', 'http://localhost:3000', 'localhost:2379'],
   ])('%s cannot write', async (_who, origin, host) => {
     const { revision } = server.member.store.header()
     const answer = await server.post('/v3/kv/put', put, {

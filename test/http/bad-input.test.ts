@@ -20,11 +20,11 @@ async function expectServed(): Promise<void> {
   expect(status).toBe(200)
 }
 
-describe('a body', () => {
+describe('a request body', () => {
   test.each([
     ['that is not JSON', 'greeting=hello', 3, /invalid character 'g'/],
-    ['with a broken object', '{"key": nothing}', 3, /malformed JSON/],
-    ['that ends too early', '{"key":', 3, /unexpected EOF/],
+    ['with a malformed object', '{"key": nothing}', 3, /malformed JSON/],
+    ['that is truncated', '{"key":', 3, /unexpected EOF/],
     ['with a list', '[{"key":"YQ=="}]', 3, /invalid character '\['/],
     ['with a number for bytes', '{"key":5}', 3, /RangeRequest\.key/],
     ['that is too long', JSON.stringify({ key: 'a'.repeat(5_000_000) }), 8, /exceeds \d+ bytes/],
@@ -47,7 +47,7 @@ describe('a body', () => {
     expect(answer.status).toBe(200)
   })
 
-  test('that never ends is read up to the limit, then disconnected', async () => {
+  test('that never ends is read up to the limit, then the connection is closed', async () => {
     const socket = await server.open()
     const answer = readAll(socket)
     socket.write('POST /v3/kv/put HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n')
@@ -85,14 +85,14 @@ describe('a client', () => {
   })
 
   test.each(['websocket', 'h2c'])(
-    'that asks for an upgrade to %s stays with HTTP/1.1',
+    'that requests an upgrade to %s stays on HTTP/1.1',
     async (to) => {
       const headers = { connection: 'upgrade', upgrade: to }
       expect((await server.get('/version', headers)).status).toBe(200)
     },
   )
 
-  test('that asks for a tunnel is disconnected', async () => {
+  test('that requests a tunnel is disconnected', async () => {
     const socket = await server.open()
     const answer = readAll(socket)
     socket.write('CONNECT example.org:80 HTTP/1.1\r\nhost: example.org\r\n\r\n')

@@ -19,7 +19,7 @@ export interface HttpMember extends ServedMember {
   open(): Promise<Socket>
 }
 
-/** As {@link serveMember}, on a free port. */
+/** Like {@link serveMember}, but listens on a free port. */
 export async function serveHttp(...flags: readonly string[]): Promise<HttpMember> {
   const served = await serveMember('--listen-client-urls', 'http://127.0.0.1:0', ...flags)
   const port = Number(new URL(served.url).port)

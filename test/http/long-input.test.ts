@@ -14,10 +14,10 @@ const longHeader = 'x'.repeat(8000)
 
 test.each([
   ['a number', '/v3/kv/range', { key: 'YQ==', limit: long }, {}],
-  ['a field of a stream', '/v3/watch', { create_request: { start_revision: long } }, {}],
+  ['a streaming request field', '/v3/watch', { create_request: { start_revision: long } }, {}],
   ['a topic name', '/v3/metastore/topics/describe', { name: long }, {}],
   ['an origin', '/v3/kv/range', {}, { origin: `http://${longHeader}` }],
-])('an error repeats at most 200 bytes of %s', async (_, path, body, headers) => {
+])('an error quotes at most 200 bytes of %s', async (_, path, body, headers) => {
   const { status, text } = await server.post(path, body, headers)
   expect(status).toBeGreaterThanOrEqual(400)
   expect(text).toContain('"message"')

@@ -72,7 +72,7 @@ afterAll(async () => {
   await folder.remove()
 })
 
-/** The value of each series, by its name and labels. */
+/** Returns series values keyed by name and labels. */
 async function scrape(server: HttpMember): Promise<Map<string, number>> {
   const { text } = await server.get('/metrics')
   const samples = text.matchAll(/^(\w+(?:\{.*\})?) (\S+)$/gm)
@@ -94,7 +94,7 @@ test("metrics with etcd names have etcd's types and labels", async () => {
       return labels.length === 0 ? `${name} ${type}` : `${name} ${type} {${labels.join(',')}}`
     },
   )
-  // No member knows the version of a cluster that has never had a leader.
+  // The cluster version is unknown until a leader has been elected.
   const known = [...etcdMetrics, ...amongMembers, 'etcd_cluster_version gauge']
   expect(described.filter((each) => !known.includes(each))).toEqual([])
   expect(described.length).toBeGreaterThan(25)

@@ -84,7 +84,7 @@ test('the protocol is detected even if bytes arrive one at a time', async () => 
 })
 
 test.each([['h2'], ['http/1.1'], [undefined]])(
-  'over TLS a client that offers %s is served, with its certificate as its identity',
+  'a TLS client that offers %s is served and identified by its certificate',
   async (protocol) => {
     const offered = protocol === undefined ? {} : { ALPNProtocols: [protocol] }
     const socket = connectTls({ port: secure.port, host: '127.0.0.1', ca, ...alice, ...offered })

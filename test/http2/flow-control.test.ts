@@ -36,8 +36,8 @@ function bytesOn(streamId: number): number[] {
   return client.unread(frameTypes.data, streamId).map(({ payload }) => payload.length)
 }
 
-describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
-  test('is sent up to the window of the stream, and then waits', async () => {
+describe('RFC 9113, 5.2 and 6.9: a response body', () => {
+  test('blocks when the stream window is exhausted', async () => {
     client.send(settings([4, 3]))
     const answer = await held(1)
     answer('abcdefgh')
@@ -50,7 +50,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
     expect((await client.response(1)).body.toString()).toBe('abcdefgh')
   })
 
-  test('is sent up to the window of the connection, and then waits', async () => {
+  test('blocks when the connection window is exhausted', async () => {
     client.send(settings([4, largest]))
     const answer = await held(1)
     answer(Buffer.alloc(70_000, 'x'))
@@ -61,7 +61,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
     expect((await client.response(1)).body.length).toBe(70_000)
   })
 
-  test('needs no window for its headers and trailers', async () => {
+  test('is flow-controlled, but headers and trailers are not', async () => {
     client.send(settings([4, 0]))
     const answer = await held(1)
     answer('')
@@ -81,7 +81,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
     expect((await client.response(1)).trailers).toEqual({ done: 'yes' })
   })
 
-  test('waits on a stream without a window, and does not stop other streams', async () => {
+  test('does not block other streams when its window is exhausted', async () => {
     const answer = await held(1, 3)
     client.send(settings([4, 0]), windowUpdate(3, 100))
     await client.settled()
@@ -105,7 +105,7 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
     expect(Math.min(...shares.slice(1))).toBeGreaterThanOrEqual(4 * 16_384)
   })
 
-  test('arrives complete at 3 MB, in frames of at most 16,384 bytes', async () => {
+  test('of 3 MB arrives intact in frames of at most 16,384 bytes', async () => {
     const body = Buffer.from(Array.from({ length: 3_000_000 }, (_, index) => index % 251))
     client.send(settings([4, largest]), windowUpdate(0, 10_000_000))
     const answer = await held(1)
@@ -125,8 +125,8 @@ describe('RFC 9113, 5.2 and 6.9: the body of a response', () => {
   })
 })
 
-describe('RFC 9113, 6.9.2: a change of the initial window', () => {
-  test('unblocks pending bodies if it grows', async () => {
+describe('RFC 9113, 6.9.2: changing the initial window size', () => {
+  test('unblocks pending bodies on an increase', async () => {
     client.send(settings([4, 0]))
     const answer = await held(1)
     answer('abc')
@@ -138,7 +138,7 @@ describe('RFC 9113, 6.9.2: a change of the initial window', () => {
     expect((await client.response(1)).body.toString()).toBe('abc')
   })
 
-  test('may make a window negative, and nothing is sent until it is positive again', async () => {
+  test('can make a window negative, which blocks sending until it is positive', async () => {
     client.send(settings([4, 10]))
     const answer = await held(1)
     answer('0123456789abcde')
@@ -153,7 +153,7 @@ describe('RFC 9113, 6.9.2: a change of the initial window', () => {
     expect((await client.response(1)).body.toString()).toBe('0123456789abcde')
   })
 
-  test('does not touch the window of the connection', async () => {
+  test('does not affect the connection window', async () => {
     const answer = await held(1)
     client.send(settings([4, 1_000_000]))
     await client.settled()
@@ -162,31 +162,31 @@ describe('RFC 9113, 6.9.2: a change of the initial window', () => {
     await waitFor('the window is used', () => sum(bytesOn(1)) === 65_535)
   })
 
-  test('beyond 2^31-1 for an open stream: FLOW_CONTROL_ERROR', async () => {
+  test("is a FLOW_CONTROL_ERROR if an open stream's window exceeds 2^31-1", async () => {
     client.send(headers(1), windowUpdate(1, 1000), settings([4, largest]))
     await client.expectConnectionError(errorCodes.flowControlError)
   })
 })
 
 describe('RFC 9113, 6.9.1: WINDOW_UPDATE', () => {
-  test('of 0 on a stream: PROTOCOL_ERROR of the stream', async () => {
+  test('a zero increment on a stream is a stream PROTOCOL_ERROR', async () => {
     client.send(headers(1), windowUpdate(1, 0))
     await client.expectStreamError(1, errorCodes.protocolError)
   })
 
-  test('of 0 on the connection: PROTOCOL_ERROR', async () => {
+  test('a zero increment on the connection is a PROTOCOL_ERROR', async () => {
     client.send(windowUpdate(0, 0))
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('beyond 2^31-1 on a stream: FLOW_CONTROL_ERROR of the stream', async () => {
+  test('overflowing a stream window is a stream FLOW_CONTROL_ERROR', async () => {
     client.send(headers(1), windowUpdate(1, largest - 65_535))
     await client.settled()
     client.send(windowUpdate(1, 1))
     await client.expectStreamError(1, errorCodes.flowControlError)
   })
 
-  test('beyond 2^31-1 on the connection: FLOW_CONTROL_ERROR', async () => {
+  test('overflowing the connection window is a FLOW_CONTROL_ERROR', async () => {
     client.send(windowUpdate(0, largest - 65_535))
     await client.settled()
     client.send(windowUpdate(0, 1))
@@ -194,8 +194,8 @@ describe('RFC 9113, 6.9.1: WINDOW_UPDATE', () => {
   })
 })
 
-describe('RFC 9113, 5.2: the body of a request', () => {
-  test('may be larger than the window, which opens again as the body is consumed', async () => {
+describe('RFC 9113, 5.2: a request body', () => {
+  test('can exceed the window size, because consuming it replenishes the window', async () => {
     const piece = Buffer.alloc(16_384, 'y')
     client.send(headers(1))
     let allowed = 65_535
@@ -211,7 +211,7 @@ describe('RFC 9113, 5.2: the body of a request', () => {
     expect(server.requests[0]?.body.length).toBe(40 * piece.length)
   })
 
-  test('gets no WINDOW_UPDATE while it is not consumed', async () => {
+  test('triggers no WINDOW_UPDATE until it is consumed', async () => {
     client.send(headers(1))
     await client.settled()
     const [request] = server.requests
@@ -224,7 +224,7 @@ describe('RFC 9113, 5.2: the body of a request', () => {
     expect(payload.readUInt32BE(0)).toBe(3 * 16_384)
   })
 
-  test('one byte longer than the window of the stream: FLOW_CONTROL_ERROR of the stream', async () => {
+  test('that exceeds the stream window by one byte is a stream FLOW_CONTROL_ERROR', async () => {
     client.send(headers(1))
     await client.settled()
     const [request] = server.requests
@@ -248,7 +248,7 @@ describe('RFC 9113, 5.2: the body of a request', () => {
     expect(server.requests[0]?.body.length).toBe(300)
   })
 
-  test('gets no WINDOW_UPDATE after its end', async () => {
+  test('triggers no WINDOW_UPDATE once it has ended', async () => {
     client.send(headers(1))
     await client.settled()
     const [request] = server.requests
@@ -271,8 +271,8 @@ describe('RFC 9113, 5.2: the body of a request', () => {
   })
 })
 
-describe('back-pressure of the socket', () => {
-  test('responses that the client does not read wait in their streams, not in the socket', async () => {
+describe('socket backpressure', () => {
+  test('unread responses are buffered in their streams, not in the socket', async () => {
     client.send(settings([4, largest]), windowUpdate(0, largest - 65_535))
     const answer = await held(1)
     client.socket.pause()

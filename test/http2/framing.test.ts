@@ -35,19 +35,19 @@ describe('RFC 9113, 3.4: the connection preface', () => {
     expect(payload).toEqual(settings([3, 77], [4, 70_000], [6, 65_536]).subarray(9))
   })
 
-  test('requests may follow the preface at once', async () => {
+  test('requests can immediately follow the preface', async () => {
     client.send(connectionPreface, get(1))
     expect((await client.response(1)).fields).toEqual({ ':status': '200' })
   })
 
-  test('may come byte by byte, and so may frames', async () => {
+  test('the preface and frames can arrive one byte at a time', async () => {
     const bytes = Buffer.concat([connectionPreface, headers(1), data(1, 'in pieces', true)])
     for (const byte of bytes) client.socket.write(Buffer.from([byte]))
     expect((await client.response(1)).body.toString()).toBe('in pieces')
   })
 
   test.each([
-    ['something else', Buffer.from('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')],
+    ['an HTTP/1.1 request', Buffer.from('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')],
     ['a wrong last byte', Buffer.concat([clientPreface.subarray(0, 23), Buffer.from('!')])],
     ['a wrong first byte', Buffer.from('?')],
   ])('%s is a PROTOCOL_ERROR', async (_name, bytes) => {
@@ -58,7 +58,7 @@ describe('RFC 9113, 3.4: the connection preface', () => {
   test.each([
     ['HEADERS', get(1)],
     ['PING', ping()],
-    ['an acknowledgement of SETTINGS', settingsAcknowledged],
+    ['a SETTINGS ACK', settingsAcknowledged],
     ['a frame of unknown type', frame(0xee, 0, 0)],
     ['WINDOW_UPDATE', windowUpdate(0, 1)],
   ])('%s as the first frame is a PROTOCOL_ERROR', async (_name, bytes) => {
@@ -94,7 +94,7 @@ describe('RFC 9113, 4.1: the frame format', () => {
 describe('RFC 9113, 4.2: the frame size', () => {
   beforeEach(() => client.send(connectionPreface))
 
-  test('DATA of 16,384 bytes is accepted', async () => {
+  test('a 16,384-byte DATA frame is accepted', async () => {
     client.send(headers(1), data(1, Buffer.alloc(16_384, 'x'), true))
     expect((await client.response(1)).body.length).toBe(16_384)
   })
@@ -104,7 +104,7 @@ describe('RFC 9113, 4.2: the frame size', () => {
     ['HEADERS', frameTypes.headers],
     ['SETTINGS', frameTypes.settings],
     ['unknown', 0xee],
-  ])('%s of 16,385 bytes is a FRAME_SIZE_ERROR', async (_name, type) => {
+  ])('a 16,385-byte frame (%s) is a FRAME_SIZE_ERROR', async (_name, type) => {
     client.send(
       headers(1),
       frame(type, 0, type === frameTypes.settings ? 0 : 1, Buffer.alloc(16_385)),
@@ -118,20 +118,20 @@ describe('RFC 9113, 4.2: the frame size', () => {
   })
 
   test.each([
-    ['PING of 7 bytes', frame(frameTypes.ping, 0, 0, Buffer.alloc(7))],
-    ['PING of 9 bytes', frame(frameTypes.ping, 0, 0, Buffer.alloc(9))],
-    ['RST_STREAM of 3 bytes', frame(frameTypes.resetStream, 0, 1, Buffer.alloc(3))],
-    ['RST_STREAM of 5 bytes', frame(frameTypes.resetStream, 0, 1, Buffer.alloc(5))],
-    ['SETTINGS of 7 bytes', frame(frameTypes.settings, 0, 0, Buffer.alloc(7))],
+    ['a 7-byte PING frame', frame(frameTypes.ping, 0, 0, Buffer.alloc(7))],
+    ['a 9-byte PING frame', frame(frameTypes.ping, 0, 0, Buffer.alloc(9))],
+    ['a 3-byte RST_STREAM frame', frame(frameTypes.resetStream, 0, 1, Buffer.alloc(3))],
+    ['a 5-byte RST_STREAM frame', frame(frameTypes.resetStream, 0, 1, Buffer.alloc(5))],
+    ['a 7-byte SETTINGS frame', frame(frameTypes.settings, 0, 0, Buffer.alloc(7))],
     [
-      'an acknowledgement of SETTINGS with a payload',
+      'a SETTINGS ACK with a payload',
       frame(frameTypes.settings, flags.acknowledge, 0, Buffer.alloc(6)),
     ],
-    ['WINDOW_UPDATE of 3 bytes', frame(frameTypes.windowUpdate, 0, 1, Buffer.alloc(3))],
-    ['WINDOW_UPDATE of 5 bytes', frame(frameTypes.windowUpdate, 0, 0, Buffer.alloc(5))],
-    ['GOAWAY of 7 bytes', frame(frameTypes.goAway, 0, 0, Buffer.alloc(7))],
+    ['a 3-byte WINDOW_UPDATE frame', frame(frameTypes.windowUpdate, 0, 1, Buffer.alloc(3))],
+    ['a 5-byte WINDOW_UPDATE frame', frame(frameTypes.windowUpdate, 0, 0, Buffer.alloc(5))],
+    ['a 7-byte GOAWAY frame', frame(frameTypes.goAway, 0, 0, Buffer.alloc(7))],
     [
-      'padded HEADERS without room for the length of the padding',
+      'padded HEADERS without a pad length',
       frame(frameTypes.headers, flags.padded | flags.endHeaders, 3),
     ],
     [
@@ -144,7 +144,7 @@ describe('RFC 9113, 4.2: the frame size', () => {
     await client.expectConnectionError(errorCodes.frameSizeError)
   })
 
-  test('PRIORITY of 4 bytes is a FRAME_SIZE_ERROR of its stream', async () => {
+  test('a 4-byte PRIORITY frame is a stream FRAME_SIZE_ERROR', async () => {
     client.send(headers(1), frame(frameTypes.priority, 0, 1, Buffer.alloc(4)))
     await client.expectStreamError(1, errorCodes.frameSizeError)
   })
@@ -154,14 +154,14 @@ describe('RFC 9113, 4.3: header blocks', () => {
   beforeEach(() => client.send(connectionPreface))
 
   test.each([
-    ['an index beyond the tables', 'c6'],
+    ['an out-of-range index', 'c6'],
     ['index 0', '80'],
-    ['a string that is cut short', '0005616263'],
+    ['a truncated string', '0005616263'],
     ['Huffman code padded with zeros', '0085f2b24a84ff83495090'],
     ['Huffman code padded with a whole byte', '0085f2b24a84ff8449509fff'],
-    ['Huffman code with its end in it', '0084ffffffff0161'],
-    ['a table size above ours', '3fe21f'],
-    ['a table size behind a field', '8220'],
+    ['Huffman code containing EOS', '0084ffffffff0161'],
+    ['a table size above the limit', '3fe21f'],
+    ['a table size update after a field', '8220'],
   ])('%s is a COMPRESSION_ERROR', async (_name, digits) => {
     const payload = Buffer.from(digits, 'hex')
     client.send(frame(frameTypes.headers, flags.endHeaders, 1, payload))
@@ -189,8 +189,8 @@ describe('RFC 9113, 4.3: header blocks', () => {
     ['GOAWAY', goAway()],
     ['WINDOW_UPDATE', windowUpdate(0, 1)],
     ['an unknown type', frame(0xee, 0, 0)],
-    ['CONTINUATION of another stream', continuation(3, Buffer.alloc(0), true)],
-  ])('%s between the frames of a block is a PROTOCOL_ERROR', async (_name, bytes) => {
+    ['CONTINUATION for another stream', continuation(3, Buffer.alloc(0), true)],
+  ])('%s in the middle of a header block is a PROTOCOL_ERROR', async (_name, bytes) => {
     client.send(headers(1, { endHeaders: false }), bytes)
     await client.expectConnectionError(errorCodes.protocolError)
   })

@@ -34,7 +34,7 @@ function contentOf(frame: ReceivedFrame): { lastId: number; code: number } {
 }
 
 describe('RFC 9113, 6.8: GOAWAY from the server', () => {
-  test('lets open requests finish, and later ones are ignored', async () => {
+  test('lets open requests finish and ignores new ones', async () => {
     client.send(headers(1), headers(3))
     await client.settled()
     drain()
@@ -51,7 +51,7 @@ describe('RFC 9113, 6.8: GOAWAY from the server', () => {
     expect(client.unread(frameTypes.resetStream)).toEqual([])
   })
 
-  test('closes an idle connection at once', async () => {
+  test('closes an idle connection immediately', async () => {
     await client.settled()
     drain()
     expect(contentOf(await client.next(frameTypes.goAway))).toEqual({ lastId: 0, code: 0 })
@@ -70,7 +70,7 @@ describe('RFC 9113, 6.8: GOAWAY from the server', () => {
     await client.closed()
   })
 
-  test('resets a stream whose response is complete and whose request is not', async () => {
+  test('resets a stream whose response completed before its request', async () => {
     client.send(headers(1))
     await client.settled()
     server.requests[0]?.answer(Buffer.from('early'))
@@ -81,7 +81,7 @@ describe('RFC 9113, 6.8: GOAWAY from the server', () => {
     await client.closed()
   })
 
-  test('is followed by requests that are ignored, and whose header blocks are still decoded', async () => {
+  test('causes later requests to be ignored, but their header blocks are still decoded', async () => {
     client.send(headers(1))
     await client.settled()
     drain()
@@ -100,7 +100,7 @@ describe('RFC 9113, 6.8: GOAWAY from the server', () => {
     expect(client.unread(frameTypes.goAway)).toHaveLength(1)
   })
 
-  test('names the last stream that was processed before an error', async () => {
+  test('identifies the last stream processed before an error', async () => {
     client.send(get(1), headers(7), frame(frameTypes.data, 0, 0))
     const said = await client.expectConnectionError(errorCodes.protocolError)
     expect(contentOf(said).lastId).toBe(7)
@@ -130,19 +130,19 @@ describe('RFC 9113, 6.8: GOAWAY from the client', () => {
     await client.closed()
   })
 
-  test('may carry an error and a reason', async () => {
+  test('can include an error code and debug data', async () => {
     client.send(frame(frameTypes.goAway, 0, 0, Buffer.from('00000000000000ff726561736f6e', 'hex')))
     await client.closed()
     expect(client.unread(frameTypes.goAway)).toEqual([])
   })
 
-  test('on a stream: PROTOCOL_ERROR', async () => {
+  test('is a PROTOCOL_ERROR if sent on a stream', async () => {
     client.send(headers(1), frame(frameTypes.goAway, 0, 1, Buffer.alloc(8)))
     await client.expectConnectionError(errorCodes.protocolError)
   })
 })
 
-describe('RFC 9113, 5.4: a connection that is lost', () => {
+describe('RFC 9113, 5.4: a lost connection', () => {
   test('resets every open request', async () => {
     client.send(headers(1), headers(3), get(5))
     await client.response(5)
@@ -151,7 +151,7 @@ describe('RFC 9113, 5.4: a connection that is lost', () => {
     expect(server.requests.map(({ wasReset }) => wasReset)).toEqual([true, true, false])
   })
 
-  test('includes one that the client has half-closed', async () => {
+  test('is detected when the client half-closes the socket', async () => {
     client.send(headers(1))
     await client.settled()
     client.socket.end()
@@ -165,7 +165,7 @@ describe('RFC 9113, 5.4: a connection that is lost', () => {
     await waitFor('the connection is gone', () => server.closedConnections === 1)
   })
 
-  test('an error that a stream listener throws closes its connection, and no other', async () => {
+  test('an exception in a stream listener closes only its own connection', async () => {
     const other = await server.client()
     client.send(headers(1))
     await client.settled()

@@ -15,7 +15,7 @@ function read(decoding: HeaderDecoder, block: Buffer): RequestHeaders {
   return head
 }
 
-test('equal header blocks give the same headers object, also when several blocks alternate', () => {
+test('identical header blocks share a headers object, even when several blocks alternate', () => {
   const decoding = new HeaderDecoder(maxListBytes)
   const encoder = new HpackEncoder({ maxTableBytes: 4096 })
   for (const path of ['/a', '/b']) read(decoding, encoder.encode(fields(path)))
@@ -28,7 +28,7 @@ test('equal header blocks give the same headers object, also when several blocks
   }
 })
 
-test('an equal header block is decoded again after a change of the dynamic table', () => {
+test('an identical header block is decoded again after the dynamic table changes', () => {
   const decoding = new HeaderDecoder(maxListBytes)
   const encoder = new HpackEncoder({ maxTableBytes: 4096 })
   read(decoding, encoder.encode(fields('/a')))
@@ -38,7 +38,7 @@ test('an equal header block is decoded again after a change of the dynamic table
   expect(read(decoding, blockOfA).path).toBe('/b')
 })
 
-test('a header block that begins like the last one is not mistaken for it', () => {
+test('a header block that shares a prefix with the previous one is not mistaken for it', () => {
   const decoding = new HeaderDecoder(maxListBytes)
   const encoder = new HpackEncoder({ maxTableBytes: 0 })
   for (const more of [{ x: '1' }, { x: '1' }, { x: '2' }, { x: '1', y: '3' }, {}]) {

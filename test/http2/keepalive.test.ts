@@ -17,7 +17,7 @@ beforeEach(async () => {
 
 afterEach(() => server[Symbol.asyncDispose]())
 
-/** A request for a large response, of which the client reads nothing. */
+/** Requests a large response and does not read it. */
 async function stopReading(): Promise<void> {
   const openWindow = windowUpdate(0, largestWindow - 65_535)
   client.send(settings([4, largestWindow]), openWindow, headers(1))
@@ -32,7 +32,7 @@ async function connectionIsClosed(): Promise<void> {
 }
 
 describe('a connection is closed', () => {
-  test('when the client does not complete its preface, even if it sends some of it', async () => {
+  test('when the client sends an incomplete preface', async () => {
     const silent = await server.silentClient()
     const slow = await server.silentClient()
     const withoutSettings = await server.silentClient()
@@ -47,7 +47,7 @@ describe('a connection is closed', () => {
     await client.settled()
   })
 
-  test('when the client does not close it after an error, whatever it sends', async () => {
+  test('when the client keeps it open after an error, even if it keeps sending', async () => {
     client.socket.allowHalfOpen = true
     client.send(data(0, 'x'))
     await client.next(frameTypes.goAway)
@@ -58,7 +58,7 @@ describe('a connection is closed', () => {
     await connectionIsClosed()
   })
 
-  test('when the client reads nothing of a response for seven ticks', async () => {
+  test('when the client leaves a response unread for seven ticks', async () => {
     await stopReading()
     server.tick(6)
     expect(server.sockets[0]?.destroyed).toBe(false)
@@ -67,14 +67,14 @@ describe('a connection is closed', () => {
     expect(server.requests[0]?.wasReset).toBe(true)
   })
 
-  test('when the client has closed its side and reads nothing', async () => {
+  test('when the client half-closes and stops reading', async () => {
     await stopReading()
     client.socket.end()
     server.tick(7)
     await connectionIsClosed()
   })
 
-  test('when the client does not answer the ping after the keepalive time', async () => {
+  test('when the client does not acknowledge a keepalive ping', async () => {
     await client.settled()
     client.socket.pause()
     server.tick(3, 3)
@@ -86,7 +86,7 @@ describe('a connection is closed', () => {
   })
 })
 
-test('a connection stays open while the client answers pings', async () => {
+test('a connection stays open while the client acknowledges pings', async () => {
   await client.settled()
   for (let round = 0; round < 5; round++) {
     server.tick(4, 3)

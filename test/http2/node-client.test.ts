@@ -41,14 +41,14 @@ describe('node:http2 as the client', () => {
     })
   })
 
-  test('exchanges bodies of many sizes, many at once', async () => {
+  test('exchanges bodies of various sizes concurrently', async () => {
     const bodies = [0, 1, 16_384, 16_385, 65_535, 65_536, 1_000_000, 3_000_000]
     const sent = [...bodies, ...bodies, ...bodies].map((length, at) => Buffer.alloc(length, at + 1))
     const back = await Promise.all(sent.map(echo))
     expect(back.map((body, at) => body.equals(sent[at] ?? body))).toEqual(sent.map(() => true))
   })
 
-  test('changes its window and its header table while bodies are sent', async () => {
+  test('changes its window and header table sizes while bodies are in flight', async () => {
     const body = Buffer.alloc(2_000_000, 'w')
     const calls = [echo(body), echo(body), echo(body)]
     for (const initialWindowSize of [1, 100_000, 0, 1_000_000]) {

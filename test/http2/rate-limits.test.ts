@@ -38,22 +38,19 @@ afterEach(async () => {
   await server[Symbol.asyncDispose]()
 })
 
-describe('too many frames of one kind close their connection: ENHANCE_YOUR_CALM', () => {
+describe('a frame flood closes the connection with ENHANCE_YOUR_CALM', () => {
   test.each<[string, Buffer]>([
     ['SETTINGS', times(101, () => settings())],
-    ['acknowledgements of SETTINGS', times(10_001, () => settingsAcknowledged)],
+    ['SETTINGS ACKs', times(10_001, () => settingsAcknowledged)],
     ['PING', times(20_001, () => ping())],
-    ['answers to PING', times(10_001, () => ping('whatever', true))],
+    ['PING ACKs', times(10_001, () => ping('whatever', true))],
     ['PRIORITY', times(10_001, () => priority(1, 0))],
     ['frames of unknown type', times(10_001, () => frame(0xee, 0, 1, nothing))],
     ['GOAWAY', Buffer.concat([headers(1), times(10_001, () => goAway())])],
     ['empty DATA', Buffer.concat([headers(1), times(10_001, () => data(1, ''))])],
+    ['padding-only DATA', Buffer.concat([headers(1), times(10_001, () => paddedData(1, '', 0))])],
     [
-      'DATA of nothing but padding',
-      Buffer.concat([headers(1), times(10_001, () => paddedData(1, '', 0))]),
-    ],
-    [
-      'streams begun and reset',
+      'streams opened and reset',
       times(10_001, (n) => Buffer.concat([get(2 * n + 1), resetStream(2 * n + 1)])),
     ],
     ['malformed requests', times(10_001, (n) => get(2 * n + 1, [['x', 'y']]))],
@@ -64,7 +61,7 @@ describe('too many frames of one kind close their connection: ENHANCE_YOUR_CALM'
     await waitFor('the connection is gone', () => server.closedConnections === 1)
   })
 
-  test('the limit recovers with time', async () => {
+  test('the rate limit recovers over time', async () => {
     for (let round = 0; round < 5; round++) {
       client.send(times(90, () => settings()))
       await client.settled()
@@ -76,7 +73,7 @@ describe('too many frames of one kind close their connection: ENHANCE_YOUR_CALM'
 })
 
 describe('header blocks (CVE-2024-27316)', () => {
-  test('in too many frames: ENHANCE_YOUR_CALM', async () => {
+  test('split across too many frames cause ENHANCE_YOUR_CALM', async () => {
     client.send(
       headers(1, { endHeaders: false }),
       times(40, () => continuation(1, nothing, false)),
@@ -84,7 +81,7 @@ describe('header blocks (CVE-2024-27316)', () => {
     await client.expectConnectionError(errorCodes.enhanceYourCalm)
   })
 
-  test('longer than the limit: ENHANCE_YOUR_CALM', async () => {
+  test('over the size limit cause ENHANCE_YOUR_CALM', async () => {
     client.send(headers(1, { endHeaders: false }))
     client.send(times(2, () => continuation(1, Buffer.alloc(16_384), false)))
     await client.expectConnectionError(errorCodes.enhanceYourCalm)
@@ -115,7 +112,7 @@ describe('rapid reset (CVE-2023-44487)', () => {
     expect(server.requests).toHaveLength(500)
   })
 
-  test('is not the same as a client that cancels 10,000 requests at once, which is allowed', async () => {
+  test('protection lets a client cancel 10,000 requests at once', async () => {
     client.send(times(10_000, (n) => headers(2 * n + 1)))
     await client.settled()
     expect(server.requests).toHaveLength(10_000)
@@ -127,7 +124,7 @@ describe('rapid reset (CVE-2023-44487)', () => {
     expect(server.requests.filter(({ wasReset }) => wasReset)).toHaveLength(10_000)
   })
 
-  test('is not needed to release 10,000 requests whose client disconnects', async () => {
+  test('protection does not prevent releasing 10,000 requests on disconnect', async () => {
     client.send(times(10_000, (n) => headers(2 * n + 1)))
     await client.settled()
     client.close()
@@ -135,7 +132,7 @@ describe('rapid reset (CVE-2023-44487)', () => {
     expect(server.requests.filter(({ wasReset }) => wasReset)).toHaveLength(10_000)
   })
 
-  test('by the server: later frames for 5,000 streams that it has reset are ignored', async () => {
+  test('protection ignores late frames for 5,000 streams that the server reset', async () => {
     client.send(times(5000, (n) => headers(2 * n + 1)))
     await client.settled()
     for (const { stream } of server.requests) stream.reset(errorCodes.cancel)

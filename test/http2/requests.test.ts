@@ -30,7 +30,7 @@ function without(name: string): readonly Field[] {
 }
 
 describe('RFC 9113, 8.1: a request', () => {
-  test('is answered with HEADERS, DATA and trailers', async () => {
+  test('receives HEADERS, DATA and trailers in response', async () => {
     client.send(headers(1), data(1, 'hel'), data(1, 'lo', true))
     const response = await client.response(1)
     expect(response.fields).toEqual({ ':status': '200' })
@@ -51,10 +51,10 @@ describe('RFC 9113, 8.1: a request', () => {
 
   test.each<[string, Buffer]>([
     ['trailers that do not end the stream', headers(1, { fields: [['checksum', 'none']] })],
-    ['a pseudo-header field among trailers', get(1, [[':method', 'POST']])],
-    ['an upper-case name among trailers', get(1, [['Checksum', 'none']])],
-    ['a field of HTTP/1.1 among trailers', get(1, [['connection', 'close']])],
-  ])('%s: PROTOCOL_ERROR of the stream', async (_name, bytes) => {
+    ['a pseudo-header in its trailers', get(1, [[':method', 'POST']])],
+    ['an uppercase name in its trailers', get(1, [['Checksum', 'none']])],
+    ['a connection-specific header in its trailers', get(1, [['connection', 'close']])],
+  ])('with %s is a stream PROTOCOL_ERROR', async (_name, bytes) => {
     client.send(headers(1), bytes)
     await client.expectStreamError(1, errorCodes.protocolError)
     expect(server.requests[0]?.wasReset).toBe(true)
@@ -72,7 +72,7 @@ describe('RFC 9113, 8.1: a request', () => {
     expect(client.unread(frameTypes.resetStream)).toEqual([])
   })
 
-  test('may be answered before its end, and then be completed', async () => {
+  test('can be completed after an early response', async () => {
     client.send(headers(1))
     await client.settled()
     server.requests[0]?.answer(Buffer.from('early'))
@@ -88,7 +88,7 @@ describe('RFC 9113, 8.1.1 and 8.2: malformed requests', () => {
     ['a name with a space', [...post, ['x test', 'a']]],
     ['a name with a colon', [...post, ['x:test', 'a']]],
     ['an empty name', [...post, ['', 'a']]],
-    ['a name with a byte above ASCII', [...post, ['caf\xe9', 'a']]],
+    ['a non-ASCII name', [...post, ['caf\xe9', 'a']]],
     ['a value with NUL', [...post, ['x', 'a\0b']]],
     ['a value with a line feed', [...post, ['x', 'a\nb']]],
     ['a value with a carriage return', [...post, ['x', 'a\rb']]],
@@ -125,7 +125,7 @@ describe('RFC 9113, 8.1.1 and 8.2: malformed requests', () => {
     ['te: trailers', [...post, ['te', 'trailers']]],
     ['no :authority', without(':authority')],
     ['an empty value', [...post, ['x', '']]],
-    ['bytes above ASCII in a value', [...post, ['x', '\xff\x80']]],
+    ['a non-ASCII value', [...post, ['x', '\xff\x80']]],
     ['spaces within a value', [...post, ['x', 'a b']]],
     ['a query', [...without(':path'), [':path', '/a?b=c']]],
   ])('%s is accepted', async (_name, fields) => {
@@ -133,7 +133,7 @@ describe('RFC 9113, 8.1.1 and 8.2: malformed requests', () => {
     await client.response(1)
   })
 
-  test('several values of a field are joined', async () => {
+  test('multiple values of a header are joined', async () => {
     client.send(get(1, [...post, ['x', 'a'], ['y', 'z'], ['x', 'b']]))
     await client.response(1)
     expect(server.requests[0]?.head.get('x')).toBe('a, b')
@@ -144,7 +144,7 @@ describe('RFC 9113, 8.1.1 and 8.2: malformed requests', () => {
 describe('RFC 9113, 8.1.1: content-length', () => {
   const five: readonly Field[] = [...post, ['content-length', '5']]
 
-  test('that is the length of the body without its padding is accepted', async () => {
+  test('is accepted if it matches the unpadded body length', async () => {
     client.send(headers(1, { fields: five }), paddedData(1, 'he', 7), data(1, 'llo', true))
     expect((await client.response(1)).body.toString()).toBe('hello')
   })
@@ -153,19 +153,19 @@ describe('RFC 9113, 8.1.1: content-length', () => {
     ['a longer body', [headers(1, { fields: five }), data(1, 'too long')]],
     ['a shorter body', [headers(1, { fields: five }), data(1, 'shor', true)]],
     ['no body', [get(1, five)]],
-    ['trailers before its end', [headers(1, { fields: five }), data(1, 'a'), get(1, [['a', 'b']])]],
+    ['premature trailers', [headers(1, { fields: five }), data(1, 'a'), get(1, [['a', 'b']])]],
     [
-      'a body in several frames, too long',
+      'a longer body in several frames',
       [headers(1, { fields: five }), data(1, '123'), data(1, '456')],
     ],
-  ])('with %s: PROTOCOL_ERROR of the stream', async (_name, bytes) => {
+  ])('with %s is a stream PROTOCOL_ERROR', async (_name, bytes) => {
     client.send(...bytes)
     await client.expectStreamError(1, errorCodes.protocolError)
   })
 })
 
 describe('RFC 9113, 6.2 and 6.10: HEADERS and CONTINUATION', () => {
-  test.each([1, 2, 3, 7])('a header block may come in fragments of %i bytes', async (length) => {
+  test.each([1, 2, 3, 7])('a header block can arrive in %i-byte fragments', async (length) => {
     const whole = block([...without(':path'), [':path', '/p']])
     const step = Math.max(length, Math.ceil(whole.length / 30))
     const pieces: Buffer[] = []
@@ -191,15 +191,15 @@ describe('RFC 9113, 6.2 and 6.10: HEADERS and CONTINUATION', () => {
     ['CONTINUATION without HEADERS', continuation(1, block(), true)],
     ['CONTINUATION on stream 0', continuation(0, block(), true)],
     [
-      'CONTINUATION behind the end of a block',
+      'CONTINUATION after END_HEADERS',
       Buffer.concat([headers(1), continuation(1, Buffer.alloc(0), true)]),
     ],
     [
-      'CONTINUATION behind DATA',
+      'CONTINUATION after DATA',
       Buffer.concat([headers(1), data(1, 'x'), continuation(1, block(), true)]),
     ],
     [
-      'padding as long as what is there',
+      'padding as long as the payload',
       frame(frameTypes.headers, flags.padded | flags.endHeaders, 1, Buffer.from([4, 1, 2, 3])),
     ],
   ])('%s: PROTOCOL_ERROR', async (_name, bytes) => {
@@ -214,7 +214,7 @@ describe('RFC 9113, 6.2 and 6.10: HEADERS and CONTINUATION', () => {
     await client.response(1)
   })
 
-  test('an empty header block after a priority is malformed', async () => {
+  test('an empty header block with a priority field is malformed', async () => {
     const all = flags.padded | flags.priority | flags.endHeaders | flags.endStream
     client.send(frame(frameTypes.headers, all, 1, Buffer.from([1, 0, 0, 0, 7, 15, 0])))
     await client.expectStreamError(1, errorCodes.protocolError)
@@ -226,7 +226,7 @@ describe('RFC 9113, 6.2 and 6.10: HEADERS and CONTINUATION', () => {
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('a long header block is sent in frames that the client accepts', async () => {
+  test("a long header block is split to fit the client's maximum frame size", async () => {
     const long = 'x'.repeat(40_000)
     client.send(settings([1, 0]), headers(1))
     await client.settled()

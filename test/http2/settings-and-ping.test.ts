@@ -27,11 +27,11 @@ afterEach(() => server[Symbol.asyncDispose]())
 describe('RFC 9113, 6.5: SETTINGS', () => {
   test.each([
     ['none', settings()],
-    ['all that there are', settings([1, 100], [2, 0], [3, 1], [4, 10], [5, 16_384], [6, 1])],
-    ['unknown ones', settings([0x99, 0xffff_ffff], [0, 1], [0xffff, 0])],
-    ['the largest that are allowed', settings([2, 1], [4, 0x7fff_ffff], [5, 0xff_ffff])],
-    ['the smallest that are allowed', settings([1, 0], [2, 0], [4, 0], [5, 16_384])],
-  ])('%s are acknowledged, once', async (_name, bytes) => {
+    ['all known settings', settings([1, 100], [2, 0], [3, 1], [4, 10], [5, 16_384], [6, 1])],
+    ['unknown settings', settings([0x99, 0xffff_ffff], [0, 1], [0xffff, 0])],
+    ['maximum values', settings([2, 1], [4, 0x7fff_ffff], [5, 0xff_ffff])],
+    ['minimum values', settings([1, 0], [2, 0], [4, 0], [5, 16_384])],
+  ])('%s are acknowledged exactly once', async (_name, bytes) => {
     client.send(bytes)
     const answer = await client.next(frameTypes.settings)
     expect([answer.flags, answer.payload.length]).toEqual([flags.acknowledge, 0])
@@ -73,11 +73,11 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
     client.send(get(1), settings([settingIds.headerTableSize, 0]), get(3))
     await client.response(1)
     const { payload } = await client.next(frameTypes.headers, 3)
-    // The size update, then :status 200 of the static table.
+    // The size update, followed by :status 200 from the static table.
     expect(payload.toString('hex')).toBe('2088')
   })
 
-  test('HEADER_TABLE_SIZE of 0 and then of 4096 in one frame empties the dynamic table', async () => {
+  test('setting HEADER_TABLE_SIZE to 0 and then 4096 in one frame empties the dynamic table', async () => {
     const entry = [{ name: 'remembered', value: 'by both' }]
     client.send(headers(1), headers(3))
     await client.settled()
@@ -99,7 +99,7 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
     expect((await client.response(1)).frameBytes).toEqual([30_000, 20_000])
   })
 
-  test('without MAX_FRAME_SIZE, frames have at most 16,384 bytes', async () => {
+  test('MAX_FRAME_SIZE defaults to 16,384 bytes', async () => {
     client.send(headers(1))
     await client.settled()
     server.requests[0]?.answer(Buffer.alloc(50_000))
@@ -109,7 +109,7 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
 })
 
 describe('RFC 9113, 6.6: PUSH_PROMISE', () => {
-  test.each([1, 0, 2])('on stream %i: PROTOCOL_ERROR', async (streamId) => {
+  test.each([1, 0, 2])('on stream %i is a PROTOCOL_ERROR', async (streamId) => {
     client.send(
       headers(1),
       frame(frameTypes.pushPromise, flags.endHeaders, streamId, Buffer.alloc(5)),
@@ -119,20 +119,20 @@ describe('RFC 9113, 6.6: PUSH_PROMISE', () => {
 })
 
 describe('RFC 9113, 6.7: PING', () => {
-  test('is answered with the same bytes', async () => {
+  test('is acknowledged with the same payload', async () => {
     client.send(ping('\x01\x02opaque'))
     const answer = await client.next(frameTypes.ping)
     expect([answer.flags, answer.streamId]).toEqual([flags.acknowledge, 0])
     expect(answer.payload.toString()).toBe('\x01\x02opaque')
   })
 
-  test('an acknowledgement without a PING is ignored', async () => {
+  test('an unsolicited acknowledgement is ignored', async () => {
     client.send(ping('whatever', true))
     await client.settled()
     expect(client.unread(frameTypes.ping)).toEqual([])
   })
 
-  test('on a stream: PROTOCOL_ERROR', async () => {
+  test('on a stream is a PROTOCOL_ERROR', async () => {
     client.send(headers(1), frame(frameTypes.ping, 0, 1, Buffer.alloc(8)))
     await client.expectConnectionError(errorCodes.protocolError)
   })

@@ -50,7 +50,7 @@ describe('a client that does not read', () => {
     expect(server.requests).toHaveLength(count)
   }
 
-  /** Begins requests and stops reading. The response to the first one then fills the server's socket. */
+  /** Starts requests and stops reading, so that the first response fills the server's socket. */
   async function stopReading(count: number): Promise<void> {
     client.send(settings([4, largestWindow]), windowUpdate(0, largestWindow - 65_535))
     await begin(count)
@@ -69,7 +69,7 @@ describe('a client that does not read', () => {
       await client.settled()
     })
 
-    test('has at most 256 MiB of responses pending: beyond that, requests are reset', async () => {
+    test('has its requests reset once 256 MiB of responses are pending', async () => {
       await begin(400)
       const body = Buffer.alloc(megabyte)
       for (const request of server.requests) request.answer(body)
@@ -122,7 +122,7 @@ describe('a client that does not read', () => {
       expect(client.unread(frameTypes.resetStream)).toEqual([])
     })
 
-    test('loses its connection if more than 64 MiB are pending and it hardly opens a window', async () => {
+    test('is disconnected if more than 64 MiB is pending and it barely opens its window', async () => {
       await begin(65)
       for (const request of server.requests) request.answer(Buffer.alloc(megabyte))
       server.tick(allowedTicks)
@@ -132,7 +132,7 @@ describe('a client that does not read', () => {
       await connectionIsClosed()
     })
 
-    test('keeps its connection if less is pending', async () => {
+    test('stays connected if less data is pending', async () => {
       await begin(1)
       server.requests[0]?.answer(Buffer.alloc(megabyte))
       server.tick(100)
@@ -140,7 +140,7 @@ describe('a client that does not read', () => {
       expect(server.closedConnections).toBe(0)
     })
 
-    test('keeps its connection if it opens its window for 64 KiB in that time', async () => {
+    test('stays connected if it opens its window by 64 KiB before the timeout', async () => {
       await begin(65)
       for (const request of server.requests) request.answer(Buffer.alloc(megabyte))
       for (let round = 0; round < 3; round++) {
@@ -179,10 +179,10 @@ describe('a client that does not read', () => {
       expect(socket?.bytesRead).toBeGreaterThan(updates.length)
     })
 
-    test('loses its connection with 32 MiB of unread headers', async () => {
+    test('is disconnected once 32 MiB of headers are unread', async () => {
       await stopReading(3000)
       const [socket] = server.sockets
-      // A tilde is shorter than its Huffman code, which takes long to write.
+      // A tilde is shorter than its Huffman code, so this avoids slow Huffman encoding.
       const fields = [{ name: 'x', value: '~'.repeat(20_000) }]
       for (const { stream } of server.requests.slice(1, 1400)) stream.respond(fields, true)
       await waitFor('they are written', () => (socket?.writableLength ?? 0) > 19 * megabyte)
@@ -242,7 +242,7 @@ describe('a client with large windows', () => {
     await client.next(frameTypes.headers, 301)
   })
 
-  test('may open its windows byte by byte', async () => {
+  test('can open its windows one byte at a time', async () => {
     client.send(settings([4, 0]), headers(1), headers(3))
     await client.settled()
     for (const request of server.requests) request.answer(Buffer.alloc(2000, 'z'))
@@ -278,7 +278,7 @@ describe('a client with large windows', () => {
     await client.response(101)
   })
 
-  test('may leave 100 requests incomplete after their responses: older ones are reset', async () => {
+  test('can leave 100 requests incomplete after their responses before older ones are reset', async () => {
     client.send(times(150, (n) => headers(2 * n + 1)))
     await client.settled()
     for (const request of server.requests) request.answer(Buffer.from('early'))
@@ -298,7 +298,7 @@ describe.each([
   { protocol: 'TLS', overTls: true },
 ])('small writes over $protocol', ({ overTls }) => {
   /** The write buffer must be reused only after the socket has drained. */
-  test('arrive unchanged while the client reads, stops reading, and reads again', async () => {
+  test('arrive intact when the client pauses and resumes reading', async () => {
     await using server = await TestServer.start({ overTls })
     const client = await server.client()
     const openWindow = windowUpdate(0, largestWindow - 65_535)

@@ -3,7 +3,7 @@ import { frameTypes } from '../../src/http2/protocol.js'
 import { get, headers, resetStream, settings, times, windowUpdate } from '../support/frames.js'
 import { TestServer } from './test-server.js'
 
-test('102,000 frames of a client with 5,000 unread responses are processed within 5 s', async () => {
+test('102,000 frames from a client with 5,000 unread responses are processed within 5 s', async () => {
   await using server = await TestServer.start({ maxConcurrentStreams: 10_000 })
   const client = await server.client()
   client.send(

@@ -57,7 +57,7 @@ describe('a stream listener', () => {
     expect(client.unread(frameTypes.resetStream, 7)).toEqual([])
   })
 
-  test('that throws in onSent closes its connection, and no other', async () => {
+  test('that throws in onSent closes only its own connection', async () => {
     await using server = await TestServer.start()
     const [first, second] = [await server.client(), await server.client()]
     const open = windowUpdate(0, largestWindow - 65_535)

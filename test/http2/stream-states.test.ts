@@ -29,29 +29,29 @@ describe('RFC 9113, 5.1: an idle stream', () => {
     ['DATA', data(1, 'x')],
     ['RST_STREAM', resetStream(1)],
     ['WINDOW_UPDATE', windowUpdate(1, 100)],
-    ['WINDOW_UPDATE of nothing', windowUpdate(1, 0)],
-    ['DATA on a stream of ours', data(2, 'x')],
-    ['RST_STREAM on a stream of ours', resetStream(2)],
-    ['WINDOW_UPDATE on a stream of ours', windowUpdate(2, 100)],
+    ['WINDOW_UPDATE with a zero increment', windowUpdate(1, 0)],
+    ['DATA on an even stream ID', data(2, 'x')],
+    ['RST_STREAM on an even stream ID', resetStream(2)],
+    ['WINDOW_UPDATE on an even stream ID', windowUpdate(2, 100)],
     ['PUSH_PROMISE', frame(frameTypes.pushPromise, 4, 1, uint32(2))],
-  ])('%s: PROTOCOL_ERROR of the connection', async (_name, bytes) => {
+  ])('%s is a connection PROTOCOL_ERROR', async (_name, bytes) => {
     client.send(bytes)
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('PRIORITY is ignored, and opens nothing', async () => {
+  test('PRIORITY is ignored and does not open the stream', async () => {
     client.send(priority(5, 0), get(1))
     await client.response(1)
   })
 
-  test('no RST_STREAM is sent on one', async () => {
+  test('never receives RST_STREAM', async () => {
     client.send(frame(frameTypes.priority, 0, 9, Buffer.alloc(4)))
     await client.expectConnectionError(errorCodes.frameSizeError)
     expect(client.unread(frameTypes.resetStream)).toEqual([])
   })
 })
 
-describe('RFC 9113, 5.1: a half-closed stream, whose request is complete', () => {
+describe('RFC 9113, 5.1: a half-closed (remote) stream', () => {
   beforeEach(async () => {
     client.send(headers(1))
     await client.settled()
@@ -63,7 +63,7 @@ describe('RFC 9113, 5.1: a half-closed stream, whose request is complete', () =>
     ['DATA', data(1, 'x')],
     ['HEADERS', get(1)],
     ['empty DATA', data(1, '')],
-  ])('%s: STREAM_CLOSED', async (_name, bytes) => {
+  ])('%s is a STREAM_CLOSED error', async (_name, bytes) => {
     client.send(bytes)
     await client.expectStreamError(1, errorCodes.streamClosed)
     expect(server.requests[0]?.wasReset).toBe(true)
@@ -92,12 +92,12 @@ describe('RFC 9113, 5.1: a closed stream', () => {
     await client.response(1)
   })
 
-  test('DATA: STREAM_CLOSED', async () => {
+  test('DATA is a STREAM_CLOSED error', async () => {
     client.send(data(1, 'x'))
     await client.expectStreamError(1, errorCodes.streamClosed)
   })
 
-  test('HEADERS: STREAM_CLOSED of the connection', async () => {
+  test('HEADERS is a connection STREAM_CLOSED error', async () => {
     client.send(get(1))
     await client.expectConnectionError(errorCodes.streamClosed)
   })
@@ -115,12 +115,12 @@ describe('RFC 9113, 5.1: a stream that the client has reset', () => {
     expect(server.requests[0]?.wasReset).toBe(true)
   })
 
-  test('DATA: STREAM_CLOSED', async () => {
+  test('DATA is a STREAM_CLOSED error', async () => {
     client.send(data(1, 'x'))
     await client.expectStreamError(1, errorCodes.streamClosed)
   })
 
-  test('HEADERS: STREAM_CLOSED of the connection', async () => {
+  test('HEADERS is a connection STREAM_CLOSED error', async () => {
     client.send(get(1))
     await client.expectConnectionError(errorCodes.streamClosed)
   })
@@ -143,7 +143,7 @@ describe('RFC 9113, 5.1: a stream that the server has reset', () => {
     expect(client.unread(frameTypes.resetStream)).toEqual([])
   })
 
-  test('its body still counts against the window of the connection', async () => {
+  test('its body still counts against the connection window', async () => {
     client.send(headers(1))
     await client.settled()
     await client.next(frameTypes.windowUpdate, 0)
@@ -156,18 +156,18 @@ describe('RFC 9113, 5.1: a stream that the server has reset', () => {
 })
 
 describe('RFC 9113, 5.1.1: stream ids', () => {
-  test('an even one: PROTOCOL_ERROR', async () => {
+  test('an even ID is a PROTOCOL_ERROR', async () => {
     client.send(get(2))
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('one below the last: connection error', async () => {
+  test('a decreasing ID is a connection error', async () => {
     client.send(get(5), get(3))
     await client.expectConnectionError(errorCodes.streamClosed)
     expect(server.requests).toHaveLength(1)
   })
 
-  test('gaps are allowed, and so is the largest id', async () => {
+  test('gaps and the maximum ID are allowed', async () => {
     client.send(get(5), get(99), get(0x7fff_ffff))
     await client.response(5)
     await client.response(99)
@@ -176,7 +176,7 @@ describe('RFC 9113, 5.1.1: stream ids', () => {
 })
 
 describe('RFC 9113, 5.1.2: concurrency', () => {
-  test('one stream too many: REFUSED_STREAM, and the others continue', async () => {
+  test('a stream over the limit gets REFUSED_STREAM without affecting the others', async () => {
     for (let index = 0; index <= streams; index++) client.send(headers(2 * index + 1))
     await client.expectStreamError(2 * streams + 1, errorCodes.refusedStream)
     client.send(data(1, 'one', true))
@@ -186,7 +186,7 @@ describe('RFC 9113, 5.1.2: concurrency', () => {
     expect(server.requests).toHaveLength(streams + 1)
   })
 
-  test('streams that were reset do not count', async () => {
+  test('reset streams do not count toward the limit', async () => {
     for (let index = 0; index < 5 * streams; index++) {
       client.send(headers(2 * index + 1), resetStream(2 * index + 1))
     }
@@ -196,24 +196,24 @@ describe('RFC 9113, 5.1.2: concurrency', () => {
 })
 
 describe('RFC 9113, 6.3: PRIORITY', () => {
-  test('on stream 0: PROTOCOL_ERROR', async () => {
+  test('on stream 0 is a PROTOCOL_ERROR', async () => {
     client.send(priority(0, 1))
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('on itself: PROTOCOL_ERROR of the stream', async () => {
+  test('with a self-dependency is a stream PROTOCOL_ERROR', async () => {
     client.send(headers(1), priority(1, 1))
     await client.expectStreamError(1, errorCodes.protocolError)
   })
 })
 
 describe('RFC 9113, 6.4: RST_STREAM', () => {
-  test('on stream 0: PROTOCOL_ERROR', async () => {
+  test('on stream 0 is a PROTOCOL_ERROR', async () => {
     client.send(resetStream(0))
     await client.expectConnectionError(errorCodes.protocolError)
   })
 
-  test('with an unknown code resets the stream as well', async () => {
+  test('with an unknown error code still resets the stream', async () => {
     client.send(headers(1), resetStream(1, 0xdead_beef))
     await client.settled()
     expect(server.requests[0]?.wasReset).toBe(true)

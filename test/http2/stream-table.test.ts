@@ -28,7 +28,7 @@ describe('StreamTable', () => {
     expect(table.get(1)).toBeUndefined()
   })
 
-  test('holds the same streams as a Map when they open and close in any order', () => {
+  test('behaves like a Map when streams open and close in any order', () => {
     const table = new StreamTable()
     const model = new Map<number, ServerStream>()
     const wrong: number[] = []
@@ -59,7 +59,7 @@ describe('StreamTable', () => {
     expect(new Set(table.all())).toEqual(new Set(model.values()))
   })
 
-  test('does not mistake an id for that of a stream in the same slot', () => {
+  test('distinguishes IDs that map to the same slot', () => {
     const table = new StreamTable()
     table.add(streamOf(5))
     for (const id of [1, 3, 4, 7, 9, 5 + 2048, 2 ** 31 - 1]) expect(table.get(id)).toBeUndefined()

@@ -22,7 +22,7 @@ export interface TestServerOptions {
   readonly initialWindowBytes?: number
   readonly maxHeaderListBytes?: number
   readonly overTls?: boolean
-  /** Called for each request. By default, the request's body is sent back when it is complete. */
+  /** Called for each request. By default, the server echoes the complete request body. */
   readonly onRequest?: (request: Request) => void
 }
 
@@ -84,7 +84,7 @@ export class TestServer implements AsyncDisposable {
   readonly sockets: Socket[] = []
   readonly internalErrors: unknown[] = []
   closedConnections = 0
-  /** The time that connections see. */
+  /** The fake clock used by connections. */
   nowMs = 0
   readonly #server: Server
   readonly #identity: Identity | undefined
@@ -119,14 +119,14 @@ export class TestServer implements AsyncDisposable {
     return client
   }
 
-  /** A client that has sent nothing yet. */
+  /** Connects a client without sending the preface. */
   async silentClient(): Promise<FrameClient> {
     const client = await FrameClient.connect(this.port)
     this.#clients.push(client)
     return client
   }
 
-  /** Lets `count` keepalive ticks pass on all connections. */
+  /** Advances all connections by `count` keepalive ticks. */
   tick(count: number, keepaliveTicks = 1000): void {
     for (let round = 0; round < count; round++) {
       for (const connection of this.connections) connection.tick(keepaliveTicks)

@@ -10,7 +10,7 @@ function setUp() {
   return { budget: new BodyBudget(100), evicted, holder }
 }
 
-test('a newcomer evicts the oldest holder, even one that keeps sending', () => {
+test('a new request evicts the oldest holder, even one that keeps sending', () => {
   const { budget, evicted, holder } = setUp()
   const slow = holder('slow', true)
   budget.hold(slow, 40)
@@ -21,7 +21,7 @@ test('a newcomer evicts the oldest holder, even one that keeps sending', () => {
   expect(budget.usedBytes).toBe(80)
 })
 
-test('unauthenticated holders go first, and never evict an authenticated one', () => {
+test('unauthenticated holders are evicted first and never evict an authenticated one', () => {
   const { budget, evicted, holder } = setUp()
   budget.hold(holder('user', true), 60)
   budget.hold(holder('stranger', false), 30)

@@ -9,7 +9,7 @@ import { hostKinds } from '../support/hosts.js'
 import { type Running, serve, textMethod } from '../support/test-service.js'
 import { waitFor } from '../support/wait-for.js'
 
-/** Records what happens to a call. */
+/** Records a call's events. */
 class CallRecorder implements ClientCallListener {
   readonly messages: string[] = []
   readonly ends: CallStatus[] = []
@@ -55,7 +55,7 @@ afterEach(() => {
   losses.length = 0
 })
 
-test('a connection is destroyed as soon as a call ends, as by a member that was removed', async () => {
+test('a connection can be destroyed as soon as a call ends, as happens on member removal', async () => {
   const server = createHttp2Server()
   server.on('stream', (answered: ServerHttp2Stream) => {
     answered.on('error', () => {})
@@ -102,7 +102,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     expect(recorder.messages).toEqual(['hello, you'])
   })
 
-  test('gets the status of a failed call with any text', async () => {
+  test('receives the status of a failed call with an arbitrary message', async () => {
     running = await serve(kind, [
       unary(textMethod('Fail', 'unary'), (request) => {
         throw new Error(request)
@@ -192,7 +192,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
     expect(recorder.messages.length).toBe(sent)
   })
 
-  test('ends its calls when the connection is destroyed', async () => {
+  test('fails its calls when the connection is destroyed', async () => {
     running = await serve(kind, [
       stream(textMethod('Wait', 'bidi-stream'), async (_requests, sink, context) => {
         sink.send('begun')
@@ -214,7 +214,7 @@ describe.each(hostKinds)('a client of the %s host', (kind) => {
 })
 
 describe('a client connection', () => {
-  test('without a server is lost, and its calls end', async () => {
+  test('to an unreachable server is lost and fails its calls', async () => {
     const server = await listen(createServer())
     const { port } = server.address() as { port: number }
     await new Promise((resolve) => server.close(resolve))
@@ -239,7 +239,7 @@ describe('a client connection', () => {
     server.close()
   })
 
-  test('to a web server ends its calls with the HTTP status', async () => {
+  test('to a web server fails its calls with the HTTP status', async () => {
     const server = createHttp2Server()
     server.on('stream', (answer) => {
       answer.on('error', () => {})

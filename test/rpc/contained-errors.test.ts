@@ -66,7 +66,7 @@ describe.each(hostKinds)('on the %s host', (kind) => {
 test.each<[string, ConstructorParameters<typeof Http1Server>[0]]>([
   ['the handler', fail],
   ['a promise callback', (exchange) => Promise.reject(bug).catch((error) => exchange.fail(error))],
-  ['a listener of the body', (exchange) => exchange.body.on('data', fail)],
+  ['a body listener', (exchange) => exchange.body.on('data', fail)],
 ])('an exception in %s of an HTTP/1.1 request closes only that connection', async (_, serve) => {
   const errors: unknown[] = []
   const http1 = new Http1Server(serve, (error) => errors.push(error))

@@ -2,7 +2,7 @@ import { FrameClient, type Response } from '../support/frame-client.js'
 import { data, type Field, headers } from '../support/frames.js'
 import { framed } from '../support/test-service.js'
 
-/** The header fields of a gRPC call. `changes` replaces or adds some. */
+/** Returns the headers of a gRPC call. `changes` adds or overrides headers. */
 export function callFields(path: string, changes: Readonly<Record<string, string>> = {}): Field[] {
   const usual = {
     ':method': 'POST',
@@ -20,9 +20,9 @@ export interface Ending {
   readonly httpStatus: string | undefined
   readonly code: number
   readonly message: string | undefined
-  /** The message before it is percent-decoded. */
+  /** The status message, still percent-encoded. */
   readonly encodedMessage: string | undefined
-  /** The messages of the response, one after another. */
+  /** The response messages, in order. */
   readonly messages: readonly string[]
 }
 
@@ -47,7 +47,7 @@ export class FrameCaller {
     return id
   }
 
-  /** A call with a body in one DATA frame. */
+  /** Makes a call whose body is a single DATA frame. */
   async call(
     path: string,
     body: Buffer | string,

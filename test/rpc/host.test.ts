@@ -71,7 +71,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       client.close()
     })
 
-    test('fails on an address that is in use, and names it', async () => {
+    test('fails with an error that names the address if it is in use', async () => {
       running = await serve(kind, [ask])
       await expect(running.host.bind('127.0.0.1', running.port)).rejects.toMatchObject({
         code: 'address-unusable',
@@ -80,7 +80,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await running.client.unary('/test.Text/Ask', 'still here')).toBe('still here')
     })
 
-    test('fails on an address that the machine does not have', async () => {
+    test('fails on a non-local address', async () => {
       running = await serve(kind, [ask])
       await expect(running.host.bind('203.0.113.7', 0)).rejects.toMatchObject({
         code: 'address-unusable',
@@ -102,7 +102,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 
   describe('accepting', () => {
-    test('serves a connection that the program has accepted', async () => {
+    test('serves a connection that was accepted elsewhere', async () => {
       running = await serve(kind, [ask])
       const listener = createServer((socket) => running.host.accept(socket))
       await once(listener.listen(0, '127.0.0.1'), 'listening')
@@ -149,7 +149,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await closed
     })
 
-    test('aborts a streaming call at once', async () => {
+    test('aborts a streaming call immediately', async () => {
       const started = deferred()
       running = await serve(kind, [
         stream(textMethod('Talk', 'bidi-stream'), async (requests) => {
@@ -163,7 +163,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await collected).toMatchObject({ message: 'etcdserver: server stopped' })
     })
 
-    test('gives a streaming call its status also if the handler ignores the error', async () => {
+    test("sends a streaming call's status even if the handler ignores the error", async () => {
       const started = deferred()
       running = await serve(kind, [
         stream(textMethod('Talk', 'bidi-stream'), async (_requests, _sink, context) => {
@@ -194,7 +194,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await refused
     })
 
-    test('destroys the connection of a call whose handler does not end', async () => {
+    test('destroys the connection if a handler never returns', async () => {
       const started = deferred()
       running = await serve(kind, [
         unary(textMethod('Wait', 'unary'), () => {
@@ -230,7 +230,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 })
 
-/** The status code that the test service gives to errors without a number. */
+/** The test service's status code for errors that do not have one. */
 const unknownStatus = 2
 
 test('the built-in host does not wait for half-open clients', async () => {

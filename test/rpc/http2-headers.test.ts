@@ -42,7 +42,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       ['30S', 30_000],
       ['99999m', 99_999],
       ['99999999u', 99_999.999],
-    ])('%s is the deadline', async (text, timeoutMs) => {
+    ])('%s sets the deadline', async (text, timeoutMs) => {
       expect((await caller.call(ask, 'x', { 'grpc-timeout': text })).code).toBe(0)
       const seenMs = seen[0]?.timeoutMs ?? 0
       expect(seenMs).toBeGreaterThan(timeoutMs - 5000)
@@ -56,12 +56,12 @@ describe.each(hostKinds)('the %s host', (kind) => {
       ['AQI=', 'AQI='],
       ['AQI', 'AQI='],
       ['', ''],
-    ])('of a -bin key: %s', async (sent, base64) => {
+    ])('with a -bin key: %s', async (sent, base64) => {
       await caller.call(ask, 'x', { 'some-bin': sent })
       expect(seen[0]?.metadata('some-bin')).toBe(base64)
     })
 
-    test('with several values joins them', async () => {
+    test('with multiple values is joined', async () => {
       const fields = [...callFields(ask), ['who', 'a'] as const, ['who', 'b'] as const]
       caller.client.send(headers(1, { fields }), data(1, framed('x'), true))
       expect(await caller.ending(1)).toMatchObject({ code: 0 })
@@ -69,7 +69,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
   })
 
-  describe('the status text', () => {
+  describe('the status message', () => {
     test.each([
       'plain',
       ' leads with a space',
@@ -90,12 +90,15 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
   })
 
-  test.each(['application/grpc', 'application/grpc+proto'])('%s is gRPC', async (type) => {
-    expect(await caller.call(ask, 'x', { 'content-type': type })).toMatchObject({ code: 0 })
-  })
+  test.each(['application/grpc', 'application/grpc+proto'])(
+    'content type %s is accepted as gRPC',
+    async (type) => {
+      expect(await caller.call(ask, 'x', { 'content-type': type })).toMatchObject({ code: 0 })
+    },
+  )
 })
 
-describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
+describe.each(hostKinds)('unusual requests to the %s host', (kind) => {
   let running: Running
   let caller: FrameCaller
   let seen: CallContext[]
@@ -119,24 +122,27 @@ describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
     await running.close()
   })
 
-  test.each(['application/json', 'text/plain'])('%s is not gRPC', async (type) => {
-    const ending = await caller.call(ask, 'x', { 'content-type': type })
-    expect(ending).toMatchObject({ httpStatus: '415' })
-    expect(seen).toEqual([])
-  })
+  test.each(['application/json', 'text/plain'])(
+    'content type %s is not treated as gRPC',
+    async (type) => {
+      const ending = await caller.call(ask, 'x', { 'content-type': type })
+      expect(ending).toMatchObject({ httpStatus: '415' })
+      expect(seen).toEqual([])
+    },
+  )
 
-  test('application/grpcx is not gRPC either', async () => {
+  test('content type application/grpcx is not treated as gRPC', async () => {
     const ending = await caller.call(ask, 'x', { 'content-type': 'application/grpcx' })
     expect(ending).toMatchObject(hostDifferences.almostGrpc[kind])
   })
 
-  test.each(['GET', 'PUT', 'post'])('%s is not the HTTP method of a call', async (method) => {
+  test.each(['GET', 'PUT', 'post'])('HTTP method %s is rejected', async (method) => {
     const ending = await caller.call(ask, 'x', { ':method': method })
     expect(ending).toMatchObject(hostDifferences.methodButPost[kind])
   })
 
   test.each(['http://localhost:2379', '#initially=[localhost:2379]'])(
-    'an :authority of "%s", as some of etcd’s clients send it',
+    'handles :authority "%s", which some etcd clients send',
     async (authority) => {
       const id = caller.begin(ask, { ':authority': authority })
       caller.client.send(data(id, framed('x'), true))
@@ -153,7 +159,7 @@ describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
     },
   )
 
-  test('300 metadata keys', async () => {
+  test('handles 300 metadata keys', async () => {
     const metadata = Array.from({ length: 300 }, (_, index) => [`key${index}`, 'v'] as const)
     const id = caller.begin(ask, Object.fromEntries(metadata))
     caller.client.send(data(id, framed('x'), true))
@@ -164,7 +170,7 @@ describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
     }
   })
 
-  test('a gRPC client that cancels 400 calls at once, twice, keeps its connection', async () => {
+  test('a gRPC client stays connected after two bursts of 400 cancellations', async () => {
     await running.client.unary(ask, 'first')
     for (let round = 0; round < 2; round++) {
       const cancels: (() => void)[] = []
@@ -181,21 +187,24 @@ describe.each(hostKinds)('unusual calls at the %s host', (kind) => {
     expect(seen.at(-1)?.peer.address).toBe(seen[0]?.peer.address)
   })
 
-  test.each(['', '1', 'S', '1h'])('a grpc-timeout of "%s" is malformed: INTERNAL', async (text) => {
-    const ending = await caller.call(ask, 'x', { 'grpc-timeout': text })
-    expect(ending).toMatchObject({ httpStatus: '200', code: 13 })
-    expect(seen).toEqual([])
-  })
+  test.each(['', '1', 'S', '1h'])(
+    'malformed grpc-timeout "%s" fails with INTERNAL',
+    async (text) => {
+      const ending = await caller.call(ask, 'x', { 'grpc-timeout': text })
+      expect(ending).toMatchObject({ httpStatus: '200', code: 13 })
+      expect(seen).toEqual([])
+    },
+  )
 
   test.each(['1.5S', '-1S', '+1S', '123456789S', '1 S', '0x1S'])(
-    'a grpc-timeout of "%s" is malformed, although it contains a valid one',
+    'grpc-timeout "%s" is malformed even though it contains a valid timeout',
     async (text) => {
       const ending = await caller.call(ask, 'x', { 'grpc-timeout': text })
       expect(ending).toMatchObject(hostDifferences.malformedTimeout[kind])
     },
   )
 
-  test.each(['0m', '1n', '1u'])('a grpc-timeout of %s ends the call at once', async (text) => {
+  test.each(['0m', '1n', '1u'])('grpc-timeout %s expires immediately', async (text) => {
     expect(await caller.call(ask, 'wait', { 'grpc-timeout': text })).toMatchObject({ code: 4 })
   })
 })

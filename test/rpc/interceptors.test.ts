@@ -11,7 +11,7 @@ import { waitFor } from '../support/wait-for.js'
 const askPath = '/test.Text/Ask'
 const talkPath = '/test.Text/Talk'
 
-describe.each(hostKinds)('interceptors of the %s host', (kind) => {
+describe.each(hostKinds)('interceptors on the %s host', (kind) => {
   let running: Running
   let log: string[]
 
@@ -63,7 +63,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     ])
   })
 
-  test('run before the handler of a unary call, one after the other', async () => {
+  test('run in order before a unary handler', async () => {
     await serveWith(logging('outer'), logging('inner'))
     expect(await running.client.unary(askPath, 'hello')).toBe('hello')
     expect(log).toEqual([
@@ -77,7 +77,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     ])
   })
 
-  test('see the start of a stream, each request, and the end', async () => {
+  test('observe the start, each request and the end of a stream', async () => {
     await serveWith(logging('only'))
     const call = running.client.stream(talkPath)
     call.write('a')
@@ -127,7 +127,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     expect(log).toEqual(['handler'])
   })
 
-  test('can end a stream at any time', async () => {
+  test('can abort a stream at any time', async () => {
     const contexts: CallContext[] = []
     await serveWith(() => ({
       onCall(context) {
@@ -160,7 +160,7 @@ describe.each(hostKinds)('interceptors of the %s host', (kind) => {
     expect(log).toEqual(['handler: a', 'handler: b'])
   })
 
-  test('set the caller, which a handler cannot read if none does', async () => {
+  test('must set the caller before a handler can read it', async () => {
     const seen: unknown[] = []
     const route = unary(textMethod('Ask', 'unary'), (_request, context) => {
       seen.push(context.caller)

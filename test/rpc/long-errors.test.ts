@@ -16,12 +16,12 @@ describe.each(hostKinds)('the %s host', (kind) => {
     return running.client.unary(path, request).catch((error) => error.details)
   }
 
-  test('truncates a status message that repeats 1 MB of input', async () => {
+  test('truncates a status message that quotes 1 MB of input', async () => {
     const details = await detailsOf('/test.Text/Ask', 'é')
     expect(details).toMatch(/^5 é{381}\.{3}é{120} does not exist$/)
   })
 
-  test('quotes 200 bytes of an unknown method', async () => {
+  test('quotes only 200 bytes of an unknown method name', async () => {
     const details = await detailsOf(`/test.Text/${'x'.repeat(5000)}`, '')
     expect(details).toBe(`unknown method ${'x'.repeat(200)}... for service test.Text`)
   })

@@ -47,7 +47,7 @@ describe('MessageReader', () => {
     )
   })
 
-  test('does not allocate memory for a length that is only announced', () => {
+  test('does not preallocate the declared message length', () => {
     const readers = Array.from({ length: 2000 }, () => new MessageReader(0xffff_ffff, undefined))
     const before = process.memoryUsage().arrayBuffers
     for (const reader of readers) {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { MessageReader } from '../../src/rpc/http2-call.js'
 import { framed } from '../support/test-service.js'
 
-test('a message of a megabyte may come byte by byte', () => {
+test('a 1 MB message can arrive one byte at a time', () => {
   const reader = new MessageReader(2_000_000, undefined)
   const body = framed('x'.repeat(1_000_000))
   const began = performance.now()

@@ -36,7 +36,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 
   describe('messages and frames', () => {
-    test('a message may be split between any two bytes', async () => {
+    test('a message can be split at any offset', async () => {
       const bytes = framed('in two')
       for (let at = 0; at <= bytes.length; at++) {
         const id = caller.begin(ask)
@@ -45,7 +45,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       }
     })
 
-    test('a message may come byte by byte', async () => {
+    test('a message can arrive one byte at a time', async () => {
       const id = caller.begin(ask)
       for (const byte of framed('slowly')) {
         caller.client.send(data(id, Buffer.from([byte])))
@@ -55,7 +55,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await caller.ending(id)).toMatchObject({ ...ok, messages: ['you said slowly'] })
     })
 
-    test('a frame may contain several messages, also empty ones', async () => {
+    test('a frame can contain several messages, including empty ones', async () => {
       const body = Buffer.concat([framed('a'), framed(''), framed('b'), framed('')])
       expect(await caller.call(talk, body)).toMatchObject({
         ...ok,
@@ -63,7 +63,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('any messages may be split into any frames', async () => {
+    test('arbitrary messages can be split into arbitrary frames', async () => {
       // One- to four-byte characters. fast-check's built-in set takes seconds to prepare.
       const unit = fc.constantFrom('a', '\0', 'ü', '漢', '\u{1f600}')
       const texts = fc.array(fc.string({ maxLength: 300, unit }), { maxLength: 20 })
@@ -92,7 +92,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await caller.ending(id)).toMatchObject({ code: 8 })
     })
 
-    test('a response may be complete before the request, whose rest is ignored', async () => {
+    test('the rest of a request is ignored once the response is complete', async () => {
       const id = caller.begin(ask)
       caller.client.send(data(id, framed('early')))
       expect(await caller.ending(id)).toMatchObject({ ...ok, messages: ['you said early'] })
@@ -110,7 +110,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     test.each([
       ['gzip', gzipSync('squeezed')],
       ['deflate', deflateSync('squeezed')],
-    ])('in %s are read', async (encoding, bytes) => {
+    ])('are decompressed with %s', async (encoding, bytes) => {
       const body = Buffer.concat([flagged(1, bytes), framed('plain'), flagged(1, bytes)])
       const ending = await caller.call(talk, body, { 'grpc-encoding': encoding })
       expect(ending).toMatchObject({
@@ -125,14 +125,14 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(ending).toMatchObject({ ...ok, messages: [`you said ${'x'.repeat(1000)}`] })
     })
 
-    test('that decompress to more are RESOURCE_EXHAUSTED', async () => {
+    test('that decompress beyond the limit fail with RESOURCE_EXHAUSTED', async () => {
       const bomb = gzipSync(Buffer.alloc(500_000))
       expect(bomb.length).toBeLessThan(1000)
       const ending = await caller.call(ask, flagged(1, bomb), { 'grpc-encoding': 'gzip' })
       expect(ending).toMatchObject({ code: 8, messages: [] })
     })
 
-    test('of an unknown encoding are UNIMPLEMENTED', async () => {
+    test('with an unknown encoding fail with UNIMPLEMENTED', async () => {
       const ending = await caller.call(ask, flagged(1, Buffer.from('?')), {
         'grpc-encoding': 'snappy',
       })
@@ -141,7 +141,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   })
 })
 
-describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
+describe.each(hostKinds)('malformed requests to the %s host', (kind) => {
   let running: Running
   let caller: FrameCaller
   let mayRead: () => void
@@ -177,7 +177,7 @@ describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
     await waitFor('no call runs', () => running.host.runningCalls === 0)
   })
 
-  test('a damaged gzip message is INTERNAL', async () => {
+  test('a corrupt gzip message fails with INTERNAL', async () => {
     const body = flagged(1, Buffer.from('not gzip'))
     const ending = await caller.call(ask, body, { 'grpc-encoding': 'gzip' })
     expect(ending).toMatchObject(hostDifferences.damagedGzip[kind])
@@ -199,12 +199,12 @@ describe.each(hostKinds)('malformed requests at the %s host', (kind) => {
     expect(await told('snappy', 1)).toBe(expected.refused)
   })
 
-  test('a second message of a unary call is ignored', async () => {
+  test('a second message in a unary call is ignored', async () => {
     const body = Buffer.concat([framed('first'), flagged(7, Buffer.alloc(500))])
     expect(await caller.call(ask, body)).toMatchObject({ code: 0, messages: ['you said first'] })
   })
 
-  test('a second message of a unary call that is over the limit', async () => {
+  test('an oversized second message in a unary call', async () => {
     const body = Buffer.concat([framed('first'), framed('x'.repeat(2000))])
     const ending = await caller.call(ask, body)
     expect(ending).toMatchObject(hostDifferences.largeSecondMessage[kind])
@@ -232,24 +232,21 @@ const calls = 80
 const megabyte = 'x'.repeat(1024 * 1024)
 const initialWindowSize = 4
 
-test.each(hostKinds)(
-  'how many MiB of responses a client may leave unread at the %s host',
-  async (kind) => {
-    let answered = 0
-    const answer = () => {
-      answered++
-      return megabyte
-    }
-    const running = await serve(kind, [unary(textMethod('Ask', 'unary'), answer)])
-    const caller = await FrameCaller.connect(running.port)
-    caller.client.send(settings([initialWindowSize, 0]))
-    for (let count = 0; count < calls; count++) {
-      const id = caller.begin('/test.Text/Ask')
-      caller.client.send(data(id, framed('x'), true))
-      await caller.client.settled()
-    }
-    expect(answered).toBe(Math.min(calls, hostDifferences.unreadAnswersMiB[kind]))
-    caller.client.close()
-    await running.close()
-  },
-)
+test.each(hostKinds)('the %s host limits unread response data', async (kind) => {
+  let answered = 0
+  const answer = () => {
+    answered++
+    return megabyte
+  }
+  const running = await serve(kind, [unary(textMethod('Ask', 'unary'), answer)])
+  const caller = await FrameCaller.connect(running.port)
+  caller.client.send(settings([initialWindowSize, 0]))
+  for (let count = 0; count < calls; count++) {
+    const id = caller.begin('/test.Text/Ask')
+    caller.client.send(data(id, framed('x'), true))
+    await caller.client.settled()
+  }
+  expect(answered).toBe(Math.min(calls, hostDifferences.unreadAnswersMiB[kind]))
+  caller.client.close()
+  await running.close()
+})

@@ -34,7 +34,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
   }
 
   describe('a streaming call', () => {
-    test('gets its requests in order, and then their end', async () => {
+    test('receives its requests in order, followed by the half-close', async () => {
       await talking(echo)
       const call = running.client.stream(path)
       for (const request of ['a', 'b', 'c']) call.write(request)
@@ -47,7 +47,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(running.host.runningCalls).toBe(0)
     })
 
-    test('may answer each request before the next one is sent', async () => {
+    test('can respond to each request before the next one is sent', async () => {
       await talking(echo)
       const call = running.client.stream(path)
       const responses: string[] = []
@@ -61,7 +61,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(responses).toEqual([...Array.from({ length: 20 }, (_, index) => `${index}`), 'bye'])
     })
 
-    test('may answer without reading a request', async () => {
+    test('can respond without reading a request', async () => {
       await talking(async (_requests, sink) => {
         sink.send('first')
       })
@@ -93,7 +93,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('with a malformed request ends with INTERNAL, and its handler ends', async () => {
+    test('fails with INTERNAL on a malformed request and stops its handler', async () => {
       const ended = deferred<unknown>()
       await talking((requests, sink) => echo(requests, sink, never).catch(ended.resolve))
       const call = running.client.stream(path)
@@ -107,7 +107,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await ended.promise).toMatchObject({ code: 'malformed-message' })
     })
 
-    test('with a message that is too large ends with RESOURCE_EXHAUSTED, and its handler ends', async () => {
+    test('fails with RESOURCE_EXHAUSTED on an oversized message and stops its handler', async () => {
       const ended = deferred<unknown>()
       await talking((requests, sink) => echo(requests, sink, never).catch(ended.resolve))
       const call = running.client.stream(path)
@@ -134,8 +134,8 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
   })
 
-  describe('a streaming call that is cancelled', () => {
-    test('ends the requests and aborts the signal while the handler reads', async () => {
+  describe('a cancelled streaming call', () => {
+    test('ends the request stream and aborts the signal while the handler is reading', async () => {
       const first = deferred<string>()
       const ended = deferred<unknown>()
       await talking(async (requests, _sink, context) => {
@@ -153,7 +153,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       await waitFor('no call runs', () => running.host.runningCalls === 0)
     })
 
-    test('aborts the signal while the handler reads nothing', async () => {
+    test('aborts the signal when the handler is not reading', async () => {
       const started = deferred()
       const aborted = deferred()
       await talking(async (requests, _sink, context) => {
@@ -195,7 +195,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await ended.promise).toMatchObject({ code: 'deadline-exceeded' })
     })
 
-    test('ends at its deadline with the status of what the handler throws', async () => {
+    test("reports the handler's error as its status after the deadline", async () => {
       await talking(async (requests) => {
         try {
           for await (const _ of requests);
@@ -206,7 +206,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await statusAfterDeadline()).toEqual({ code: 14, message: '14 timed out' })
     })
 
-    /** Without a gRPC client, which would end the call at the deadline itself. */
+    /** Avoids the gRPC client, which would enforce the deadline itself. */
     async function statusAfterDeadline(): Promise<unknown> {
       const session = connect(`http://127.0.0.1:${running.port}`)
       const call = openRaw(session, path, { 'grpc-timeout': '20m' })
@@ -217,7 +217,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     }
   })
 
-  describe('back-pressure', () => {
+  describe('backpressure', () => {
     test('`send` returns false for a slow client, and the handler is notified on drain', async () => {
       const heldBack = deferred<number>()
       const total = 3000
@@ -235,7 +235,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       )
     })
 
-    test('a handler that does not read stops its client', async () => {
+    test('a handler that does not read blocks its client', async () => {
       const mayRead = deferred()
       let read = 0
       await talking(async (requests) => {
@@ -258,7 +258,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(read).toBe(total)
     })
 
-    test('`send` does nothing after the end of the call', async () => {
+    test('`send` does nothing once the call has ended', async () => {
       const leftOver = deferred<ResponseSink<string>>()
       await talking(async (_requests, sink) => leftOver.resolve(sink))
       const call = running.client.stream(path)

@@ -118,13 +118,13 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     expect(names).toEqual([undefined, 'test', undefined])
   })
 
-  test('carries messages of two megabytes both ways', async () => {
+  test('transfers 2 MB messages in both directions', async () => {
     const large = 'l'.repeat(2 * megabyte)
     const answers = await Promise.all([1, 2, 3].map(() => client.unary(askPath, large)))
     expect(answers.every((answer) => answer === large)).toBe(true)
   })
 
-  test('carries streams, and their end', async () => {
+  test('runs streaming calls to completion', async () => {
     const call = client.stream(talkPath)
     for (const request of ['a', 'b', 'c']) call.write(request)
     call.end()
@@ -135,7 +135,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     })
   })
 
-  test('stops a handler whose client does not read, and loses nothing', async () => {
+  test('applies backpressure to the handler without losing data', async () => {
     const total = 3000
     const heldBack = deferred<number>()
     handle = (_requests, sink) => sendNumbered(sink, total, heldBack.resolve)
@@ -166,7 +166,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     expect(await client.unary(askPath, 'others go on')).toBe('others go on')
   })
 
-  test('closes a connection whose client has closed its side', async () => {
+  test('closes a connection that the client has half-closed', async () => {
     const running = deferred()
     answer = () => {
       running.resolve()
@@ -183,7 +183,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
 
   test.each([
     ['offers another protocol', ['http/1.1']],
-    ['offers none', undefined],
+    ['offers no protocol', undefined],
   ])('closes the connection of a client that %s', async (_name, ALPNProtocols) => {
     const socket = await open({ ALPNProtocols })
     const received: Buffer[] = []
@@ -193,7 +193,7 @@ describe.each(hostKinds)('the %s host over TLS', (kind) => {
     expect(await client.unary(askPath, 'others go on')).toBe('others go on')
   })
 
-  test('lets calls finish when it closes, and then closes their connections', async () => {
+  test('lets calls finish on shutdown before closing their connections', async () => {
     const goOn = deferred()
     const running = deferred()
     answer = async () => {

@@ -43,7 +43,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await running.client.unary(path, '')).toBe(answer)
     })
 
-    test('may run 300 times at once', async () => {
+    test('can run concurrently with 299 others', async () => {
       await answering((request) => new Promise((resolve) => setImmediate(resolve, request)))
       const requests = Array.from({ length: 300 }, (_, index) => `request ${index}`)
       const answers = await Promise.all(requests.map((text) => running.client.unary(path, text)))
@@ -61,7 +61,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('may end with any text', async () => {
+    test('can fail with an arbitrary status message', async () => {
       const text = '5 % ü 漢 \u{1f600} new\nline "quoted"'
       await answering(() => {
         throw new Error(`${text} \ud800`)
@@ -72,7 +72,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('ends with an error if the response cannot be encoded', async () => {
+    test('fails if the response cannot be encoded', async () => {
       await answering(() => 'not encodable')
       await expect(running.client.unary(path, '')).rejects.toMatchObject({
         code: status.UNKNOWN,
@@ -80,7 +80,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       })
     })
 
-    test('with a malformed request ends with INTERNAL', async () => {
+    test('fails with INTERNAL on a malformed request', async () => {
       await answering(() => 'never')
       await expect(running.client.unary(path, 'garbage')).rejects.toMatchObject({
         code: status.INTERNAL,
@@ -89,7 +89,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(running.host.runningCalls).toBe(0)
     })
 
-    test('with a request that is too large ends with RESOURCE_EXHAUSTED', async () => {
+    test('fails with RESOURCE_EXHAUSTED on an oversized request', async () => {
       await answering((request) => `${request.length}`)
       await expect(running.client.unary(path, 'x'.repeat(1001))).rejects.toMatchObject({
         code: status.RESOURCE_EXHAUSTED,
@@ -99,7 +99,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(running.host.runningCalls).toBe(0)
     })
 
-    test('without a request ends with INTERNAL', async () => {
+    test('fails with INTERNAL if the request is missing', async () => {
       await answering(() => 'never')
       const call = running.client.stream(path)
       call.resume()
@@ -110,7 +110,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
     })
   })
 
-  describe('the context of a call', () => {
+  describe('the call context', () => {
     test('exposes metadata, deadline and client address', async () => {
       const seen: unknown[] = []
       await answering((_request, context) => {
@@ -164,7 +164,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await looked.promise).toMatchObject({ code: 'context-canceled' })
     })
 
-    test('aborts its signal at the deadline, and the handler decides on the status', async () => {
+    test('aborts its signal at the deadline and lets the handler choose the status', async () => {
       await answering((_request, context) => {
         return new Promise((_resolve, reject) => {
           context.signal.addEventListener('abort', () => reject(context.signal.reason))

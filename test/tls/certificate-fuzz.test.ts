@@ -100,7 +100,7 @@ function health(url: string, identity: Identity): Promise<string> {
 }
 
 test.each(hostKinds)(
-  'odd client certificates cause no error on the client, metrics and peer ports (%s)',
+  'unusual client certificates cause no errors on the client, metrics and peer ports (%s)',
   { timeout: 120_000 },
   async (kind) => {
     const peerUrl = `https://127.0.0.1:${await freePort()}`
@@ -129,7 +129,7 @@ test.each(hostKinds)(
   },
 )
 
-test('an odd server certificate at most fails the outgoing connection', async () => {
+test('an unusual server certificate affects only the outgoing connection', async () => {
   const check = { allowedCommonNames: ['test'], allowedHosts: ['127.0.0.1'] }
   const options = connectionOptions(await openCredentials(), check)
   const server = createServer((socket) => socket.on('error', () => {}).end('hello'))
@@ -166,7 +166,7 @@ test('the loaded certificate stays in use when its file becomes unusable', async
 test('a certificate with a negative serial number can be revoked', () => {
   const { cert } = oddCertificate({ serialNumber: 'negative' }, authority.identity)
   const list = authority.revoke(usual).toString('hex')
-  // Replaces the serial number 0x1234 by -5, padded to the same length.
+  // Replace serial number 0x1234 with -5, padded to the same length.
   const revoked = readRevocationList(Buffer.from(list.replace('02021234', '0202fffb'), 'hex'))
   expect(problemOf(new X509Certificate(cert), {}, revoked)).toBe('has been revoked')
   expect(problemOf(new X509Certificate(usual.cert), {}, revoked)).toBeUndefined()

@@ -3,7 +3,7 @@ import { AsnConvert } from '@peculiar/asn1-schema'
 import type { Random } from '../../src/base/random.js'
 import { type Identity, pem, subjectOf } from '../../src/tls/issue-certificate.js'
 
-/** Encodes DER by hand, because the library refuses to write much of what follows. */
+/** Encodes DER by hand, because the library cannot produce most of these variants. */
 function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const content = Buffer.concat(parts.map((part) => Buffer.from(part)))
   const { length } = content

@@ -72,7 +72,7 @@ test.each<readonly [string, TlsOptions, string]>([
   ['is self-signed', selfSigned(), `${ofServer} is self-signed and not trusted`],
   ['is revoked', revoked, `${ofServer} has been revoked`],
   [
-    'has another name than is allowed',
+    'has a disallowed name',
     authority.issue({ commonName: 'other' }),
     `${ofServer} has a common name that is not allowed`,
   ],

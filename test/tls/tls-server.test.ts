@@ -50,7 +50,7 @@ afterEach(async () => {
 
 const warnings = () => lines.flatMap(({ level, message }) => (level === 'warn' ? message : []))
 
-test('a client that stops in the middle of its handshake is disconnected', async () => {
+test('a client that stalls during the handshake is disconnected', async () => {
   const socket = connect(port, '127.0.0.1')
   socket.resume().write(Buffer.from('1603010200', 'hex'))
   await once(socket, 'close')

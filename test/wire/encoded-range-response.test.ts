@@ -37,7 +37,7 @@ function inOrder(sizes: ReadonlyMap<string, number>): KeyValue[] {
     .map(([name, valueBytes]) => keyValueOf(name, valueBytes))
 }
 
-/** The keys as the field `kvs` of a response. */
+/** Encodes the key-values as `RangeResponse.kvs`. */
 function fieldsOf(keyValues: readonly KeyValue[]): Buffer {
   const writer = new KeyValueFieldWriter(keyValues.map(({ encoded }) => encoded.length))
   for (const { encoded } of keyValues) writer.bytes.set(encoded, writer.next())
@@ -59,7 +59,7 @@ test('a response with individual keys encodes as usual', () => {
   )
 })
 
-describe('a response whose keys are encoded', () => {
+describe('a response with pre-encoded keys', () => {
   test('is byte-identical to one with individual keys', () => {
     fc.assert(
       fc.property(rows, fc.nat(), fc.boolean(), (sizes, one, more) => {
@@ -111,7 +111,7 @@ describe('a response whose keys are encoded', () => {
     expect({ ...response }.kvs).toBe(response.kvs)
   })
 
-  test('leaves other responses as they are', () => {
+  test('does not affect other responses', () => {
     const plain = RangeResponse.create({ header, kvs: [keyValueOf('a', 10)], count: 1 })
     expect(EncodingRangeResponse.encode(plain)).toEqual(RangeResponse.encode(plain))
     expect(EncodingRangeResponse.decode(RangeResponse.encode(plain)).count).toBe(1)

@@ -35,13 +35,13 @@ describe('names', () => {
     }
   })
 
-  test('a codec has its full name', () => {
+  test('a codec exposes its fully qualified name', () => {
     expect(TxnRequest.name).toBe('etcdserverpb.TxnRequest')
   })
 })
 
 describe('create', () => {
-  test('fills in the defaults of proto3', () => {
+  test('fills in proto3 defaults', () => {
     expect(PutRequest.create({ key: text('a') })).toEqual({
       key: text('a'),
       value: Buffer.alloc(0),
@@ -56,7 +56,7 @@ describe('create', () => {
 })
 
 describe('canonical encoding', () => {
-  test('defaults take no bytes', () => {
+  test('default values are omitted', () => {
     expect(PutRequest.encode(PutRequest.create())).toHaveLength(0)
     expect(HashRequest.encode({})).toHaveLength(0)
     expect(RangeRequest.encode(RangeRequest.create({ limit: -0 }))).toHaveLength(0)
@@ -67,7 +67,7 @@ describe('canonical encoding', () => {
     expect(PutRequest.encode(request).toString('hex')).toBe('0a016b1201763001')
   })
 
-  test('a member of a oneof is written even at its default', () => {
+  test('a oneof field is written even if it has the default value', () => {
     expect(Compare.encode(Compare.create({ version: 0 }))).toEqual(varintField(4, 0))
     expect(Compare.encode(Compare.create({ value: Buffer.alloc(0) }))).toEqual(field(7, 2, [0]))
   })
@@ -83,7 +83,7 @@ describe('canonical encoding', () => {
     expect(WatchCreateRequest.encode(request)).toEqual(bytesField(5, Buffer.from(values)))
   })
 
-  test('a field number above 15 takes a tag of two bytes', () => {
+  test('a field number above 15 uses a two-byte tag', () => {
     const compare = Compare.create({ rangeEnd: text('z') })
     expect(Compare.encode(compare).toString('hex')).toBe('8204017a')
   })
@@ -111,7 +111,7 @@ describe('canonical encoding', () => {
 })
 
 describe('decoding', () => {
-  test('the last of a repeated singular field wins', () => {
+  test('the last occurrence of a singular field wins', () => {
     expect(RangeRequest.decode(Buffer.concat([varintField(3, 1), varintField(3, 2)])).limit).toBe(2)
   })
 
@@ -139,12 +139,12 @@ describe('decoding', () => {
     expect([SortOrder.DESCEND, CompareTarget.LEASE, AlarmType.CORRUPT]).toEqual([2, 4, 2])
   })
 
-  test('any varint but 0 is true', () => {
+  test('any nonzero varint is true', () => {
     expect(PutRequest.decode(varintField(4, 2n ** 40n)).prevKv).toBe(true)
     expect(PutRequest.decode(field(4, 0, [0x80, 0])).prevKv).toBe(false)
   })
 
-  test('numbers past 2^53 become the nearest double, ids stay exact', () => {
+  test('numbers above 2^53 are rounded, but IDs stay exact', () => {
     const huge = 2n ** 53n + 1n
     expect(CompactionRequest.decode(varintField(1, huge)).revision).toBe(Number(huge))
     expect(PutRequest.decode(varintField(3, huge)).lease).toBe(huge)
@@ -161,7 +161,7 @@ describe('decoding', () => {
   })
 })
 
-/** Every ordered pair of members of every oneof. */
+/** Returns every ordered pair of fields in each oneof. */
 function oneofPairs(): [type: string, first: string, last: string, protobuf.Type][] {
   return messageTypes.flatMap((type) =>
     type.oneofsArray.flatMap(({ oneof: names }) =>

@@ -28,7 +28,7 @@ describe('service tables', () => {
     Object.values(table),
   )
 
-  test('hold every method of every service, with its kind and its messages', () => {
+  test('list every method with its kind and message types', () => {
     const expected = services.flatMap((service) =>
       service.methodsArray.map((method) => [
         `/${nameOf(service)}/${method.name}`,

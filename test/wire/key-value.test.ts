@@ -44,7 +44,7 @@ describe('KeyValue', () => {
     expect(KeyValue.decode(strange).encoded.toString('hex')).toBe('0a016b2001')
   })
 
-  test('an empty one has the defaults', () => {
+  test('has default values when empty', () => {
     expect(fieldsOf(KeyValue.fromEncoded(Buffer.alloc(0)))).toEqual({
       key: Buffer.alloc(0),
       value: Buffer.alloc(0),
@@ -59,7 +59,7 @@ describe('KeyValue', () => {
     expect(KeyValue.of(fields).byteKey).toBe('\u0000a\u00ff')
   })
 
-  test('withoutValue differs in the value only', () => {
+  test('withoutValue removes only the value', () => {
     const bare = KeyValue.of(fields).withoutValue()
     expect(fieldsOf(bare)).toEqual({ ...fields, value: Buffer.alloc(0) })
     expect(bare.withoutValue()).toBe(bare)
@@ -100,7 +100,7 @@ describe('Event', () => {
     ])
   })
 
-  test('without a key-value gets an empty one', () => {
+  test('defaults to an empty key-value', () => {
     expect(Event.decode(Buffer.alloc(0)).kv.encoded).toHaveLength(0)
   })
 })

@@ -54,17 +54,17 @@ describe('rejected as malformed', () => {
     ['a length beyond the end', Buffer.from([10, 5, 1, 2])],
     ['a length of four gigabytes', field(1, 2, varint(0xffff_ffff))],
     ['a length of more than 32 bits', field(1, 2, varint(2n ** 32n))],
-    ['an unknown length beyond the end', Buffer.from([...field(1000, 2, [3]), 1])],
-    ['a number that never ends', field(4, 0, Array(11).fill(0x80))],
-    ['a number of more than 64 bits', field(3, 0, [...Array(9).fill(0xff), 2])],
-    ['a number cut short', field(3, 0, [0x80])],
+    ['a truncated unknown field', Buffer.from([...field(1000, 2, [3]), 1])],
+    ['an unterminated varint', field(4, 0, Array(11).fill(0x80))],
+    ['a varint of more than 64 bits', field(3, 0, [...Array(9).fill(0xff), 2])],
+    ['a truncated varint', field(3, 0, [0x80])],
     ['field number 0', varintField(0, 1)],
     ['a field number of more than 29 bits', varintField(2 ** 29, 1)],
     ['wire type 6', field(9, 6, [])],
     ['wire type 7', field(9, 7, [])],
-    ['the end of a group that never began', field(9, 4, [])],
-    ['a group that never ends', field(9, 3, [])],
-    ['a group that ends under another number', Buffer.concat([field(9, 3, []), field(8, 4, [])])],
+    ['an unmatched end-group tag', field(9, 4, [])],
+    ['an unterminated group', field(9, 3, [])],
+    ['a group with a mismatched end tag', Buffer.concat([field(9, 3, []), field(8, 4, [])])],
     ['groups nested beyond a hundred deep', groups(101)],
     ['groups nested far deeper than the stack', groups(100_000)],
     ['four bytes cut short', field(9, 5, [1, 2, 3])],
@@ -87,7 +87,7 @@ describe('rejected as malformed', () => {
     expect(RequestOp.decode(Buffer.concat([put, range, put])).requestPut).toBeDefined()
   })
 
-  test('text that is not UTF-8', () => {
+  test('invalid UTF-8', () => {
     expect(() => AuthUserGetRequest.decode(bytesField(1, Buffer.from([0x61, 0xff])))).toThrow(
       malformed,
     )
@@ -124,13 +124,13 @@ function decodesOrRefuses(codec: ReturnType<typeof codecOf>, bytes: Uint8Array):
   }
 }
 
-/** Unknown groups, each inside the one before. */
+/** Builds nested unknown groups. */
 function groups(depth: number): Buffer {
   const ends = [field(9, 3, nothing), field(9, 4, nothing)]
   return Buffer.concat(ends.flatMap((end) => Array<Buffer>(depth).fill(end)))
 }
 
-/** A transaction whose success branch holds a transaction, and so on; two messages a level. */
+/** Builds transactions nested in their success branches, with two messages per level. */
 function nested(levels: number): Buffer {
   const parts: Buffer[] = []
   let size = 0

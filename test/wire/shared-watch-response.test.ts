@@ -24,7 +24,7 @@ function put(valueBytes: number): Event {
   return new Event(EventType.PUT, kv, kv)
 }
 
-describe('a response that is shared', () => {
+describe('a shared response', () => {
   test('is byte-identical to an unshared response', () => {
     const ids = fc.array(fc.bigInt({ min: -1n, max: 2n ** 63n - 1n }), { minLength: 1 })
     const sizes = fc.array(fc.constantFrom(0, 10, 5000, 20_000), { maxLength: 4 })
@@ -49,7 +49,7 @@ describe('a response that is shared', () => {
     expect(second).toBe(first)
   })
 
-  test('leaves other responses as they are', () => {
+  test('does not affect other responses', () => {
     const created = WatchResponse.create({ header, watchId: 3n, created: true })
     expect(SharingWatchResponse.encode(created)).toEqual(WatchResponse.encode(created))
     expect(SharingWatchResponse.decode(WatchResponse.encode(created))).toEqual(created)

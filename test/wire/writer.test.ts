@@ -21,7 +21,7 @@ describe('Writer', () => {
     )
   })
 
-  test('messages keep their lengths when they outgrow a chunk half-way', () => {
+  test('lengths stay correct when a message outgrows its chunk', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat({ max: chunkBytes }), { minLength: 1, maxLength: 12 }),
@@ -37,7 +37,7 @@ describe('Writer', () => {
     )
   })
 
-  test('small messages share a chunk; large ones get memory of exactly their size', () => {
+  test('small messages share a chunk, and large ones get an exactly sized buffer', () => {
     const writer = new Writer(chunkBytes)
     const [first, second] = [1, 2].map((value) => {
       writer.begin().int64(8, value)
@@ -64,7 +64,7 @@ describe('Writer', () => {
     }
   })
 
-  test('a message that was begun and never finished leaves no trace', () => {
+  test('an unfinished message is discarded', () => {
     for (const size of [1, 10 * chunkBytes]) {
       const writer = new Writer(chunkBytes)
       writer.begin().bytes(10, Buffer.alloc(size))
@@ -75,7 +75,7 @@ describe('Writer', () => {
 })
 
 describe('encoding', () => {
-  test('a value that cannot be written does not spoil the next message', () => {
+  test('a failed write does not corrupt the next message', () => {
     const broken = { ...PutRequest.create(), key: Buffer.from('k'), value: null }
     expect(() => PutRequest.encode(broken as unknown as PutRequest)).toThrow(TypeError)
     const request = PutRequest.create({ key: Buffer.from('k') })

@@ -41,7 +41,7 @@ const representations = [
   { title: 'C.2.4: indexed field', block: '82', fields: fields(':method: GET'), table: [] },
 ]
 
-describe('RFC 7541, appendix C, decoded', () => {
+describe('decoding the examples in RFC 7541, appendix C', () => {
   test.each(integers)('$title', ({ bytes, mask, value }) => {
     const reader = new BlockReader(hex(bytes), new HuffmanDecoder())
     expect(reader.integer(mask)).toBe(value)
@@ -80,7 +80,7 @@ describe('the dynamic table', () => {
     expect(dynamicTable(decoder)).toEqual(fields('name: cccc', 'name: bbbb'))
   })
 
-  test('holds a field of exactly its size, and is emptied by one that is a byte larger', () => {
+  test('fits a field of exactly its size, and is emptied by a field one byte larger', () => {
     const decoder = newDecoder({ maxTableBytes: 80 })
     decoder.decode(inserted('name', 'x'.repeat(44)))
     expect(dynamicTable(decoder)).toHaveLength(1)
@@ -96,11 +96,11 @@ describe('the dynamic table', () => {
     expect(dynamicTable(decoder)).toEqual(fields('name: bbbb'))
   })
 
-  test('keeps the order of its entries when it has to grow', () => {
+  test('preserves entry order when it grows', () => {
     const decoder = newDecoder({ maxTableBytes: 4096 })
     const values = Array.from({ length: 300 }, (_, index) => String(index).padStart(4, '0'))
     for (const value of values) decoder.decode(inserted('name', value))
-    // An indexed field of one byte reaches the newest 65.
+    // A one-byte index can address the 65 newest entries.
     const newestFirst = values.slice(-65).reverse()
     newestFirst.forEach((value, age) => {
       expect(decoder.decode(indexed(62 + age)).fields).toEqual([{ name: 'name', value }])
@@ -171,7 +171,7 @@ describe('the table version', () => {
   })
 })
 
-describe('the limit of a header list', () => {
+describe('the header list size limit', () => {
   test('allows a list of exactly that size', () => {
     const decoder = newDecoder({ maxListBytes: 80 })
     expect(decoder.decode(Buffer.concat([a, b]))).toEqual({
@@ -181,7 +181,7 @@ describe('the limit of a header list', () => {
     })
   })
 
-  test('drops the fields beyond it, which still change the dynamic table', () => {
+  test('drops excess fields but still applies them to the dynamic table', () => {
     const decoder = newDecoder({ maxListBytes: 79 })
     expect(decoder.decode(Buffer.concat([a, b, indexed(2), c]))).toEqual({
       fields: fields('name: aaaa'),
@@ -191,7 +191,7 @@ describe('the limit of a header list', () => {
     expect(dynamicTable(decoder)).toEqual(fields('name: cccc', 'name: bbbb', 'name: aaaa'))
   })
 
-  test('holds for a small block that refers to a large entry thousands of times', () => {
+  test('applies to a small block that references a large entry thousands of times', () => {
     const decoder = newDecoder({ maxTableBytes: 4096, maxListBytes: 16_384 })
     const value = 'x'.repeat(4000)
     const large = Buffer.concat([hex('40 01 6e 7f a11e'), Buffer.from(value)])
@@ -264,7 +264,7 @@ describe('a malformed block', () => {
     expect(decode).toThrow(message)
   })
 
-  test('does not include an integer with five continuation bytes', () => {
+  test('is not reported for an integer with five continuation bytes', () => {
     expect(() => newDecoder().decode(hex('ff 80ffffff0f'))).toThrow('invalid table index')
     expect(newDecoder().decode(hex('3f e19f808000')).fields).toEqual([])
   })

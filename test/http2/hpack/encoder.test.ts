@@ -7,7 +7,7 @@ import { dynamicTable, fields, hex, sequences } from './header-blocks.js'
 const short = { name: 'n', value: '!' }
 const [one, two, three] = ['1', '2', '3'].map((value) => ({ name: 'name', value: `@${value}` }))
 
-describe('RFC 7541, appendix C, encoded', () => {
+describe('encoding the examples in RFC 7541, appendix C', () => {
   test.each([
     { title: 'C.1.1', value: 10, mask: 0x1f, bytes: '0a' },
     { title: 'C.1.2', value: 1337, mask: 0x1f, bytes: '1f9a0a' },
@@ -32,7 +32,7 @@ describe('RFC 7541, appendix C, encoded', () => {
     }
   })
 
-  test(`${responses?.title}, but for 307, which Huffman code does not make shorter`, () => {
+  test(`${responses?.title}, except for 307, which Huffman coding does not shorten`, () => {
     const encoder = new HpackEncoder({ maxTableBytes: 256 })
     const blocks = responses?.steps.map(({ fields }) => encoder.encode(fields))
     expect(blocks).toEqual([
@@ -44,7 +44,7 @@ describe('RFC 7541, appendix C, encoded', () => {
 })
 
 describe('a field', () => {
-  test('of the static table takes one byte, also without indexing', () => {
+  test('in the static table takes one byte, even without indexing', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 0 })
     expect(encoder.encode(fields(':status: 200', ':method: POST'))).toEqual(hex('88 83'))
     expect(encoder.encode([{ name: ':status', value: '200', indexing: 'none' }])).toEqual(hex('88'))
@@ -56,13 +56,13 @@ describe('a field', () => {
     expect(encoder.encode([plain, plain])).toEqual(hex('04 01 21 04 01 21'))
   })
 
-  test('without indexing takes one byte if the table has it already', () => {
+  test('without indexing takes one byte if it is already in the table', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 4096 })
     encoder.encode([short])
     expect(encoder.encode([{ ...short, indexing: 'none' }])).toEqual(hex('be'))
   })
 
-  test('that must never be indexed is marked so and sent in full, also if the table has it', () => {
+  test('marked never-indexed is flagged and sent in full, even if it is in the table', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 4096 })
     encoder.encode([short])
     const secrets = [
@@ -100,7 +100,7 @@ describe('a field', () => {
   test('with a character above 255 is rejected without changing the encoder', () => {
     const encoder = new HpackEncoder({ maxTableBytes: 4096 })
     const decoder = new HpackDecoder({ maxTableBytes: 4096, maxListBytes: 4096 })
-    // Its lower byte is a carriage return, which would begin another line in HTTP/1.1.
+    // The low byte is a carriage return, which would start a new line in HTTP/1.1.
     const smuggled = { name: 'x', value: '\u010d' }
     expect(() => encoder.encode([short, smuggled])).toThrow(HpackError)
     expect(() => encoder.encode([{ name: '\u010d', value: '' }])).toThrow(HpackError)
@@ -111,7 +111,7 @@ describe('a field', () => {
 describe('a size update', () => {
   const peer = () => new HpackEncoder({ maxTableBytes: 4096 })
 
-  test('is not sent while nothing changes', () => {
+  test('is not sent if the size is unchanged', () => {
     const encoder = peer()
     encoder.setPeerTableBytes(4096)
     encoder.setPeerTableBytes(1_000_000)
@@ -145,7 +145,7 @@ describe('a size update', () => {
     expect(dynamicTable(decoder)).toEqual([short])
   })
 
-  test('grows the table to the limit of the encoder, not to that of the peer', () => {
+  test("grows the table to the encoder's limit, not the peer's", () => {
     const encoder = new HpackEncoder({ maxTableBytes: 8192 })
     encoder.setPeerTableBytes(65_536)
     expect(encoder.encode([])).toEqual(hex('3fe13f'))

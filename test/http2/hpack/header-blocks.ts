@@ -130,7 +130,7 @@ const responses: readonly Exchange[] = [
   },
 ]
 
-/** RFC 7541, C.3 to C.6: several blocks, one after another, over one connection. */
+/** RFC 7541, C.3 to C.6: consecutive blocks on one connection. */
 export const sequences: readonly Sequence[] = [
   sequence('C.3 requests without Huffman', 4096, requests, [
     '8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',

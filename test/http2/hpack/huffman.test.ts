@@ -15,7 +15,7 @@ const latin1 = fc.string({
   maxLength: 600,
 })
 
-/** Rows of RFC 7541, appendix B: the first and the last of several lengths. */
+/** Rows from RFC 7541, appendix B: the first and last code of several lengths. */
 const rows = [
   { symbol: 0, code: 0x1ff8, bits: 13 },
   { symbol: 1, code: 0x7fffd8, bits: 23 },
@@ -38,22 +38,22 @@ const rows = [
 ]
 
 describe('the Huffman code', () => {
-  test.each(rows)('of symbol $symbol matches the RFC', ({ symbol, code, bits }) => {
+  test.each(rows)('matches the RFC for symbol $symbol', ({ symbol, code, bits }) => {
     expect([codes[symbol], codeBits[symbol]]).toEqual([code, bits])
   })
 
-  test('is complete: each sequence of bits begins with a code', () => {
+  test('is complete: every bit sequence starts with a code', () => {
     const share = Array.from(codeBits).reduce((sum, bits) => sum + 2 ** -bits, 0)
     expect([codeBits.length, share]).toEqual([257, 1])
   })
 
-  test('encodes as the RFC does', () => {
+  test('matches the RFC examples', () => {
     expect(encode('www.example.com')).toEqual(hex('f1e3 c2e5 f23a 6ba0 ab90 f4ff'))
     expect(encode('no-cache')).toEqual(hex('a8eb 1064 9cbf'))
     expect(encode('')).toEqual(Buffer.alloc(0))
   })
 
-  test('encodes and decodes every byte, alone and with others', () => {
+  test('round-trips every byte, alone and in sequence', () => {
     const all = String.fromCharCode(...Array.from({ length: 256 }, (_, code) => code))
     for (const symbol of all) expect(decode(encode(symbol))).toBe(symbol)
     expect(decode(encode(all))).toBe(all)

@@ -27,7 +27,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ peerBytes: fc.nat({ max: maxDecoderBytes }) }) },
 )
 
-test('fields are the same after encoding and decoding, over many blocks and table sizes', () => {
+test('fields round-trip across many blocks and table sizes', () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 30 }),
@@ -48,7 +48,7 @@ test('fields are the same after encoding and decoding, over many blocks and tabl
   )
 })
 
-test('an equal block decodes to equal fields while the table version stays the same', () => {
+test('identical blocks decode identically while the table version is unchanged', () => {
   fc.assert(
     fc.property(fc.array(fc.array(field, { maxLength: 4 }), { maxLength: 20 }), (lists) => {
       const encoder = new HpackEncoder({ maxTableBytes: 300 })
