@@ -89,7 +89,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
     this.#request = request
     this.peer = peer
     stream.listener = this
-    // Readers learn of a truncated body through `onLost`.
+    // `onLost` notifies readers of a truncated body.
     containErrors(this.body, (thrown) => this.fail(thrown))
   }
 

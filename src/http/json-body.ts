@@ -58,7 +58,7 @@ export class JsonBody {
         if (text.length > maxBytes) {
           throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
         }
-        // A stream has no end to wait for.
+        // Fail a streaming request immediately, because its body may never end.
         if (text.failure !== undefined && timeoutMs === undefined) throw text.failure
         if (end !== undefined && text.failure === undefined) return await text.finish()
         const piece: Buffer | null = this.#body.read()
@@ -75,7 +75,7 @@ export class JsonBody {
     return undefined
   }
 
-  /** Drops whatever follows, which would otherwise stay buffered for as long as the call runs. */
+  /** Discards the rest of the body, which would otherwise stay buffered until the call ends. */
   discardRest(): void {
     this.#bytes = emptyBuffer
     this.#body.resume()

@@ -78,7 +78,7 @@ class MessageParser {
     return message
   }
 
-  /** Reads what follows the opening brace. */
+  /** Parses a message, starting after its opening brace. */
   #message(type: DescMessage): JsonObject {
     const message: JsonObject = {}
     if (this.#take('}')) return message
@@ -104,7 +104,7 @@ class MessageParser {
     return message
   }
 
-  /** Reads what follows the opening bracket. */
+  /** Parses a list, starting after its opening bracket. */
   #list(field: DescField): JsonValue[] {
     const list: JsonValue[] = []
     if (this.#take(']')) return list

@@ -32,12 +32,12 @@ export interface ConnectionOptions {
   readonly onInternalError: (error: unknown) => void
 }
 
-/** Ticks for which a client may stall while responses are pending. */
+/** Maximum number of ticks that a client can stall while responses are pending. */
 const maxStalledTicks = 6
 
 /**
- * A client that reads less than this in that period (about 500 bytes per second) is considered
- * stalled.
+ * Minimum progress per `maxStalledTicks` (about 500 bytes per second). Slower clients are
+ * considered stalled.
  */
 const minProgressBytes = 64 * 1024
 

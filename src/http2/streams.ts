@@ -17,7 +17,7 @@ export interface StreamsOptions {
   readonly writer: FrameWriter
   readonly peerSettings: PeerSettings
   readonly settings: OwnSettings
-  /** Called each time the last open stream has closed. */
+  /** Called whenever the number of open streams drops to zero. */
   readonly onIdle: () => void
   /** Receives exceptions that listeners throw while handling a lost connection. */
   readonly onInternalError: (error: unknown) => void
@@ -284,7 +284,10 @@ class SendQueue {
   }
 }
 
-/** How many streams a client may leave open after their response. Beyond that, the oldest one is reset. */
+/**
+ * Maximum number of streams left open after their response. When it is exceeded, the oldest is
+ * reset.
+ */
 const maxHalfClosed = 100
 
 /** Number of reset streams to remember, so that frames already in flight can be ignored. */
@@ -303,7 +306,9 @@ export class StreamTable {
   /** Streams displaced from their slot by a newer stream. */
   readonly #displaced = new Map<number, ServerStream>()
   #size = 0
-  /** Streams whose response is complete and whose request is not: "half-closed (local)" in RFC 9113, 5.1. */
+  /**
+   * Streams whose response completed before their request: "half-closed (local)" in RFC 9113, 5.1.
+   */
   readonly #halfClosed = new Set<ServerStream>()
   readonly #resetIds = new Set<number>()
   /** The highest id that the client has used. */

@@ -14,11 +14,11 @@ export interface BodyHolder {
 }
 
 /**
- * Bounds the memory of all request bodies that are still being received.
+ * Bounds the memory used by partially received request bodies.
  *
- * When the budget is exceeded, it evicts holders instead of rejecting the newcomer: unauthenticated
- * ones first, then the one that has held bytes the longest. A sender that stalls therefore loses its
- * own request, and cannot keep others out.
+ * When the budget is exceeded, existing holders are evicted to admit the new one: unauthenticated
+ * holders first, oldest first. A stalled sender therefore loses its own request and cannot block
+ * others.
  */
 export class BodyBudget {
   readonly #maxBytes: number

@@ -55,7 +55,7 @@ const wasClosed = 'the connection was closed'
 const wasClosedAfterHandshake =
   'the remote side closed the connection; if it rejected the local certificate, see its log for the reason'
 
-/** Allows for one late reply caused by this process being busy. */
+/** Tolerates one late reply, in case this process was busy. */
 const maxMissedPings = 2
 
 /**

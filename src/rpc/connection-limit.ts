@@ -13,15 +13,19 @@ export interface ConnectionLimitOptions {
   /** Applies in addition to `max`. */
   readonly pool?: ConnectionPool
   /**
-   * Which connection is closed at the limit. `oldest` keeps idle connections from locking others out, and suits ports
-   * whose connections are short-lived or marked by {@link ConnectionLimit.protectStreams}.
+   * Which connection to close at the limit. `oldest` prevents idle connections from locking out new
+   * ones. Use it where connections are short-lived or protected by
+   * {@link ConnectionLimit.protectStreams}.
    */
   readonly closes: 'newest' | 'oldest'
   /** Called with the address of each connection that is closed because of the limit. */
   readonly onRejected: (address: string) => void
 }
 
-/** Limits a host's connections. Each counts from accept to close, including its TLS handshake. */
+/**
+ * Limits a host's connections. A connection counts from accept to close, including the TLS
+ * handshake.
+ */
 export class ConnectionLimit {
   /** Connections closed because of the limit. */
   rejected = 0

@@ -73,8 +73,8 @@ export class GrpcJsHost extends BaseHost {
 }
 
 /**
- * Makes an exception in a listener of a session or stream close that connection only. grpc-js has no public way to reach
- * its HTTP/2 servers.
+ * Confines exceptions in session and stream listeners to their connection. grpc-js has no public
+ * API for accessing its HTTP/2 servers.
  */
 function containSessionErrors(server: Server, onInternalError: (error: unknown) => void): void {
   const { http2Servers } = server as unknown as { http2Servers?: Map<Http2Server, unknown> }
@@ -228,7 +228,10 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     this.#call?.onCancel()
   }
 
-  /** For exceptions in callbacks that run from promises and timers, outside the events of the stream. */
+  /**
+   * Handles exceptions in promise and timer callbacks, which run outside the stream's event
+   * handlers.
+   */
   #abandon(thrown: unknown): void {
     this.#onInternalError(thrown)
     this.sendStatus({ code: status.INTERNAL, message: 'internal error' })

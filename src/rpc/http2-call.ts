@@ -382,7 +382,7 @@ export class MessageError extends Error {
 
 /** Limits message size, compressed or not, depending on the sender. */
 interface SenderGate {
-  /** Anyone may send a message of this size. */
+  /** Maximum message size that requires no authentication. */
   readonly freeBytes: number
   /** Returns an error status if the sender is not allowed to exceed `freeBytes`. */
   rejection(): CallStatus | undefined
@@ -397,7 +397,7 @@ const minBufferBytes = 64
 export class MessageReader {
   readonly #maxBytes: number
   readonly #encoding: string | undefined
-  /** Undefined once the sender has passed it. */
+  /** Cleared once the sender has passed the check. */
   #gate: SenderGate | undefined
   #buffer: Buffer = emptyBuffer
   #start = 0

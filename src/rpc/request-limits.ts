@@ -14,7 +14,7 @@ export const smallRequestBytes = 4 * 1024
 export interface RequestLimits {
   /** Shared by all methods and transports of a server. */
   readonly budget: BodyBudget
-  /** Anyone may send a message of this size. At least {@link smallRequestBytes}. */
+  /** Maximum message size for unauthenticated senders. At least {@link smallRequestBytes}. */
   readonly anonymousBytes: number
   /** Maximum number of list elements in a message, across all nesting levels. */
   readonly maxElements: number
@@ -27,6 +27,8 @@ export interface RequestLimits {
   rejection(sender: Sender): MetastoreError | undefined
   /** Like {@link rejection}, but waits until a new token can be validated. Never rejects. */
   finalRejection(sender: Sender): Promise<MetastoreError | undefined>
-  /** Decides the sender's priority in the budget. True for everyone while authentication is off. */
+  /**
+   * Determines the sender's priority in the budget. Always true while authentication is disabled.
+   */
   isAuthenticated(sender: Sender): boolean
 }

@@ -180,7 +180,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected sendStatus(status: CallStatus): void {
     if (this.#statusSent) return
     this.#statusSent = true
-    // The backstop for all hosts: clients stall or disconnect on oversized trailers.
+    // Truncate here for all hosts, because clients stall or disconnect on oversized trailers.
     this.transport.sendStatus(
       status.code === statusCodes.ok ? status : { ...status, message: abridge(status.message) },
     )

@@ -1,4 +1,5 @@
-// Node's types declare these fields as always present and well-formed. In a certificate from the network they are not.
+// Node's types declare these fields as always present and well-formed, but a remote certificate
+// guarantees neither.
 import type { X509Certificate } from 'node:crypto'
 import type { PeerCertificate } from 'node:tls'
 

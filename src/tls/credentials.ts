@@ -155,7 +155,9 @@ function stampOf({ path }: CredentialFile): string {
   }
 }
 
-/** OpenSSL rejects some files that parse, such as a short key or a damaged chain. Find out before a connection does. */
+/**
+ * Fails early on files that parse but that OpenSSL rejects, such as a short key or a corrupt chain.
+ */
 function requireUsable(context: SecureContextOptions, certificate: CredentialFile): void {
   try {
     createSecureContext(context)

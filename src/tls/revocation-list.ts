@@ -18,7 +18,7 @@ export function readRevocationList(file: Buffer): ReadonlySet<bigint> {
       list,
       CertificateList,
     ).tbsCertList
-    // RFC 5280 requires it, and the library finds no certificates in a list without it.
+    // RFC 5280 requires this field. Without it, the library would parse the list as empty.
     if (nextUpdate === undefined) throw new Error('missing nextUpdate field')
     for (const { userCertificate } of revokedCertificates) {
       const unsigned = BigInt(`0x${Buffer.from(userCertificate).toString('hex')}`)

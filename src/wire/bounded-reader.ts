@@ -12,7 +12,7 @@ export interface ReadBounds {
 }
 
 /**
- * A reader for untrusted input that stops at a number of elements. An empty element takes two bytes
+ * A reader for untrusted input that limits the number of elements. An empty element takes two bytes
  * on the wire and about a hundred in memory, so a size limit alone does not bound the cost.
  */
 export class BoundedReader extends Reader {

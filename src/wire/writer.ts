@@ -6,7 +6,7 @@ const rowChunkBytes = 8 * 1024
 const maxScratchBytes = 1024 * 1024
 /** The largest size of a tag (5 bytes) and a varint (10 bytes). */
 const maxFieldHeadBytes = 16
-/** For fewer bytes a loop is faster than a call into V8. */
+/** Up to this size, a loop is faster than a native copy. */
 const maxLoopBytes = 8
 const twoTo32 = 0x1_0000_0000
 const twoTo63 = 0x8000_0000_0000_0000

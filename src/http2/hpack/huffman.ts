@@ -162,7 +162,7 @@ function stepFrom(start: number, nibble: number): number {
   return symbol | state
 }
 
-/** The states in which a string may end: after a symbol, and after up to seven ones of padding. */
+/** Finds the valid final states: after a symbol, followed by up to seven 1-bits of padding. */
 function findEnds(): Uint8Array {
   const ends = new Uint8Array(states)
   let state = 0
