@@ -7,7 +7,7 @@ import type { Exchange } from './exchange.js'
 import type { Gateway } from './gateway.js'
 import { HealthEndpoints } from './health.js'
 import type { MetricsEndpoint } from './metrics.js'
-import type { PageFiles } from './page-files.js'
+import type { WebUiFiles } from './web-ui-files.js'
 import type { WorkCounts } from './work-counts.js'
 
 export interface SiteOptions {
@@ -21,7 +21,7 @@ export interface SiteOptions {
   /** Whether to serve the JSON gateway. */
   readonly hasGateway: boolean
   /** Whether to serve the web UI, which requires the gateway. */
-  readonly hasPage: boolean
+  readonly hasWebUi: boolean
   readonly maxReceiveBytes: number
   readonly logger: Logger
 }
@@ -33,7 +33,7 @@ export class Site {
   readonly #health: HealthEndpoints
   #gateway: Promise<Gateway> | undefined
   #metrics: Promise<MetricsEndpoint> | undefined
-  #page: Promise<PageFiles> | undefined
+  #webUi: Promise<WebUiFiles> | undefined
 
   constructor(options: SiteOptions, calls: CallStarter) {
     this.#options = options
@@ -79,7 +79,7 @@ export class Site {
       return true
     }
     if (!this.#options.hasGateway) return false
-    if (path === '/' || path.startsWith('/ui/')) return this.#servePage(exchange, path)
+    if (path === '/' || path.startsWith('/ui/')) return this.#serveWebUi(exchange, path)
     if (path === '/v3') {
       const type = { 'content-type': 'text/html; charset=utf-8', location: '/v3/' }
       exchange.respond(307, type, '<a href="/v3/">Temporary Redirect</a>.\n\n')
@@ -92,10 +92,10 @@ export class Site {
     return true
   }
 
-  async #servePage(exchange: Exchange, path: string): Promise<boolean> {
-    if (!this.#options.hasPage) return false
+  async #serveWebUi(exchange: Exchange, path: string): Promise<boolean> {
+    if (!this.#options.hasWebUi) return false
     if (exchange.method !== 'HEAD' && !isGet(exchange)) return true
-    const files = await this.#loadPage()
+    const files = await this.#loadWebUi()
     const isServed = await files.serve(exchange, path)
     // Preload the gateway, which the script calls as soon as it runs.
     if (path.endsWith('.js')) this.#loadGateway().catch(() => {})
@@ -142,14 +142,14 @@ export class Site {
     return this.#metrics
   }
 
-  #loadPage(): Promise<PageFiles> {
-    this.#page ??= import('./page-files.js')
-      .then(({ PageFiles }) => PageFiles.read())
+  #loadWebUi(): Promise<WebUiFiles> {
+    this.#webUi ??= import('./web-ui-files.js')
+      .then(({ WebUiFiles }) => WebUiFiles.read())
       .catch((error: unknown) => {
-        this.#page = undefined
+        this.#webUi = undefined
         throw error
       })
-    return this.#page
+    return this.#webUi
   }
 
   /** Loads the protobuf JSON library on first use, to keep startup fast. */

@@ -136,14 +136,14 @@ function siteOf({
   work,
   logger,
 }: ClientHostOptions): Omit<SiteOptions, 'pages'> {
-  const { corsOrigins, allowedHosts, hasGateway, hasPage } = configuration
+  const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
     store,
     work,
     versions,
     access: { origins: new Set(corsOrigins), hosts: new Set(allowedHosts) },
     hasGateway,
-    hasPage,
+    hasWebUi,
     maxReceiveBytes: maxMessageBytes(configuration),
     logger,
   }

@@ -145,7 +145,7 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
     ...{
       access: { origins: new Set(['*']), hosts: new Set(['*']) },
       hasGateway: true,
-      hasPage: false,
+      hasWebUi: false,
     },
   }
   const options = {

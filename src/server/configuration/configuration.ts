@@ -101,7 +101,7 @@ export interface Configuration {
   /** Whether to serve the HTTP/JSON API. */
   readonly hasGateway: boolean
   /** Whether to serve the web UI. */
-  readonly hasPage: boolean
+  readonly hasWebUi: boolean
   /** Origins allowed by CORS; `*` allows all. */
   readonly corsOrigins: readonly string[]
   /** Host names accepted in HTTP requests without TLS; `*` allows all. */
@@ -221,7 +221,7 @@ function backupConfiguration(values: SettingValues): BackupConfiguration | undef
 
 type WebSettings = Pick<
   Configuration,
-  'listenMetricsUrls' | 'timesCalls' | 'hasGateway' | 'hasPage' | 'corsOrigins' | 'allowedHosts'
+  'listenMetricsUrls' | 'timesCalls' | 'hasGateway' | 'hasWebUi' | 'corsOrigins' | 'allowedHosts'
 >
 
 function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefined): WebSettings {
@@ -237,7 +237,7 @@ function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefine
     listenMetricsUrls,
     timesCalls: values.metrics === 'extensive',
     hasGateway: values['enable-grpc-gateway'],
-    hasPage: values.ui,
+    hasWebUi: values.ui,
     corsOrigins: values.cors ?? [],
     allowedHosts: values['host-whitelist'],
   }

@@ -10,7 +10,7 @@ import type { Exchange, Fields } from './exchange.js'
  * Restricts the web UI to its own scripts and server. Trusted Types make the browser refuse to
  * interpret keys or values as markup.
  */
-const pageFields: Fields = {
+const securityFields: Fields = {
   'content-security-policy': [
     "default-src 'none'",
     "script-src 'self'",
@@ -33,7 +33,7 @@ const types: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 
-interface PageFile {
+interface WebUiFile {
   readonly bytes: Buffer
   /** Set by the first request that accepts gzip. */
   zipped?: Promise<Buffer>
@@ -42,24 +42,24 @@ interface PageFile {
 }
 
 /** Static files of the web UI. They are small, so they are kept in memory. */
-export class PageFiles {
-  readonly #files: ReadonlyMap<string, PageFile>
+export class WebUiFiles {
+  readonly #files: ReadonlyMap<string, WebUiFile>
 
-  private constructor(files: ReadonlyMap<string, PageFile>) {
+  private constructor(files: ReadonlyMap<string, WebUiFile>) {
     this.#files = files
   }
 
   /** Rejects if the web UI has not been built. */
-  static async read(folder = packagePath('dist', 'ui')): Promise<PageFiles> {
+  static async read(folder = packagePath('dist', 'ui')): Promise<WebUiFiles> {
     const entries = await readdir(folder, { recursive: true, withFileTypes: true })
     const files = entries
       .filter((entry) => entry.isFile() && types[extname(entry.name)] !== undefined)
       .map((entry) => join(entry.parentPath, entry.name))
     const read = files.map(async (file) => {
       const path = `/${relative(folder, file).split(sep).join('/')}`
-      return [path === '/index.html' ? '/' : path, await readPageFile(file, path)] as const
+      return [path === '/index.html' ? '/' : path, await readWebUiFile(file, path)] as const
     })
-    return new PageFiles(new Map(await Promise.all(read)))
+    return new WebUiFiles(new Map(await Promise.all(read)))
   }
 
   /** Returns false if the file does not exist. */
@@ -81,13 +81,13 @@ export class PageFiles {
   }
 }
 
-async function readPageFile(file: string, path: string): Promise<PageFile> {
+async function readWebUiFile(file: string, path: string): Promise<WebUiFile> {
   const bytes = await readFile(file)
   const tag = `"${createHash('sha256').update(bytes).digest('base64url').slice(0, 22)}"`
   // All other files have a content hash in their name.
   const caching = path === '/index.html' ? 'no-cache' : 'public, max-age=31536000, immutable'
   const fields = {
-    ...pageFields,
+    ...securityFields,
     'content-type': types[extname(path)] ?? '',
     'cache-control': caching,
     etag: tag,
