@@ -67,8 +67,8 @@ describe('rejected as malformed', () => {
     ['a group with a mismatched end tag', Buffer.concat([field(9, 3, []), field(8, 4, [])])],
     ['groups nested beyond a hundred deep', groups(101)],
     ['groups nested far deeper than the stack', groups(100_000)],
-    ['four bytes cut short', field(9, 5, [1, 2, 3])],
-    ['eight bytes cut short', field(9, 1, [1, 2, 3, 4, 5, 6, 7])],
+    ['a truncated fixed32', field(9, 5, [1, 2, 3])],
+    ['a truncated fixed64', field(9, 1, [1, 2, 3, 4, 5, 6, 7])],
   ])('%s', (_what, bytes) => {
     expect(() => PutRequest.decode(bytes)).toThrow(malformed)
   })
