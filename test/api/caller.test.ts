@@ -11,7 +11,7 @@ const methods = [KvService, WatchService, LeaseService, MaintenanceService, Clus
   (service): MethodDescriptor<never, unknown>[] => Object.values(service),
 )
 
-test.each(methods)('$path tells the store who calls', async (method) => {
+test.each(methods)('$path passes the caller to the store', async (method) => {
   await using member = await serveMember()
   const { store, client } = member
   store.pieces = [RangeResponse.create()]
@@ -31,7 +31,7 @@ const recipes = [LockService, ElectionService].flatMap(
   (service): MethodDescriptor<never, unknown>[] => Object.values(service),
 )
 
-test.each(recipes)('$path asks the store on behalf of who calls', async (method) => {
+test.each(recipes)('$path accesses the store as the caller', async (method) => {
   await using member = await serveMember()
   const { store, client } = member
   const stream = client.open(method)

@@ -1,16 +1,16 @@
-/** Why no call of the services served so far is answered with a row of the table. */
+/** Why no test can provoke a given error. */
 export type Elsewhere =
   | {
       readonly later: 'Auth' | 'several members'
     }
-  /** Its caller has left when it is sent, or etcd has it for its own client alone. */
+  /** The caller has disconnected by the time it is sent, or etcd uses it only in its client. */
   | { readonly unseen: string }
 
-/** Every error of etcd's API: the status a client sees, and the text after `etcdserver: `. */
+/** An etcd API error: the status that clients see, and the text after `etcdserver: `. */
 export interface ErrorRow {
   readonly status: string
   readonly text: string
-  /** undefined: a test provokes it. */
+  /** Undefined if a test provokes the error. */
   readonly elsewhere: Elsewhere | undefined
 }
 
@@ -20,8 +20,9 @@ const betweenMembers: Elsewhere = { unseen: 'members say it to each other' }
 const callerLeft: Elsewhere = { unseen: 'whoever cancels hears of it from its own client' }
 
 /**
- * Two rows are ResourceExhausted and FailedPrecondition in etcd's own list, and go out as Unknown:
- * `too many requests` and `re-configuration failed due to not enough started members`. `unknown method` is not in it.
+ * etcd lists `too many requests` as ResourceExhausted and `re-configuration failed due to not
+ * enough started members` as FailedPrecondition, but sends both as Unknown. `unknown method` is not
+ * in its list.
  */
 export const errorTable: readonly ErrorRow[] = [
   row('CANCELLED', 'request canceled', callerLeft),

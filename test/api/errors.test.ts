@@ -15,8 +15,8 @@ async function failureOfPut(member: ServedMember, thrown: unknown): Promise<unkn
   return 'failure' in answer ? answer.failure : 'no failure'
 }
 
-describe('an error of the store', () => {
-  test('every row of the catalogue reaches the client with its status and exact text', async () => {
+describe('store errors', () => {
+  test('every catalogue error reaches the client with its status and exact text', async () => {
     await using member = await serveMember()
     for (const code of codes) {
       const { status: name, message } = errorCatalogue[code]
@@ -29,14 +29,14 @@ describe('an error of the store', () => {
     }
   })
 
-  test('status names are numbered as gRPC numbers them', () => {
+  test('status codes match gRPC numbering', () => {
     for (const [name, number] of Object.entries(statusNumbers)) {
       const grpcName = name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase()
       expect(status[number]).toBe(grpcName === 'CANCELED' ? 'CANCELLED' : grpcName)
     }
   })
 
-  test('a text of its own goes out in place of the row of its code', async () => {
+  test('a custom message replaces the default message', async () => {
     await using member = await serveMember()
     const error = new MetastoreError('data-corrupt', 'row 7 is damaged')
     expect(await failureOfPut(member, error)).toEqual({
@@ -45,7 +45,7 @@ describe('an error of the store', () => {
     })
   })
 
-  test('anything else goes out as Unknown with its own text, and is logged', async () => {
+  test('any other error is logged and sent as Unknown with its message', async () => {
     await using member = await serveMember()
     const error = new TypeError('cannot read it')
     expect(await failureOfPut(member, error)).toEqual({
@@ -55,7 +55,7 @@ describe('an error of the store', () => {
     expect(member.logged).toEqual([error])
   })
 
-  test('an error of the member is logged, a wrong request of a caller is not', async () => {
+  test('server errors are logged and client errors are not', async () => {
     await using member = await serveMember()
     const diskError = new MetastoreError('disk-failed')
     await failureOfPut(member, diskError)
@@ -63,7 +63,7 @@ describe('an error of the store', () => {
     expect(member.logged).toEqual([diskError])
   })
 
-  test('ends a stream with the same status', async () => {
+  test('a stream fails with the same status', async () => {
     await using member = await serveMember()
     member.store.failure = new MetastoreError('server-stopped')
     const stream = member.client.open(WatchService.watch)

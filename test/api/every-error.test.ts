@@ -9,15 +9,15 @@ import { failingMembers } from './failing-members.js'
 import { serveStore } from './served-store.js'
 import { wrongRequests } from './wrong-requests.js'
 
-describe('the table of errors', () => {
-  test('gives every row to a call below, to a later service, or to nobody', () => {
+describe('error table', () => {
+  test('has a test case or an exemption for every row', () => {
     expect(new Set(errorTable.map(({ text }) => text)).size).toBe(64)
     const provoked = [...Object.keys(wrongRequests), ...Object.keys(failingMembers)].sort()
     const here = errorTable.filter(({ elsewhere }) => elsewhere === undefined)
     expect(provoked).toEqual(here.map(({ text }) => text).sort())
   })
 
-  test('has every error of etcd’s that this program knows', () => {
+  test('lists every etcd error in the catalogue', () => {
     const texts = new Set(errorTable.map(({ text }) => `etcdserver: ${text}`))
     const known = Object.values(errorCatalogue).map(({ message }) => message)
     const missing = known.filter((text) => text.startsWith('etcdserver:') && !texts.has(text))
@@ -25,13 +25,13 @@ describe('the table of errors', () => {
   })
 })
 
-describe.each(hostKinds)('a client of the %s host', (host) => {
+describe.each(hostKinds)('errors on the %s host', (host) => {
   const expected = (text: string): Failure => ({
     code: errorTable.find((row) => row.text === text)?.status ?? 'no such row',
     message: `etcdserver: ${text}`,
   })
 
-  test.each(Object.entries(wrongRequests))('that is wrong reads: %s', async (text, calls) => {
+  test.each(Object.entries(wrongRequests))('invalid request: %s', async (text, calls) => {
     await using member = await serveStore({ host })
     await member.store.leaseGrant({ id: 7n, ttl: 60 })
     for (const value of ['1', '2', '3']) await member.store.put({ key, value: bytes(value) })
@@ -41,16 +41,13 @@ describe.each(hostKinds)('a client of the %s host', (host) => {
     expect((await member.store.range({ key })).header?.revision).toBe(4)
   })
 
-  test.each(Object.entries(failingMembers))(
-    'of a member that cannot serve reads: %s',
-    async (text, provoke) => {
-      const failures = await provoke(host)
-      expect(failures).toEqual(failures.map(() => expected(text)))
-      expect(failures.length).toBeGreaterThan(0)
-    },
-  )
+  test.each(Object.entries(failingMembers))('failing member: %s', async (text, provoke) => {
+    const failures = await provoke(host)
+    expect(failures).toEqual(failures.map(() => expected(text)))
+    expect(failures.length).toBeGreaterThan(0)
+  })
 
-  test('that wants a streamed range filtered by revision reads that it is not implemented', async () => {
+  test('a streamed range with a revision filter is unimplemented', async () => {
     await using member = await serveStore({ host })
     expect((await stream({ minModRevision: 1 })(member)).code).toBe('UNIMPLEMENTED')
   })

@@ -29,7 +29,7 @@ export const put = PutRequest.create({ key })
 
 export type Call = (member: ServedStore) => Promise<Failure>
 
-/** One call of a method, unary or not, as a client makes it. */
+/** A single client request to a unary or streaming method. */
 export function call<Request, Response>(
   method: MethodDescriptor<Request, Response>,
   request: Request,

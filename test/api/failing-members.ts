@@ -49,7 +49,7 @@ import {
 } from './failing-calls.js'
 import { type ServeStoreOptions, serveStore } from './served-store.js'
 
-/** Members that cannot do what they are asked, and the errors of their calls, by the text of the error. */
+/** Scenarios in which a member cannot serve requests, keyed by the expected error message. */
 export const failingMembers: Record<string, (host: HostKind) => Promise<Failure[]>> = {
   'no leader': async (host) => {
     const metadata = new Metadata()
@@ -191,7 +191,7 @@ export const failingMembers: Record<string, (host: HostKind) => Promise<Failure[
       const refusals = all(member, calls).then((failures) => {
         refused = failures
       })
-      // They are refused when they have waited for five seconds.
+      // Waiting writes are rejected after five seconds.
       await waitFor('the refusals', () => {
         skippedMs += 100
         return refused !== undefined
@@ -210,7 +210,7 @@ const self = { id: 7n, name: 'one', peerUrls: [], clientUrls: [] }
 const movingTo = (targetId: bigint) =>
   call(MaintenanceService.moveLeader, MoveLeaderRequest.create({ targetId }))
 
-/** A write waits for the disk when the member hears of another leader. */
+/** The leader changes while a write is waiting for the disk. */
 async function whileTheDiskHangs(options: ServeStoreOptions): Promise<Failure[]> {
   await using folder = await temporaryFolder('errors')
   let letGo = () => {}
@@ -243,7 +243,7 @@ async function whileTheDiskHangs(options: ServeStoreOptions): Promise<Failure[]>
   }
 }
 
-/** Files that wait before they say that something is on the disk. */
+/** Wraps a file system so that every sync awaits `wait`. */
 function withSyncs(files: FileSystem, wait: () => Promise<void>): FileSystem {
   const open = async (...[path, mode]: Parameters<FileSystem['open']>): Promise<FileHandle> => {
     const file = await files.open(path, mode)

@@ -55,19 +55,18 @@ const leading: RaftStatus = {
   commit: 21,
 }
 
-/** One call the store got. */
+/** A recorded store call. */
 export interface StoreCall {
   readonly method: string
   readonly request: unknown
   readonly signal: CallOptions['signal']
-  /** All that it heard of the call. */
   readonly options: CallOptions
 }
 
-/** A store that notes what it is asked, and answers at once, or fails, or never answers. */
+/** A store that records calls and either returns immediately, fails or hangs. */
 export class FakeStore implements Store {
   readonly calls: StoreCall[] = []
-  /** Everybody may do everything. */
+  /** Permits everything. */
   readonly auth: Store['auth'] = {
     identify: () => anonymous,
     catchUp: () => undefined,
@@ -107,17 +106,16 @@ export class FakeStore implements Store {
     alarms: [],
     downgradeTarget: undefined,
   }
-  /** What every call fails with. */
+  /** If set, every call fails with this error. */
   failure: unknown
-  /** What a streamed range answers. */
+  /** Responses of a streamed range. */
   pieces: readonly RangeResponse[] = []
-  /** Pieces after which the next one was asked for. */
+  /** Number of pieces consumed. */
   takenPieces = 0
   openRangeStreams = 0
-  /** Calls wait until their signal aborts. */
+  /** If true, calls hang until their signal aborts. */
   hangs = false
 
-  /** Watch streams that are not closed. */
   get openWatches(): number {
     return this.watches.filter(({ closed }) => !closed).length
   }
@@ -267,7 +265,7 @@ export class FakeStore implements Store {
   }
 }
 
-/** Notes what it is told, and can send what a test wants. */
+/** Records requests and lets the test send responses. */
 export class FakeWatchStream implements WatchStream {
   readonly told: unknown[] = []
   drainedCount = 0
@@ -305,7 +303,7 @@ export class FakeWatchStream implements WatchStream {
   }
 }
 
-/** A clock that stands still until it is told to go on. */
+/** A clock that only advances manually. */
 export class ManualClock implements Clock {
   readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>()
   #nowMs = 0
@@ -324,7 +322,7 @@ export class ManualClock implements Clock {
     return { cancel: () => this.#timers.delete(timer) }
   }
 
-  /** Fires what is due, once each; what that schedules has to wait for the next call. */
+  /** Fires each due timer once. Timers that they schedule wait for the next call. */
   advance(byMs: number): void {
     this.#nowMs += byMs
     for (const timer of [...this.#timers]) {

@@ -24,7 +24,7 @@ describe('Health.Check', () => {
     expect(await check()).toBe(ServingStatus.NOT_SERVING)
   })
 
-  test('as in etcd, is SERVING beside an alarm: reads go on', async () => {
+  test('is SERVING during an alarm, as in etcd, because reads still work', async () => {
     await using member = await serveMember()
     const alarms = [{ memberId: 12n, alarm: AlarmType.NOSPACE }]
     member.store.storage = { ...member.store.storage, alarms }
@@ -32,7 +32,7 @@ describe('Health.Check', () => {
     expect(status).toBe(ServingStatus.SERVING)
   })
 
-  test('of an unknown service is NotFound', async () => {
+  test('returns NotFound for an unknown service', async () => {
     await using member = await serveMember()
     expect(await member.client.unary(HealthService.check, unknown)).toEqual({
       failure: { code: 'NOT_FOUND', message: 'unknown service' },
@@ -41,7 +41,7 @@ describe('Health.Check', () => {
 })
 
 describe('Health.Watch', () => {
-  test('tells the status, and each change of it', async () => {
+  test('sends the current status and every change', async () => {
     await using member = await serveMember()
     const stream = member.client.open(HealthService.watch)
     stream.send(whole)
@@ -54,7 +54,7 @@ describe('Health.Watch', () => {
     expect((await stream.at(1)).status).toBe(ServingStatus.NOT_SERVING)
   })
 
-  test('of an unknown service says so and stays open', async () => {
+  test('reports an unknown service and stays open', async () => {
     await using member = await serveMember()
     const stream = member.client.open(HealthService.watch)
     stream.send(unknown)
@@ -62,7 +62,7 @@ describe('Health.Watch', () => {
     expect(stream.ended).toBeUndefined()
   })
 
-  test('leaves no timer behind when it is cancelled', async () => {
+  test('clears its timer when canceled', async () => {
     await using member = await serveMember()
     const stream = member.client.open(HealthService.watch)
     stream.send(whole)

@@ -47,7 +47,7 @@ test('lists the direct keys and folders under a prefix', async () => {
   expect((await list({ prefix: 'none' })).entries).toEqual([])
 })
 
-test('keys are found by their position, whatever bytes they have', async () => {
+test('finds keys by position, whatever bytes they contain', async () => {
   await using other = await serveStore({ host: testHost })
   const random = seededRandom(7)
   const names = new Set<string>()
@@ -82,11 +82,11 @@ test('paged results equal unpaged results', async () => {
   }
 })
 
-test('another delimiter makes other folders', async () => {
+test('groups keys by a custom delimiter', async () => {
   expect((await list({ prefix: 'many', delimiter: '9' })).entries).toContain('many/09 10')
 })
 
-test('a search finds a text in names and in values, page by page', async () => {
+test('searches keys and values with pagination', async () => {
   const { client } = served
   const find = async (text: string, prefix: string) => {
     const found: string[] = []
@@ -118,7 +118,7 @@ test('listing requires read permission', async () => {
   })
 })
 
-test('locks are found on any lease, and every list of leased keys has its bound', async () => {
+test('finds locks on any lease and limits each list of attached keys', async () => {
   await using other = await serveStore({ host: testHost })
   const { store, client } = other
   const put = (key: string, lease: bigint) => store.put({ key: bytes(key), lease })

@@ -36,14 +36,14 @@ async function openWatch(member: ServedMember, metadata?: Metadata) {
   return stream
 }
 
-describe('a call with hasleader: true', () => {
+describe('a request with hasleader: true', () => {
   test.each([
     [KvService.range, RangeRequest.create()],
     [WatchService.watch, WatchRequest.create()],
     [LeaseService.leaseKeepAlive, LeaseKeepAliveRequest.create()],
     [LockService.lock, LockRequest.create()],
     [HealthService.check, HealthCheckRequest.create()],
-  ])('to $path is refused while there is no leader', async (method, request) => {
+  ])('to $path is rejected while there is no leader', async (method, request) => {
     await using member = await serveMember()
     loseLeader(member)
     const stream = member.client.open(method as never, requiringLeader())
@@ -53,7 +53,7 @@ describe('a call with hasleader: true', () => {
     expect(member.store.calls).toEqual([])
   })
 
-  test('is served while there is a leader, and by a store without Raft', async () => {
+  test('is served if there is a leader or the store has no Raft', async () => {
     await using member = await serveMember()
     for (const state of ['leader', 'standalone'] as const) {
       if (state === 'standalone') member.store.raft = { ...member.store.raft, leaderId: 0n, state }
@@ -63,7 +63,7 @@ describe('a call with hasleader: true', () => {
     }
   })
 
-  test('with another value asks for nothing', async () => {
+  test('does not require a leader if the header has another value', async () => {
     await using member = await serveMember()
     loseLeader(member)
     const stream = member.client.open(KvService.range, requiringLeader('false'))
@@ -73,7 +73,7 @@ describe('a call with hasleader: true', () => {
 })
 
 describe('a stream with hasleader: true', () => {
-  test('is cut after three election timeouts without a leader', async () => {
+  test('is closed after three election timeouts without a leader', async () => {
     await using member = await serveMember()
     const strict = await openWatch(member, requiringLeader())
     const tolerant = await openWatch(member)
@@ -88,7 +88,7 @@ describe('a stream with hasleader: true', () => {
     expect(tolerant.ended).toBeUndefined()
   })
 
-  test('outlives shorter times without a leader', async () => {
+  test('survives shorter periods without a leader', async () => {
     await using member = await serveMember()
     const stream = await openWatch(member, requiringLeader())
     const led = member.store.raft
@@ -103,7 +103,7 @@ describe('a stream with hasleader: true', () => {
     expect(stream.ended).toBeUndefined()
   })
 
-  test('leaves no timer behind', async () => {
+  test('does not leak a timer', async () => {
     await using member = await serveMember()
     const first = await openWatch(member, requiringLeader())
     const second = await openWatch(member, requiringLeader())

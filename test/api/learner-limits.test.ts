@@ -14,7 +14,7 @@ import {
 } from '../../src/wire/index.js'
 import { serveMember } from './member.js'
 
-test('a learner answers Status and serializable ranges, and refuses other calls', async () => {
+test('a learner serves Status and serializable ranges, and rejects other requests', async () => {
   await using member = await serveMember()
   const own = RangeRequest.create({ serializable: true })
   const linearizable = RangeRequest.create()
@@ -31,7 +31,7 @@ test('a learner answers Status and serializable ranges, and refuses other calls'
 test.each([
   [LockService.lock, LockRequest.create()],
   [HealthService.check, HealthCheckRequest.create()],
-])('a learner refuses $path', async (method, request) => {
+])('a learner rejects $path', async (method, request) => {
   await using member = await serveMember()
   member.store.raft = { ...member.store.raft, state: 'learner' }
   expect(await member.client.unary(method as never, request)).toMatchObject({
@@ -39,7 +39,7 @@ test.each([
   })
 })
 
-test('a learner answers the services that etcd does not have', async () => {
+test('a learner serves the non-etcd services', async () => {
   await using member = await serveMember()
   member.store.raft = { ...member.store.raft, state: 'learner' }
   expect(await member.client.call(AdminService.getRaftStatus, {})).toMatchObject({

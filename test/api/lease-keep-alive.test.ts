@@ -6,7 +6,7 @@ import { waitFor } from '../support/wait-for.js'
 import { type FakeStore, header } from './fake-store.js'
 import { serveMember } from './member.js'
 
-/** Renewals of one lease, or of all, wait until they are released. */
+/** Blocks renewals of one lease, or of all leases, until released. */
 function holdRenewalOf(store: FakeStore, id: bigint | undefined) {
   const renew = store.leaseKeepAlive.bind(store)
   const held = { count: 0, release: () => {} }
@@ -26,7 +26,7 @@ function holdRenewalOf(store: FakeStore, id: bigint | undefined) {
 const ids = Array.from({ length: 100 }, (_, index) => BigInt(index + 1))
 
 describe('a keep-alive stream', () => {
-  test('has one answer for each request, in order, and ends with its requests', async () => {
+  test('sends one response per request, in order, and closes after the last', async () => {
     await using member = await serveMember()
     const stream = member.client.open(LeaseService.leaseKeepAlive)
     for (const id of ids) stream.send(LeaseKeepAliveRequest.create({ id }))
@@ -37,7 +37,7 @@ describe('a keep-alive stream', () => {
     expect(member.store.calls).toHaveLength(ids.length)
   })
 
-  test('a renewal that waits for a lease to be gone holds up no other', async () => {
+  test('does not block other renewals while one waits for a revocation', async () => {
     await using member = await serveMember()
     const held = holdRenewalOf(member.store, 1n)
     const stream = member.client.open(LeaseService.leaseKeepAlive)
@@ -51,7 +51,7 @@ describe('a keep-alive stream', () => {
     expect(stream.received).toHaveLength(ids.length)
   })
 
-  test('reads no further while 1,024 renewals are under way', async () => {
+  test('stops reading while 1,024 renewals are in flight', async () => {
     await using member = await serveMember()
     const held = holdRenewalOf(member.store, undefined)
     const stream = member.client.open(LeaseService.leaseKeepAlive)
@@ -65,7 +65,7 @@ describe('a keep-alive stream', () => {
     expect(stream.received).toHaveLength(1100)
   })
 
-  test('that is cancelled takes its renewals with it', async () => {
+  test('cancels pending renewals when it is canceled', async () => {
     await using member = await serveMember()
     member.store.hangs = true
     const stream = member.client.open(LeaseService.leaseKeepAlive)
@@ -76,7 +76,7 @@ describe('a keep-alive stream', () => {
     await waitFor('their end', () => aborted().length === ids.length)
   })
 
-  test('ends with the error of the store', async () => {
+  test('propagates store errors', async () => {
     await using member = await serveMember()
     member.store.failure = new MetastoreError('request-timed-out')
     const stream = member.client.open(LeaseService.leaseKeepAlive)

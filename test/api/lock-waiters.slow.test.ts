@@ -13,7 +13,7 @@ const releases = 1000
 const name = bytes('jobs')
 const queue = { key: bytes('jobs/'), rangeEnd: bytes('jobs0'), countOnly: true }
 
-test('10,000 callers wait for one lock, and a release wakes one of them', async () => {
+test('releasing a lock wakes one of 10,000 waiters', async () => {
   await using served = await serveStore({ host: testHost })
   const { store, endpoint } = served
   const untilQueued = (count: number) =>
@@ -62,7 +62,8 @@ test('10,000 callers wait for one lock, and a release wakes one of them', async 
     expect(owners).toHaveLength(released + 2)
   }
   const { user, system } = process.cpuUsage(before)
-  // Half a millisecond each. To look for the key before one's own among 10,000 takes 20 times as long.
+  // A release takes about 0.5 ms. Scanning 10,000 keys for the predecessor would take 20 times as
+  // long.
   expect((user + system) / 1000 / releases).toBeLessThan(5)
 
   for (const cancel of cancels) cancel()

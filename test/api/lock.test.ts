@@ -23,7 +23,7 @@ import { type ServedStore, serveStore } from './served-store.js'
 
 const name = bytes('jobs')
 
-/** A served store with the leases 1 to 9. */
+/** Serves a store with leases 1 to 9. */
 async function serve(): Promise<ServedStore> {
   const served = await serveStore({ host: testHost })
   for (let id = 1n; id < 10n; id++) await served.store.leaseGrant({ id, ttl: 600 })
@@ -34,7 +34,7 @@ const lockRequest = (lease: bigint) => LockRequest.create({ name, lease })
 const campaignRequest = (lease: bigint, value = '') =>
   CampaignRequest.create({ name, lease, value: bytes(value) })
 
-/** What a unary call answers: a key, or the text of its failure. */
+/** Returns the key from a unary response, or the error message. */
 async function keyOf<Request, Response>(
   client: RawClient,
   method: MethodDescriptor<Request, Response>,
@@ -53,31 +53,31 @@ const unlock = ({ client }: ServedStore, key: string) =>
 const campaign = ({ client }: ServedStore, lease: bigint, value?: string) =>
   keyOf(client, ElectionService.campaign, campaignRequest(lease, value))
 
-/** The keys of all queues, the oldest first. */
+/** Returns the keys of all queues, oldest first. */
 async function keys({ store }: ServedStore): Promise<string[]> {
   const all = { key: bytes('\0'), rangeEnd: bytes('\0') }
   const { kvs } = await store.range({ ...all, sortTarget: SortTarget.CREATE, sortOrder: 1 })
   return kvs.map(({ key }) => key.toString())
 }
 
-/** Resolves when these keys are there, and no others. */
+/** Waits until exactly these keys exist. */
 async function untilKeys(served: ServedStore, ...expected: string[]): Promise<void> {
   const wanted = expected.join()
   await waitFor(`the keys are ${wanted}`, async () => (await keys(served)).join() === wanted)
 }
 
-/** Resolves when so many keys are there. */
+/** Waits until `count` keys exist. */
 async function untilCount(served: ServedStore, count: number): Promise<void> {
   await waitFor(`${count} keys are there`, async () => (await keys(served)).length === count)
 }
 
-/** Resolves when nothing is kept for anybody who waits. */
+/** Waits until all waiter state has been released. */
 async function untilNobodyWaits({ store }: ServedStore): Promise<void> {
   await waitFor('no watch is open', () => store.watchStatus().streams === 0)
 }
 
 describe('Lock', () => {
-  test('gives a lock to one lease after the other, in the order in which they came', async () => {
+  test('grants the lock in arrival order', async () => {
     await using served = await serve()
     const order: string[] = []
     expect(await lock(served, 1n)).toBe('jobs/1')
@@ -101,7 +101,7 @@ describe('Lock', () => {
     await untilNobodyWaits(served)
   })
 
-  test('is in one queue with client.lock, whose recipe etcdctl and the Go client have too', async () => {
+  test('shares a queue with client.lock, which uses the recipe of etcdctl and the Go client', async () => {
     await using served = await serve()
     await using client = connect(served.endpoint)
     await lock(served, 1n)
@@ -116,7 +116,7 @@ describe('Lock', () => {
     expect(await last).toBe('jobs/2')
   })
 
-  test('deletes the key of a caller who cancels while it waits, or whose connection is lost', async () => {
+  test('deletes the key of a waiter that cancels or disconnects', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const canceling = served.client.open(LockService.lock)
@@ -133,7 +133,7 @@ describe('Lock', () => {
     await untilNobodyWaits(served)
   })
 
-  test('revokes the lease that it granted itself when its caller gives up', async () => {
+  test('revokes an implicitly granted lease when the caller cancels', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const stream = served.client.open(LockService.lock)
@@ -145,7 +145,7 @@ describe('Lock', () => {
     expect((await served.store.leaseLeases()).leases).toHaveLength(9)
   })
 
-  test('gives the lock to a lease whose caller gives up and calls again at once', async () => {
+  test('grants the lock to a caller that cancels and immediately retries', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const first = served.client.open(LockService.lock)
@@ -158,7 +158,7 @@ describe('Lock', () => {
     expect(await keys(served)).toEqual(['jobs/2'])
   })
 
-  test('leaves the lock to its owner when the owner asks again and cancels that', async () => {
+  test('keeps the lock when its owner cancels a repeated request', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const again = served.client.open(LockService.lock)
@@ -169,7 +169,7 @@ describe('Lock', () => {
     expect(await keys(served)).toEqual(['jobs/1'])
   })
 
-  test('refuses a waiter as soon as its lease has ended, or somebody has deleted its key', async () => {
+  test('fails a waiter as soon as its lease is gone or its key is deleted', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const waiting = [lock(served, 2n), lock(served, 3n)]
@@ -181,7 +181,7 @@ describe('Lock', () => {
     expect(await keys(served)).toEqual(['jobs/1'])
   })
 
-  test('goes on when the history that a waiter has not seen yet is compacted', async () => {
+  test('survives compaction of history that a waiter has not seen', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const second = lock(served, 2n)
@@ -193,7 +193,7 @@ describe('Lock', () => {
     expect(await second).toBe('jobs/2')
   })
 
-  test('tells those who wait to go to another member when this one stops', async () => {
+  test('tells waiters to retry on another member at shutdown', async () => {
     await using served = await serve()
     await lock(served, 1n)
     const waiting = lock(served, 2n)
@@ -202,14 +202,14 @@ describe('Lock', () => {
     expect(await waiting).toBe('UNAVAILABLE: etcdserver: server stopped')
   })
 
-  test('unlocks a key that is not there without an error', async () => {
+  test('ignores an unlock of a missing key', async () => {
     await using served = await serve()
     expect(await unlock(served, 'jobs/none')).toBe('')
     expect(await unlock(served, '')).toBe('UNKNOWN: etcdserver: key is not provided')
   })
 })
 
-describe('an election', () => {
+describe('Election', () => {
   const leaderKey = (init: Partial<LeaderKey>) => LeaderKey.create({ name, lease: 1n, ...init })
   const proclaim = ({ client }: ServedStore, leader: LeaderKey, value: string) =>
     keyOf(client, ElectionService.proclaim, ProclaimRequest.create({ leader, value: bytes(value) }))
@@ -223,7 +223,7 @@ describe('an election', () => {
   const values = (stream: RawStream<LeaderRequest, LeaderResponse>) =>
     stream.received.map(({ kv }) => kv?.value.toString())
 
-  test('does not make a candidate leader whose lease ended while it waited', async () => {
+  test('does not elect a candidate whose lease ended while it was waiting', async () => {
     await using served = await serve()
     await campaign(served, 1n)
     const waiting = campaign(served, 2n)
@@ -232,7 +232,7 @@ describe('an election', () => {
     expect(await waiting).toBe('UNKNOWN: election: not leader')
   })
 
-  test('heeds no wrong leader key', async () => {
+  test('does not accept an invalid leader key', async () => {
     await using served = await serve()
     await campaign(served, 1n, 'one')
     const { header } = await served.store.range({ key: bytes('jobs/1') })
@@ -252,7 +252,7 @@ describe('an election', () => {
     expect(await proclaim(served, right, 'late')).toBe('UNKNOWN: election: not leader')
   })
 
-  test('keeps the lease of the key when a leader does not say it again', async () => {
+  test('keeps the existing lease when the leader omits it', async () => {
     await using served = await serve()
     await campaign(served, 1n, 'one')
     const rev = served.store.header().revision
@@ -261,7 +261,7 @@ describe('an election', () => {
     expect(kvs).toMatchObject([{ lease: 1n, value: bytes('two') }])
   })
 
-  test('is observed from leader to leader, through times without one, until the observer leaves', async () => {
+  test('streams successive leaders, across vacancies, until the observer cancels', async () => {
     await using served = await serve()
     const observer = observe(served)
     await waitFor('the queue is watched', () => served.store.watchStatus().watchers === 1)

@@ -7,13 +7,13 @@ import { FakeStore, ManualClock } from './fake-store.js'
 
 export const electionTimeoutMs = 1000
 
-/** A member's services over a store of straw, and a client of them. */
+/** The gRPC services backed by a fake store, with a connected client. */
 export interface ServedMember extends AsyncDisposable {
   readonly store: FakeStore
   readonly clock: ManualClock
   readonly host: Host
   readonly client: RawClient
-  /** What was logged as an error. */
+  /** Logged errors. */
   readonly logged: unknown[]
 }
 

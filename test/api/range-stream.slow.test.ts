@@ -8,7 +8,7 @@ import { serveMember } from './member.js'
 
 const request = RangeRequest.create({ key: Buffer.from('a'), rangeEnd: Buffer.from('z') })
 
-/** A response of one key whose value has so many bytes. */
+/** Returns a response with one key and a value of `valueBytes` bytes. */
 function piece(valueBytes: number, end: Partial<RangeResponse> = {}): RangeResponse {
   const kv = KeyValue.of({
     key: Buffer.from('a'),
@@ -22,7 +22,7 @@ function piece(valueBytes: number, end: Partial<RangeResponse> = {}): RangeRespo
 }
 
 describe('KV.RangeStream', () => {
-  test('sends each piece as it comes and ends with the last', async () => {
+  test('sends each piece as it arrives and closes after the last', async () => {
     await using member = await serveMember()
     member.store.pieces = [piece(1), piece(2), piece(3, { header, more: true, count: 9 })]
     const stream = member.client.open(KvService.rangeStream)
@@ -37,7 +37,7 @@ describe('KV.RangeStream', () => {
     expect(member.store.calls[0]).toMatchObject({ method: 'rangeStream', request })
   })
 
-  test('ends with the error of the store', async () => {
+  test('propagates store errors', async () => {
     await using member = await serveMember()
     member.store.pieces = [piece(1)]
     member.store.failure = new MetastoreError('compacted')
@@ -50,7 +50,7 @@ describe('KV.RangeStream', () => {
     })
   })
 
-  test('reads no further than a reader that has stopped can take, and goes on with it', async () => {
+  test('pauses for a stalled reader and resumes with it', async () => {
     await using member = await serveMember()
     const count = 400
     member.store.pieces = Array.from({ length: count }, () => piece(256 * 1024))
@@ -65,7 +65,7 @@ describe('KV.RangeStream', () => {
     expect([stream.ended?.code, stream.received.length]).toEqual(['OK', count])
   })
 
-  test('lets go of the range when its caller cancels while it is held back', async () => {
+  test('releases the range when the caller cancels under backpressure', async () => {
     await using member = await serveMember()
     const count = 400
     member.store.pieces = Array.from({ length: count }, () => piece(256 * 1024))
@@ -81,7 +81,7 @@ describe('KV.RangeStream', () => {
   })
 })
 
-/** Waits until a number above zero has stopped growing. */
+/** Waits until a value is positive and has stopped growing. */
 async function settled(value: () => number): Promise<void> {
   let last = 0
   let looks = 0

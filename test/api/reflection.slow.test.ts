@@ -53,7 +53,7 @@ function decodeFiles(response: Response): descriptor.IFileDescriptorProto[] {
   return files.map((bytes) => descriptor.FileDescriptorProto.decode(bytes) as object)
 }
 
-/** Everything in `files`; throws when a name in them leads nowhere. */
+/** Builds a root from `files`. Throws on an unresolved name. */
 function rootOf(files: descriptor.IFileDescriptorProto[]): protobuf.Root {
   const withDescriptors = protobuf.Root as unknown as {
     fromDescriptor(set: descriptor.IFileDescriptorSet): protobuf.Root
@@ -67,7 +67,7 @@ describe.each([
   ['v1', ServerReflectionV1Service],
   ['v1alpha', ServerReflectionV1alphaService],
 ])('reflection %s', (_version, service) => {
-  test('lists the services that are served, and repeats the request', async () => {
+  test('lists the services and echoes the request', async () => {
     const request = { host: 'here', listServices: '' }
     const [response] = await ask([request], service)
     expect(response?.listServicesResponse?.service.map(({ name }) => name)).toEqual(services)
@@ -75,7 +75,7 @@ describe.each([
     expect(response?.originalRequest).toMatchObject(request)
   })
 
-  test('answers request after request', async () => {
+  test('handles several requests on one stream', async () => {
     const responses = await ask(
       [{ fileContainingSymbol: 'etcdserverpb.KV' }, { listServices: '*' }],
       service,
@@ -86,7 +86,7 @@ describe.each([
 })
 
 describe('descriptors', () => {
-  test('of a service come with all they depend on, itself first, each once', async () => {
+  test('for a service list its own file first, then each dependency once', async () => {
     const files = decodeFiles(await askOne({ fileContainingSymbol: 'etcdserverpb.KV' }))
     expect(files[0]?.name).toBe('etcdserverpb.proto')
     const names = files.map(({ name }) => name).sort()
@@ -109,18 +109,18 @@ describe('descriptors', () => {
     'etcdserverpb.AlarmType',
     'metastore.v1.Admin',
     'grpc.reflection.v1.ServerReflection',
-  ])('are found by the symbol %s', async (symbol) => {
+  ])('are found by symbol %s', async (symbol) => {
     const [file] = decodeFiles(await askOne({ fileContainingSymbol: symbol }))
     expect(symbol.startsWith(`${file?.package}.`)).toBe(true)
   })
 
-  test('are found by the name of a file', async () => {
+  test('are found by file name', async () => {
     const [file, ...rest] = decodeFiles(await askOne({ fileByFilename: 'mvccpb.proto' }))
     expect(file?.messageType?.map(({ name }) => name)).toEqual(['KeyValue', 'Event'])
     expect(rest).toEqual([])
   })
 
-  test('of every service that is listed make a whole', async () => {
+  test('resolve completely for every listed service', async () => {
     for (const service of services) {
       const files = decodeFiles(await askOne({ fileContainingSymbol: service }))
       const root = rootOf(files)
@@ -129,7 +129,7 @@ describe('descriptors', () => {
   })
 })
 
-describe('what is not there', () => {
+describe('missing items', () => {
   test.each<[Partial<Request>, number, string]>([
     [{ fileContainingSymbol: 'etcdserverpb.Nothing' }, 5, 'symbol etcdserverpb.Nothing not found'],
     [
@@ -145,7 +145,7 @@ describe('what is not there', () => {
     ],
     [{ allExtensionNumbersOfType: 'a.B' }, 5, 'message a.B not found'],
     [{}, 3, 'empty reflection request'],
-  ])('%j is an error in the answer', async (request, errorCode, errorMessage) => {
+  ])('%j returns an error response', async (request, errorCode, errorMessage) => {
     expect((await askOne(request)).errorResponse).toEqual({ errorCode, errorMessage })
   })
 

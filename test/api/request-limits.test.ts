@@ -26,7 +26,7 @@ describe('over HTTP', () => {
     return JSON.parse(text).message
   }
 
-  // Malformed at its end, so that any other error shows that parsing did not get there.
+  // Malformed at the end, so any other error shows that parsing stopped early.
   const hugeTxn = `{"success":[${'{},'.repeat(40_000)}]}`
 
   test('a large body is not parsed without valid credentials', async () => {
@@ -77,7 +77,7 @@ describe('over gRPC', () => {
     expect(await call('KV/Txn', flagged(0, txnOf(count)))).toMatchObject({ message: noUser })
   })
 
-  test('a compressed message counts by its inflated size', async () => {
+  test('the limit applies to the decompressed size', async () => {
     const body = flagged(1, gzipSync(txnOf(500_000)))
     expect(await call('KV/Txn', body, gzip)).toMatchObject({ message: noUser })
   })

@@ -8,7 +8,7 @@ import { type HostKind, newHost } from '../support/hosts.js'
 import { openMemberStore } from '../support/member-store.js'
 import { RawClient } from '../support/raw-client.js'
 
-/** A whole store behind a host on a socket, and a client of it. */
+/** A real store served on a socket, with a connected client. */
 export interface ServedStore extends AsyncDisposable {
   readonly store: ReplicatedStore
   readonly client: RawClient
@@ -17,11 +17,11 @@ export interface ServedStore extends AsyncDisposable {
 
 export interface ServeStoreOptions {
   readonly host: HostKind
-  /** Default: a volatile one in memory. */
+  /** Defaults to a volatile in-memory engine. */
   readonly engine?: ReplaceableEngine
-  /** Default: the system's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock
-  /** Beside what one volatile member that leads needs. */
+  /** Overrides for the default node, a single volatile leader. */
   readonly node?: Partial<OpenStoreOptions['node']>
 }
 

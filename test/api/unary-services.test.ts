@@ -112,15 +112,18 @@ const examples: Record<string, Example> = {
 }
 
 describe('a unary method', () => {
-  test.each(Object.entries(examples))('%s asks the store and answers', async (name, each) => {
-    await using member = await serveMember()
-    const response = await member.client.call(each.method, each.request as never)
-    expect(response).toMatchObject(each.response as object)
-    expect(member.store.calls).toMatchObject([{ method: name, request: each.request }])
-  })
+  test.each(Object.entries(examples))(
+    '%s calls the store and returns its response',
+    async (name, each) => {
+      await using member = await serveMember()
+      const response = await member.client.call(each.method, each.request as never)
+      expect(response).toMatchObject(each.response as object)
+      expect(member.store.calls).toMatchObject([{ method: name, request: each.request }])
+    },
+  )
 
   test.each(Object.entries(examples))(
-    '%s tells the store when its client cancels',
+    '%s propagates cancellation to the store',
     async (_name, { method, request }) => {
       await using member = await serveMember()
       member.store.hangs = true
@@ -134,7 +137,7 @@ describe('a unary method', () => {
   )
 
   test.each(Object.entries(examples))(
-    '%s does not tell the store its deadline',
+    '%s does not pass its deadline to the store',
     async (_name, { method, request }) => {
       await using member = await serveMember()
       await member.client.unary(method, request as never, 60_000)
@@ -146,7 +149,7 @@ describe('a unary method', () => {
 })
 
 describe('Maintenance.Status', () => {
-  test('answers from the Raft status and the storage', async () => {
+  test('reports Raft and storage status', async () => {
     await using member = await serveMember()
     expect(await member.client.call(MaintenanceService.status, {})).toEqual({
       header,
@@ -165,7 +168,7 @@ describe('Maintenance.Status', () => {
     })
   })
 
-  test('names alarms as etcd does, and where a downgrade leads', async () => {
+  test('reports alarms in etcd format and the downgrade target', async () => {
     await using member = await serveMember()
     const alarms = [
       { memberId: 12n, alarm: AlarmType.NOSPACE },
@@ -179,7 +182,7 @@ describe('Maintenance.Status', () => {
     })
   })
 
-  test('says that there is no leader, and which is a learner', async () => {
+  test('reports a missing leader and learner status', async () => {
     await using member = await serveMember()
     member.store.raft = { ...member.store.raft, leaderId: 0n, state: 'learner' }
     expect(await member.client.call(MaintenanceService.status, {})).toMatchObject({
@@ -189,7 +192,7 @@ describe('Maintenance.Status', () => {
     })
   })
 
-  test('a store without Raft lacks no leader', async () => {
+  test('does not report a missing leader for a store without Raft', async () => {
     await using member = await serveMember()
     member.store.raft = { ...member.store.raft, leaderId: 0n, state: 'standalone' }
     expect(await member.client.call(MaintenanceService.status, {})).toMatchObject({ errors: [] })
@@ -197,7 +200,7 @@ describe('Maintenance.Status', () => {
 })
 
 describe('Admin.GetRaftStatus', () => {
-  test('answers the whole Raft status', async () => {
+  test('returns the full Raft status', async () => {
     await using member = await serveMember()
     expect(await member.client.call(AdminService.getRaftStatus, {})).toEqual(member.store.raft)
   })

@@ -18,7 +18,7 @@ const create = WatchRequest.create({
   createRequest: WatchCreateRequest.create({ key: Buffer.from('key'), startRevision: 3 }),
 })
 
-/** A stream whose first watch has reached the store. */
+/** Opens a stream and waits for its first watch to reach the store. */
 async function openWatch(member: ServedMember): Promise<[Client, FakeWatchStream]> {
   const client = member.client.open(WatchService.watch)
   client.send(create)
@@ -28,8 +28,8 @@ async function openWatch(member: ServedMember): Promise<[Client, FakeWatchStream
   return [client, watches]
 }
 
-describe('the watch service', () => {
-  test('hands over requests in order', async () => {
+describe('Watch service', () => {
+  test('forwards requests in order', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     client.send(WatchRequest.create())
@@ -39,7 +39,7 @@ describe('the watch service', () => {
     expect(watches.told).toEqual([{ create: create.createRequest }, 'progress', { cancel: 4n }])
   })
 
-  test('sends what the store sends, in order', async () => {
+  test('forwards responses in order', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     for (const watchId of [0n, 1n, 2n]) watches.send(WatchResponse.create({ watchId }))
@@ -47,7 +47,7 @@ describe('the watch service', () => {
     expect(client.received.map(({ watchId }) => watchId)).toEqual([0n, 1n, 2n])
   })
 
-  test('tells the store when a slow reader can take more', async () => {
+  test('notifies the store when a slow reader drains', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     const response = WatchResponse.create({ cancelReason: 'x'.repeat(10_000) })
@@ -58,11 +58,12 @@ describe('the watch service', () => {
     await client.at(sent)
   })
 
-  test('goes on after the caller has sent its last request', async () => {
+  test('stays open after the client half-closes', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     client.end()
-    // On the same connection: when this stream has come, that end has come.
+    // Both streams share a connection, so once this one arrives, the earlier half-close has arrived
+    // too.
     await member.client.open(WatchService.watch).end()
     await waitFor('the second stream opens', () => member.store.watches.length === 2)
     watches.send(WatchResponse.create({ watchId: 9n }))
@@ -70,7 +71,7 @@ describe('the watch service', () => {
     expect(watches.closed).toBe(false)
   })
 
-  test('a cancelled stream releases its watches', async () => {
+  test('a canceled stream releases its watches', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     client.cancel()
@@ -78,7 +79,7 @@ describe('the watch service', () => {
     expect(watches.send(WatchResponse.create())).toBe(true)
   })
 
-  test('a cancelled stream whose requests had ended releases its watches', async () => {
+  test('a canceled half-closed stream releases its watches', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
     client.end()
@@ -88,7 +89,7 @@ describe('the watch service', () => {
     await waitFor('no watch is open', () => member.store.openWatches === 0)
   })
 
-  test('garbage on a stream releases its watches', async () => {
+  test('a malformed message releases the watches of its stream', async () => {
     await using member = await serveMember()
     const garbage = { ...WatchService.watch, request: { ...WatchRequest, encode: () => broken } }
     const client = member.client.open(garbage)
@@ -98,7 +99,7 @@ describe('the watch service', () => {
     await waitFor('no watch is open', () => member.store.openWatches === 0)
   })
 
-  test('a member that closes releases all watches and says why', async () => {
+  test('shutdown releases all watches and reports the reason', async () => {
     await using member = await serveMember()
     const [client] = await openWatch(member)
     await member.host.close({ graceMs: 20_000 })
@@ -108,5 +109,5 @@ describe('the watch service', () => {
   })
 })
 
-/** Field 1, said to be longer than what follows. */
+/** Field 1 with a declared length that exceeds the message. */
 const broken = Buffer.from([0x0a, 0x7f, 0x00])

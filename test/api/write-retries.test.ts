@@ -37,7 +37,10 @@ function etcd3Retries({ code, message }: CallEnd): boolean {
   return isRecoverableError(castGrpcError(Object.assign(new Error(message), { code })))
 }
 
-/** The clients that resend a write after this result. gRPC libraries resend refused streams themselves. */
+/**
+ * Returns the clients that retry a write after this result. gRPC libraries retry refused streams
+ * themselves.
+ */
 function retriedBy(end: CallEnd): string[] {
   const rules = {
     go: goClientRetries,
@@ -55,7 +58,7 @@ function endOf(code: ErrorCode, path: string, reason?: ErrorCode): CallEnd {
   return { ...toStatus(new MetastoreError(code), call), refused: false }
 }
 
-/** By default etcd3 resends every request after UNAVAILABLE, which is also what a broken connection gives it. */
+/** By default etcd3 retries every request on UNAVAILABLE, which includes broken connections. */
 const onlyEtcd3 = ['etcd3']
 
 const unaryPaths = Object.values(services)
@@ -63,8 +66,8 @@ const unaryPaths = Object.values(services)
   .filter(({ kind }) => kind === 'unary')
   .map(({ path }) => path)
 
-describe('the status of a write', () => {
-  test('every unary method is known to be a write or safe to repeat', () => {
+describe('write status codes', () => {
+  test('every unary method is classified as a write or as safe to retry', () => {
     const others = unaryPaths.filter((path) => !isWrite(path)).map((path) => path.split('/')[2])
     expect(others.sort().join(' ')).toBe(
       'AuthStatus Authenticate Campaign Changes Check DescribeQuorum DescribeTopic GetClusterStatus ' +
@@ -106,7 +109,7 @@ describe('the status of a write', () => {
     expect(retriedBy(endOf('response-too-large', services.KvService.txn.path))).toEqual([])
   })
 
-  test('a request that its client canceled still counts as canceled', () => {
+  test('a request canceled by its client is still reported as canceled', () => {
     expect(endOf('request-canceled', putPath, 'context-canceled').code).toBe(statusNumbers.Canceled)
   })
 
@@ -128,7 +131,7 @@ const failsWith = (code: ErrorCode): Wait => {
   return () => Promise.reject(new MetastoreError(code))
 }
 
-/** A member whose puts are applied, and then `wait` instead of returning. */
+/** Serves a member that applies puts and then calls `wait` instead of returning. */
 async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
   const store = await openMemberStore({ onBackgroundError: () => {} })
   await store.put({ key: Buffer.from('has a leader') })
@@ -183,7 +186,7 @@ interface Fault {
   readonly name: string
   readonly wait: Wait
   readonly cause?: (host: Host) => Promise<void>
-  /** Undefined: the connection breaks without a status. */
+  /** Undefined if the connection breaks without a status. */
   readonly message: string | undefined
 }
 

@@ -23,7 +23,7 @@ import {
 
 const many = <T>(item: T): T[] => Array.from({ length: 129 }, () => item)
 
-/** Requests that a healthy member refuses, by the text of the error. */
+/** Requests that a healthy member rejects, keyed by error message. */
 export const wrongRequests: Record<string, readonly Call[]> = {
   'key is not provided': [
     range({ key: bytes('') }),

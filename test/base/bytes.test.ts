@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { fromByteString, orderedId } from '../../src/base/bytes.js'
 
-test('an id becomes its 64 bits, most significant byte first, whatever its sign', () => {
+test('encodes signed and unsigned IDs as 64-bit big-endian', () => {
   for (const id of [
     0n,
     1n,
@@ -17,7 +17,7 @@ test('an id becomes its 64 bits, most significant byte first, whatever its sign'
   }
 })
 
-test('ids order as if they had no sign', () => {
+test('compares IDs as unsigned', () => {
   const ids = [0n, 1n, 255n, 256n, 0xffff_ffffn, 0x1_0000_0000n, (1n << 63n) - 1n, -1n]
   const ordered = ids.map(orderedId)
   expect([...ordered].sort()).toEqual(ordered)

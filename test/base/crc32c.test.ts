@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { crc32c } from '../../src/base/crc32c.js'
 
-test('gives the check value of CRC-32C', () => {
+test('matches the CRC-32C check value', () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)
 })
 
-test('gives the same wherever the bytes lie, and however many calls they come in', () => {
+test('does not depend on alignment or chunking', () => {
   const text = 'The quick brown fox jumps over the lazy dog'
   const expected = 0x22620404
   for (let offset = 0; offset < 9; offset++) {

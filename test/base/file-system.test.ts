@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/file-system.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-test('a directory is made with all its parents, and making it again does nothing', async () => {
+test('creates a directory recursively and idempotently', async () => {
   await using folder = await temporaryFolder('files')
   const path = `${folder.path}/a/b/c`
   await systemFileSystem.makeDirectory(path)
@@ -11,11 +11,11 @@ test('a directory is made with all its parents, and making it again does nothing
   expect(await systemFileSystem.list(path)).toEqual([])
 })
 
-test('a parent that takes no directories is an error, not an endless try', async () => {
+test('fails instead of looping when the parent cannot contain directories', async () => {
   await expect(systemFileSystem.makeDirectory('/proc/metastore/data')).rejects.toThrow('mkdir')
 })
 
-test('synced writes follow each other, and one under way is waited for by the close', async () => {
+test('synced writes are sequential, and close waits for one in flight', async () => {
   await using folder = await temporaryFolder('files')
   const path = `${folder.path}/file`
   const file = await systemFileSystem.open(path, 'create')
@@ -28,14 +28,14 @@ test('synced writes follow each other, and one under way is waited for by the cl
   expect((await readFile(path)).equals(Buffer.concat([...pieces, last]))).toBe(true)
 })
 
-test('a synced write that the platform refuses is an error, and the file is closed all the same', async () => {
+test('a failed synced write rejects, and the file still closes', async () => {
   const file = await systemFileSystem.open('/dev/full', 'read-write')
   await expect(file.writeSynced(Buffer.from('a'), 0)).rejects.toMatchObject({ code: 'ENOSPC' })
   await expect(file.writeSynced(Buffer.from('b'), 0)).rejects.toMatchObject({ code: 'ENOSPC' })
   await file.close()
 })
 
-test('two synced writes at once are a mistake', async () => {
+test('concurrent synced writes are an error', async () => {
   await using folder = await temporaryFolder('files')
   const file = await systemFileSystem.open(`${folder.path}/file`, 'create')
   await file.writeSynced(Buffer.from('a'), 0)
@@ -45,7 +45,7 @@ test('two synced writes at once are a mistake', async () => {
   await file.close()
 })
 
-test('a synced write is there to be read, and the file can be closed twice', async () => {
+test('a synced write can be read back, and closing twice is safe', async () => {
   await using folder = await temporaryFolder('files')
   const file = await systemFileSystem.open(`${folder.path}/file`, 'create')
   await file.writeSynced(Buffer.from('hello'), 3)

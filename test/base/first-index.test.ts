@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { firstIndex } from '../../src/base/collections.js'
 
-test('the first index of a sorted list whose item is not below another, or the end of it', () => {
+test('returns the lower bound in a sorted list, or its length', () => {
   const item = fc.integer({ min: 0, max: 20 })
   fc.assert(
     fc.property(fc.array(item), item, fc.nat({ max: 30 }), (items, bound, anywhere) => {

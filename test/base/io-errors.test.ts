@@ -32,19 +32,19 @@ test.each([
   }
 })
 
-test('EDQUOT is a full disk where libuv has no name for it', () => {
+test('EDQUOT means a full disk even if libuv has no name for it', () => {
   const errno = -constants.errno.EDQUOT
   const error = Object.assign(failure(`Unknown system error ${errno}`), { errno })
   expect(classifyIoError(error)).toBe('no-space')
 })
 
-test('failed checksums and broken structures are corruption', () => {
+test('checksum mismatches and malformed structures are corruption', () => {
   const fromLevel = failure('LEVEL_CORRUPTION', 'Corruption: bad block contents')
   expect(readFailure(fromLevel).code).toBe('data-corrupt')
   expect(classifyIoError(new MetastoreError('log-corrupt'))).toBe('corruption')
 })
 
-test('words in a path do not decide the kind', () => {
+test('words in a path do not affect classification', () => {
   const error = failure(
     'LEVEL_IO_ERROR',
     'IO error: /quota exceeded/000005.ldb: Input/output error',

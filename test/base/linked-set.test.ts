@@ -19,8 +19,8 @@ function namesOf(set: LinkedSet<Item>): string[] {
   return [...set].map((item) => item.name)
 }
 
-describe('a linked set', () => {
-  it('holds its items in the order in which they came', () => {
+describe('LinkedSet', () => {
+  it('keeps insertion order', () => {
     const { set } = filled('a', 'b', 'c')
     expect(namesOf(set)).toEqual(['a', 'b', 'c'])
     expect(set.size).toBe(3)
@@ -30,7 +30,7 @@ describe('a linked set', () => {
     ['the first', 0, ['b', 'c']],
     ['one in the middle', 1, ['a', 'c']],
     ['the last', 2, ['a', 'b']],
-  ])('lets go of %s', (_which, at, left) => {
+  ])('deletes %s', (_which, at, left) => {
     const { set, items } = filled('a', 'b', 'c')
     const item = items[at] as Item
     expect(set.delete(item)).toBe(true)
@@ -41,32 +41,32 @@ describe('a linked set', () => {
     expect(set.size).toBe(2)
   })
 
-  it('takes an item again that has gone', () => {
+  it('accepts a previously deleted item', () => {
     const { set, items } = filled('a', 'b')
     set.delete(items[0] as Item)
     set.add(items[0] as Item)
     expect(namesOf(set)).toEqual(['b', 'a'])
   })
 
-  it('refuses an item that it holds', () => {
+  it('rejects a duplicate item', () => {
     const { set, items } = filled('a')
     expect(() => set.add(items[0] as Item)).toThrow('item is already in a set')
   })
 
-  it('is empty when all have gone', () => {
+  it('is empty after all items are deleted', () => {
     const { set, items } = filled('a', 'b')
     for (const item of items) set.delete(item)
     expect(namesOf(set)).toEqual([])
     expect(set.size).toBe(0)
   })
 
-  it('leaves no way from what has gone to what is there', () => {
+  it('clears the links of a deleted item', () => {
     const { set, items } = filled('a', 'b', 'c')
     set.delete(items[1] as Item)
     expect(items[1]).toMatchObject({ linkedBefore: undefined, linkedAfter: undefined })
   })
 
-  it('may change while it is walked through', () => {
+  it('can be modified during iteration', () => {
     const { set, items } = filled('a', 'b', 'c')
     const seen: string[] = []
     for (const item of set) {

@@ -52,7 +52,7 @@ test('a server logs the same message to console and to pino', async () => {
   expect(toConsole.text()).toContain(JSON.parse(toPino.lines[0] ?? '').msg)
 })
 
-test('a server rejects an object that cannot log', async () => {
+test('a server rejects an invalid logger', async () => {
   await expect(createMetastore({ logger: {} as Logger })).rejects.toThrow(
     'logger: must be console, a pino logger or',
   )

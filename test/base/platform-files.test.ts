@@ -54,7 +54,7 @@ test.each([
   { platform: 'win32', code: 'EBUSY', waits: 9 },
   { platform: 'win32', code: 'ENOSPC', waits: 0 },
   { platform: 'linux', code: 'EBUSY', waits: 0 },
-] as const)('$platform: a lasting $code fails after $waits waits', async (expected) => {
+] as const)('$platform: a persistent $code fails after $waits waits', async (expected) => {
   const { platform, code, waits } = expected
   const wait = vi.fn(async () => {})
   const rename = () => Promise.reject(Object.assign(new Error(code), { code }))
@@ -96,7 +96,7 @@ test('the in-memory disk accepts Windows separators', async () => {
   expect(await disk.exists('/log/segment')).toBe(false)
 })
 
-test('socket paths are checked against the limits of the platform', () => {
+test('socket paths are checked against platform limits', () => {
   expect(socketPathProblem(String.raw`\\.\pipe\metastore`, 'win32')).toBeUndefined()
   expect(socketPathProblem('/run/metastore.sock', 'win32')).toContain('named pipe')
   expect(socketPathProblem('a'.repeat(104), 'linux')).toBeUndefined()

@@ -13,7 +13,7 @@ test.each([
   ['€', '€'.repeat(66)],
   ['😀', '😀'.repeat(50)],
   ['\x1b', '\\u001b'.repeat(33)],
-])('a long run of %j is cut at a whole character within 200 bytes', (character, kept) => {
+])('a long run of %j is truncated to 200 bytes at a character boundary', (character, kept) => {
   expect(excerpt(character.repeat(1_000_000))).toBe(`${kept}...`)
   expect(quote(character.repeat(1_000_000))).toBe(`"${kept}..."`)
 })
@@ -24,7 +24,7 @@ test.each(['x', 'é', '€', '😀'])('a long message of %j keeps both ends', (c
   expect(Buffer.byteLength(message)).toBeLessThanOrEqual(1024)
 })
 
-test('everything that a terminal interprets is escaped', () => {
+test('terminal control characters are escaped', () => {
   expect(escapeControls('\0\x07\x1b[2J\r\n\x7f\x9b\u202e')).toBe(
     '\\u0000\\u0007\\u001b[2J\\r\\n\\u007f\\u009b\\u202e',
   )

@@ -6,7 +6,7 @@ import { idOf, type Store, StoreCluster } from './store-cluster.js'
 
 const quotaBytes = 10_000
 
-/** With its key of one byte it counts as 1,000. */
+/** With a one-byte key, this uses 1,000 bytes of quota. */
 const put = (store: Store, key: string) => store.put({ key: bytes(key), value: Buffer.alloc(743) })
 
 function startWith(quotaOf: (id: bigint) => number): Promise<StoreCluster> {
@@ -18,7 +18,7 @@ async function publish(cluster: StoreCluster, store: Store): Promise<void> {
   await cluster.wait(store.publish(self))
 }
 
-test('every member refuses the same writes, at the same size', async () => {
+test('all members reject the same writes at the same size', async () => {
   await using cluster = await startWith(() => quotaBytes)
   await cluster.leader()
   for (const store of cluster.all()) await publish(cluster, store)
@@ -46,7 +46,7 @@ test('every member refuses the same writes, at the same size', async () => {
   expect(statuses().flatMap((status) => status.alarms)).toEqual([])
 })
 
-test('the member that starts last says the quota for all', async () => {
+test('the last member to start sets the cluster quota', async () => {
   await using cluster = await startWith((id) => Number(id - 1n) * quotaBytes)
   await cluster.leader()
   const quotas = async () => {
@@ -62,7 +62,7 @@ test('the member that starts last says the quota for all', async () => {
   await cluster.wait(put(cluster.store(3n), 'a'))
 })
 
-test('leases that run out while data may be damaged end when the alarm does', async () => {
+test('leases that expire during a corruption alarm are revoked once it is cleared', async () => {
   await using cluster = await StoreCluster.start()
   const leader = await cluster.leader()
   await cluster.wait(leader.leaseGrant({ id: 1n, ttl: 2 }))

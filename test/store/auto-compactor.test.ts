@@ -20,7 +20,7 @@ function compactorThat(compact: (revision: number) => Promise<void>) {
   return { clock, compactor, failures, at }
 }
 
-test('only a member that leads compacts', async () => {
+test('only the leader compacts', async () => {
   const asked: number[] = []
   const { clock, compactor } = compactorThat(async (revision) => void asked.push(revision))
   await clock.advance(3 * checkMs)
@@ -34,7 +34,7 @@ test('only a member that leads compacts', async () => {
   compactor.close()
 })
 
-test('a member that comes to lead late keeps a whole period all the same', async () => {
+test('a newly elected leader still retains a full period', async () => {
   const clock = new FakeClock()
   const asked: number[] = []
   const at = { revision: 1 }
@@ -49,12 +49,12 @@ test('a member that comes to lead late keeps a whole period all the same', async
   for (; at.revision <= 30; at.revision++) await clock.advance(100)
   compactor.promote()
   await clock.advance(100)
-  // Looks came at 0, 100, ... 3100 ms; the one at 2100 saw the revision of then.
+  // Samples were taken at 0, 100, ... 3100 ms. This is the revision sampled at 2100 ms.
   expect(asked).toEqual([21])
   compactor.close()
 })
 
-test('one that fails is told of and tried again; one that came too late is not', async () => {
+test('a failed compaction is reported and retried, but an obsolete one is not', async () => {
   const answers = [new MetastoreError('too-many-requests'), new MetastoreError('compacted')]
   let asked = 0
   const { clock, compactor, failures } = compactorThat(async () => {
@@ -70,7 +70,7 @@ test('one that fails is told of and tried again; one that came too late is not',
   compactor.close()
 })
 
-test('there is one at a time, and none for what is compacted', async () => {
+test('runs one compaction at a time and skips compacted revisions', async () => {
   let finish = () => {}
   let asked = 0
   const { clock, compactor, at } = compactorThat(() => {

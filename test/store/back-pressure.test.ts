@@ -11,7 +11,7 @@ afterAll(() => folders.removeAll())
 const maxOverlayBytes = 256 * 1024
 const valueBytes = 10_000
 
-/** A store whose LevelDB writes nothing until the gate is opened. */
+/** Opens a store whose LevelDB writes block until the gate opens. */
 async function openGated() {
   const gate = new BatchGate()
   const folder = await folders.make()
@@ -25,7 +25,7 @@ async function openGated() {
   return { gate, engine, store }
 }
 
-test('writes wait while the engine is behind, reads do not, and all goes on after it', async () => {
+test('writes wait for a lagging engine to catch up, but reads do not', async () => {
   const { gate, engine, store } = await openGated()
   try {
     gate.open = false
@@ -59,7 +59,7 @@ test('writes wait while the engine is behind, reads do not, and all goes on afte
   }
 })
 
-test('what still waits when the store is closed is refused', async () => {
+test('closing the store rejects waiting writes', async () => {
   const { gate, engine, store } = await openGated()
   gate.open = false
   for (let index = 0; !engine.congested; index++) {

@@ -9,7 +9,7 @@ import {
 
 const peerUrls = ['http://new:2380']
 
-/** Three members that have told each other their names. */
+/** Starts three members and waits until they have published their names. */
 async function startCluster(options: ClusterOptions = {}): Promise<StoreCluster> {
   const cluster = await StoreCluster.start(options)
   await cluster.leader()
@@ -21,7 +21,7 @@ function about(id: bigint) {
   return { id, name: `m${id}`, peerUrls: [`http://m${id}:2380`], clientUrls: [] }
 }
 
-/** Asks `store` for a new member, and starts it. */
+/** Adds a member through `store` and starts it. */
 async function join(cluster: StoreCluster, store: Store, isLearner: boolean): Promise<Store> {
   const added = await cluster.wait(store.cluster.addMember({ peerUrls, isLearner }))
   const id = added.member?.id ?? 0n
@@ -31,7 +31,7 @@ async function join(cluster: StoreCluster, store: Store, isLearner: boolean): Pr
   return cluster.store(id)
 }
 
-test('any member adds a learner, which catches up, is promoted, and keeps its URL', async () => {
+test('any member can add a learner, which catches up, is promoted and keeps its URL', async () => {
   await using cluster = await startCluster()
   const follower = await cluster.follower()
   const learner = await join(cluster, follower, true)
@@ -49,7 +49,7 @@ test('any member adds a learner, which catches up, is promoted, and keeps its UR
   await cluster.wait(learner.put({ key: Buffer.from('k') }))
 })
 
-test('a member whose data is lost is replaced by one with the same URL, in one step', async () => {
+test('a member that lost its data is replaced in one step, reusing its URL', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const [lost = 0n] = cluster.others(leader)
@@ -72,7 +72,7 @@ test('a member whose data is lost is replaced by one with the same URL, in one s
   expect(members).toHaveLength(3)
 })
 
-test('a replacement that is promoted by hand takes the place of the lost member too', async () => {
+test('a manually promoted replacement also replaces the lost member', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const [lost = 0n, other = 0n] = cluster.others(leader)
@@ -81,7 +81,7 @@ test('a replacement that is promoted by hand takes the place of the lost member 
   await cluster.clock.advance(3 * electionTimeoutMs)
   const added = await cluster.wait(leader.cluster.replaceMember(about(lost).name, peerUrls))
   const id = added.member?.id ?? 0n
-  // It does not tell its name, so the leader does not promote it by itself.
+  // It does not publish its name, so the leader does not promote it automatically.
   await cluster.open(id)
   await cluster.clock.advance(electionTimeoutMs)
   const { members } = await cluster.wait(leader.cluster.promoteMember({ id }))
@@ -89,13 +89,13 @@ test('a replacement that is promoted by hand takes the place of the lost member 
   expect(members.filter(({ isLearner }) => isLearner)).toEqual([])
 })
 
-test('a learner gets its vote by itself where that is wanted', async () => {
+test('a learner is promoted automatically if configured', async () => {
   await using cluster = await startCluster({ memberLimits: { autoPromote: true } })
   const learner = await join(cluster, await cluster.leader(), true)
   await cluster.clock.until(() => learner.getRaftStatus().state === 'follower')
 })
 
-test('a leader that is removed hands over first, and both it and its client hear of it', async () => {
+test('a removed leader transfers leadership first, and both it and the client are notified', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const id = idOf(leader)
@@ -108,14 +108,14 @@ test('a leader that is removed hands over first, and both it and its client hear
   await cluster.wait(next.put({ key: Buffer.from('k') }))
 })
 
-/** The two members do not hear each other for a tenth of an election timeout. */
+/** Disconnects two members for a tenth of an election timeout. */
 function delayBetween(cluster: StoreCluster, one: bigint, other: bigint): void {
   cluster.network.cut(one, other)
   cluster.network.cut(other, one)
   cluster.clock.schedule(electionTimeoutMs / 10, () => cluster.network.heal())
 }
 
-test('a leader is removed also when the third member answers its successor late', async () => {
+test('a leader is removed even if the third member is slow to respond to its successor', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const [one = 0n, other = 0n] = cluster.others(leader)
@@ -124,7 +124,7 @@ test('a leader is removed also when the third member answers its successor late'
   expect(members.map(({ id }) => id)).toEqual([one, other])
 })
 
-test('a new leader does not replace a member that runs and has not answered it yet', async () => {
+test('a new leader does not replace a running member that has not responded yet', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const [next = 0n, late = 0n] = cluster.others(leader)
@@ -134,7 +134,7 @@ test('a new leader does not replace a member that runs and has not answered it y
   await expect(cluster.wait(replacing)).rejects.toMatchObject({ code: 'member-runs' })
 })
 
-test('a new leader waits one election timeout at most for a member that is down', async () => {
+test('a new leader waits at most one election timeout for a member that is down', async () => {
   await using cluster = await startCluster()
   const lost = await cluster.leader()
   const next = await cluster.depose(lost)
@@ -143,7 +143,7 @@ test('a new leader waits one election timeout at most for a member that is down'
   expect(cluster.clock.nowMs() - startMs).toBeLessThan(1.1 * electionTimeoutMs)
 })
 
-test('what a member says of itself after its removal is not recorded', async () => {
+test('attributes published by a removed member are ignored', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const [removed = 0n] = cluster.others(leader)
@@ -153,7 +153,7 @@ test('what a member says of itself after its removal is not recorded', async () 
   expect((await leader.members()).map(({ id }) => id)).not.toContain(removed)
 })
 
-test('changes that come together are made one after the other', async () => {
+test('concurrent membership changes are serialized', async () => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
   const asked = ['http://x:1', 'http://y:1'].map((url) =>

@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.js'
 let engine: MemoryEngine
 let store: Store
 let troubles: unknown[]
-/** Sweeping waits for it. */
+/** Blocks the sweep until it resolves. */
 let pause: Promise<void>
 let goOn: () => void
 

@@ -10,7 +10,7 @@ function put(store: Store, value: string) {
 }
 
 describe('every member', () => {
-  test('writes and reads, each under its own header', async () => {
+  test('serves writes and reads with its own header', async () => {
     await using cluster = await StoreCluster.start()
     const { term } = (await cluster.leader()).getRaftStatus()
     let revision = 1
@@ -26,7 +26,7 @@ describe('every member', () => {
     }
   })
 
-  test('answers about leases what the leader says, under its own header', async () => {
+  test('returns lease information from the leader with its own header', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     const { term } = leader.getRaftStatus()
@@ -54,17 +54,17 @@ describe('every member', () => {
     expect(ttl).toBeGreaterThanOrEqual(58)
   })
 
-  test('answers the same hash of a revision that is compacted', async () => {
+  test('returns the same hash for a compacted revision', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     for (const value of ['1', '2', '3', '4']) await cluster.wait(put(leader, value))
-    // Two compactions in one turn may reach some members together and others one by one.
+    // Two compactions in one event loop turn may reach some members together and others separately.
     await cluster.wait(
       Promise.all([leader.compact({ revision: 3 }), leader.compact({ revision: 4 })]),
     )
     const revision = (await cluster.wait(put(leader, '5'))).header?.revision
     for (const store of cluster.all()) {
-      // A range waits until the member has applied what the leader has.
+      // A range waits until the member has caught up with the leader.
       expect((await cluster.wait(store.range({ key }))).header?.revision).toBe(revision)
       const hashes = [3, 4].map((each) => cluster.wait(store.hashKv({ revision: each })))
       const found = (await Promise.all(hashes)).map(({ hash, compactRevision }) => {
@@ -77,21 +77,21 @@ describe('every member', () => {
     }
   })
 
-  test('renews on through a change of leader', async () => {
+  test('keeps renewing leases across a leader change', async () => {
     await using cluster = await StoreCluster.start()
     const former = await cluster.leader()
     await cluster.wait(former.leaseGrant({ id: 1n, ttl: 60 }))
     const follower = await cluster.follower()
     cluster.network.isolate(idOf(former))
     expect((await cluster.wait(follower.leaseKeepAlive({ id: 1n }))).ttl).toBe(60)
-    // The one that leads no longer finds out, and asks the one that does.
+    // The former leader learns that it was deposed and forwards to the new one.
     const asked = former.leaseKeepAlive({ id: 1n })
     await cluster.clock.advance(3000)
     cluster.network.heal()
     expect((await cluster.wait(asked)).ttl).toBe(60)
   })
 
-  test('asks the next leader when the one it asked has stopped', async () => {
+  test('retries on the next leader if the previous one stopped', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     await cluster.wait(leader.leaseGrant({ id: 1n, ttl: 60 }))
@@ -103,7 +103,7 @@ describe('every member', () => {
     cluster.resume(leader)
   })
 
-  test('tells a late renewal that its lease is gone, whoever is asked', async () => {
+  test('reports an expired lease to a late renewal', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     await cluster.wait(leader.leaseGrant({ id: 1n, ttl: 2 }))
@@ -119,7 +119,7 @@ describe('every member', () => {
     expect((await cluster.wait(follower.leaseKeepAlive({ id: 1n }))).ttl).toBe(0)
   })
 
-  test('publishes itself, also when it follows', async () => {
+  test('publishes its attributes, even as a follower', async () => {
     await using cluster = await StoreCluster.start()
     for (const store of cluster.all()) {
       const id = idOf(store)
@@ -135,7 +135,7 @@ describe('every member', () => {
 })
 
 describe('a member without a quorum', () => {
-  test('reads on what it has, and refuses the rest in bounded time', async () => {
+  test('serves local reads and rejects other requests in bounded time', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     await cluster.wait(put(leader, 'before'))
@@ -165,7 +165,7 @@ describe('a member without a quorum', () => {
     }
   })
 
-  test('answers a cancelled call at once', async () => {
+  test('rejects a canceled request immediately', async () => {
     await using cluster = await StoreCluster.start()
     const follower = await cluster.follower()
     cluster.network.isolate(idOf(await cluster.leader()))
@@ -182,8 +182,8 @@ describe('a member without a quorum', () => {
   })
 })
 
-describe('moving the leader', () => {
-  test('is answered when the other one leads; nothing is lost on the way', async () => {
+describe('leadership transfer', () => {
+  test('returns once the target is leader, without losing writes', async () => {
     await using cluster = await StoreCluster.start()
     const former = await cluster.leader()
     const follower = await cluster.follower()
@@ -200,7 +200,7 @@ describe('moving the leader', () => {
     expect(cluster.clock.nowMs()).toBeLessThan(20_000)
   })
 
-  test('is for the leader, and to a member with a vote', async () => {
+  test('must be sent to the leader and target a voter', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     const follower = await cluster.follower()
@@ -212,7 +212,7 @@ describe('moving the leader', () => {
     expect(await cluster.leader()).toBe(leader)
   })
 
-  test('to a member that is away fails in bounded time, and the leader goes on', async () => {
+  test('to an unreachable member fails in bounded time, and the leader keeps serving', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     const away = idOf(await cluster.follower())

@@ -6,7 +6,7 @@ function item(dueMs: number): Expiring {
   return { dueMs, place: -1 }
 }
 
-test('the first is always the earliest, whatever is added, postponed, removed or rebuilt', () => {
+test('the head is the earliest deadline after any add, postpone, remove or rebuild', () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ add: fc.nat(100) }) },
     { weight: 2, arbitrary: fc.record({ remove: fc.nat() }) },
@@ -45,7 +45,7 @@ test('the first is always the earliest, whatever is added, postponed, removed or
   )
 })
 
-test('what was cleared can be queued again', () => {
+test('cleared items can be queued again', () => {
   const queue = new ExpiryQueue<Expiring>()
   const one = item(0)
   queue.add(one, 5)

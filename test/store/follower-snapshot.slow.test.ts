@@ -13,7 +13,7 @@ import { RecordedWatches } from '../support/store-fixture.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 
-/** Three stores of one process with real files, whose leader keeps few entries. */
+/** Three in-process stores on real files, with a short Raft log retention. */
 class FileCluster implements AsyncDisposable {
   readonly network = new InMemoryNetwork()
   readonly stores = new Map<bigint, Store>()
@@ -60,7 +60,7 @@ class FileCluster implements AsyncDisposable {
     return this.stores.get(id) as Store
   }
 
-  /** One that leads and one that follows, once all agree. */
+  /** Returns the leader and a follower once all members agree. */
   async roles(): Promise<{ leader: Store; late: Store; lateId: bigint }> {
     const leaders = () => [...this.stores.values()].map((store) => store.getRaftStatus().leaderId)
     await waitFor('all know one leader', () => {
@@ -113,8 +113,8 @@ function watchAll(store: Store): { watching: RecordedWatches; revisions: () => n
   return { watching, revisions }
 }
 
-describe.each(['level', 'memory'] as const)('a store that comes back by a snapshot: %s', (kind) => {
-  test('has what the others have, counts and leases too, and survives a restart', async () => {
+describe.each(['level', 'memory'] as const)('a follower restored from a snapshot: %s', (kind) => {
+  test('has the same keys, counts and leases as its peers, and survives a restart', async () => {
     await using cluster = await FileCluster.start(kind)
     const { leader, late, lateId } = await cluster.roles()
     await put(leader, 1, 20)
@@ -142,7 +142,7 @@ describe.each(['level', 'memory'] as const)('a store that comes back by a snapsh
     expect((await cluster.hashes()).size).toBe(1)
   })
 
-  test('knows the quota, what counts against it, and alarms', async () => {
+  test('has the quota, usage and alarms', async () => {
     await using cluster = await FileCluster.start(kind)
     const { leader, late, lateId } = await cluster.roles()
     await put(leader, 1, 20)
@@ -169,7 +169,7 @@ describe.each(['level', 'memory'] as const)('a store that comes back by a snapsh
     expect(status().quotaUsedBytes).toBe(leader.storageStatus().quotaUsedBytes)
   })
 
-  test('ends a watch that is owed what was compacted', async () => {
+  test('cancels a watch that needs compacted events', async () => {
     await using cluster = await FileCluster.start(kind)
     const { leader, late, lateId } = await cluster.roles()
     await put(leader, 1, 20)

@@ -3,7 +3,9 @@ import { identity } from '../../src/api/rights.js'
 import { turnOnAuth } from '../support/users.js'
 import { idOf, type Store, StoreCluster } from './store-cluster.js'
 
-/** Runs the interceptor that identifies callers. `waiting` is undefined if the request goes on at once. */
+/**
+ * Runs the authentication interceptor. `waiting` is undefined if the request proceeds immediately.
+ */
 function request(store: Store, token: string) {
   const context = { metadata: () => token, peer: {}, caller: undefined }
   return { context, waiting: identity(store)({}).onCall(context) }
@@ -28,7 +30,7 @@ const passwords = {
 test.each([
   ['the login', false],
   ['the enabling of authentication', true],
-])('a member that has missed %s catches up to a token', async (_, missesEnabling) => {
+])('a member that missed %s catches up before checking a token', async (_, missesEnabling) => {
   await using cluster = await StoreCluster.start({ passwords })
   const { behind, token } = await logInWithoutFollower(cluster, missesEnabling)
   const { context, waiting } = request(behind, token)

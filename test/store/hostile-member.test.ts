@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Command, CommandHeader, PutRequest } from '../../src/wire/index.js'
 import { StoreCluster } from './store-cluster.js'
 
-/** What the log would hold, of a member's first proposal in its run 1. */
+/** Wraps a payload in a log entry envelope for the first run of a member. */
 function enveloped(origin: bigint, counter: number, payload: Buffer): Buffer {
   const lead = Buffer.alloc(16)
   lead.writeBigUInt64LE(origin, 0)
@@ -21,7 +21,7 @@ const neverApplied: [string, Buffer][] = [
   ['takes a later version', Command.encode(ofLaterVersion)],
 ]
 
-test.each(neverApplied)('what %s does not get into the log of a leader', async (_what, payload) => {
+test.each(neverApplied)('the leader does not append a proposal that %s', async (_what, payload) => {
   await using cluster = await StoreCluster.start()
   const leader = await cluster.leader()
   const { nodeId: to, term } = leader.getRaftStatus()

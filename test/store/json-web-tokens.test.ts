@@ -39,14 +39,14 @@ function tokensFor(signMethod: string, keys: Partial<KeyPair>): JsonWebTokens {
   })
 }
 
-/** A token as another program makes it. */
+/** Signs a token with an independent library. */
 function signed(alg: string, key: KeyObject, claims: JWTPayload = annsClaims): Promise<string> {
   return new SignJWT(claims).setProtectedHeader({ alg }).sign(key)
 }
 
 describe('tokens', () => {
   test.each(Object.entries(keyPairs))(
-    'signed by %s are as the library jose makes and reads them',
+    'signed with %s interoperate with jose',
     async (alg, keys) => {
       const token = tokensFor(alg, { privateKey: keys.privateKey }).make(ann)
       const { payload } = await jwtVerify(token, keys.publicKey, { algorithms: [alg] })
@@ -59,20 +59,23 @@ describe('tokens', () => {
     },
   )
 
-  test.each(['HS256', 'HS384', 'HS512'])('signed by %s are too', async (signMethod) => {
-    const privateKey = Buffer.from(
-      'a secret of sixty-four bytes or more, which HS512 wants to have!!',
-    )
-    const tokens = new JsonWebTokens({ signMethod, privateKey, ttlMs })
-    const key = createSecretKey(privateKey)
-    const token = tokens.make(ann)
-    expect((await jwtVerify(token, key)).payload).toMatchObject(annsClaims)
-    expect(tokens.read(token)).toEqual(ann)
-    expect(tokens.read(await signed(signMethod, key))).toEqual(ann)
-    expect(
-      tokens.read(await signed(signMethod, createSecretKey(bytes('x'.repeat(64))))),
-    ).toBeUndefined()
-  })
+  test.each(['HS256', 'HS384', 'HS512'])(
+    'signed with %s also interoperate with jose',
+    async (signMethod) => {
+      const privateKey = Buffer.from(
+        'a secret of sixty-four bytes or more, which HS512 wants to have!!',
+      )
+      const tokens = new JsonWebTokens({ signMethod, privateKey, ttlMs })
+      const key = createSecretKey(privateKey)
+      const token = tokens.make(ann)
+      expect((await jwtVerify(token, key)).payload).toMatchObject(annsClaims)
+      expect(tokens.read(token)).toEqual(ann)
+      expect(tokens.read(await signed(signMethod, key))).toEqual(ann)
+      expect(
+        tokens.read(await signed(signMethod, createSecretKey(bytes('x'.repeat(64))))),
+      ).toBeUndefined()
+    },
+  )
 
   const { publicKey, privateKey } = rsa
   const now = Math.floor(Date.now() / 1000)
@@ -91,20 +94,20 @@ describe('tokens', () => {
     ['has a part too many', async () => `${await signed('RS256', privateKey)}.x`],
     ['is empty', () => ''],
     ['is no JSON', () => 'x.y.z'],
-  ])('one that %s does not hold', async (_, make) => {
+  ])('a token that %s is invalid', async (_, make) => {
     const tokens = tokensFor('RS256', { publicKey })
     expect(tokens.read(await signed('RS256', privateKey))).toEqual(ann)
     expect(tokens.read(await make())).toBeUndefined()
   })
 
-  test('one whose claims were changed does not hold', async () => {
+  test('a token with tampered claims is invalid', async () => {
     const tokens = tokensFor('RS256', { publicKey })
     const [header, , signature] = (await signed('RS256', privateKey)).split('.')
     const claims = Buffer.from(JSON.stringify({ ...annsClaims, username: 'root' }))
     expect(tokens.read(`${header}.${claims.toString('base64url')}.${signature}`)).toBeUndefined()
   })
 
-  test('one that was good ends in its time', async () => {
+  test('a valid token expires on time', async () => {
     const tokens = new JsonWebTokens({
       signMethod: 'RS256',
       privateKey: pemOf(privateKey),
@@ -122,7 +125,7 @@ describe('tokens', () => {
     }
   })
 
-  test('keys that do not do are refused with what is wrong', () => {
+  test('unsuitable keys are rejected with the reason', () => {
     const p384 = keyPairs.ES384?.publicKey
     expect(() => tokensFor('none', rsa)).toThrow('sign-method must be EdDSA, or one of')
     expect(() => tokensFor('RS256', {})).toThrow('pub-key or priv-key is missing')
@@ -139,7 +142,7 @@ describe('tokens', () => {
   })
 })
 
-test('a token ends with the next change of users and roles, and a watch that it began goes on', async () => {
+test('an auth change invalidates a token but does not cancel its watches', async () => {
   const store = await openMemberStore({
     jsonWebTokens: tokensFor('ES256', keyPairs.ES256 ?? {}),
     onBackgroundError: () => {},

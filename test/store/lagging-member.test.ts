@@ -9,7 +9,7 @@ function put(store: Store, value: string) {
   return store.put({ key, value: bytes(value) })
 }
 
-/** Every event and header of a watch on one key. */
+/** Records every event and header of a watch on one key. */
 function watch(store: Store, startRevision: number, progressNotify = false) {
   const responses: WatchResponse[] = []
   const stream = store.watch({ send: (response) => responses.push(response) > 0 })
@@ -18,7 +18,7 @@ function watch(store: Store, startRevision: number, progressNotify = false) {
   return { responses, stream, revisions: () => events().map(({ kv }) => kv.modRevision) }
 }
 
-describe('a member that lags behind', () => {
+describe('a lagging member', () => {
   async function lagging(cluster: StoreCluster): Promise<{ leader: Store; behind: Store }> {
     const leader = await cluster.leader()
     const behind = await cluster.follower()
@@ -29,7 +29,7 @@ describe('a member that lags behind', () => {
     return { leader, behind }
   }
 
-  test('has no hash of a revision it has not applied, and later the same one', async () => {
+  test('cannot hash an unapplied revision, and returns the same hash once caught up', async () => {
     await using cluster = await StoreCluster.start()
     const { leader, behind } = await lagging(cluster)
     expect(await refusal(behind.hashKv({ revision: 6 }))).toBe('future-revision')
@@ -40,7 +40,7 @@ describe('a member that lags behind', () => {
     expect((await cluster.wait(behind.hashKv({ revision: 5 }))).hash).toBe(expected)
   })
 
-  test('sends a watch from a revision to come nothing before it, and nothing twice', async () => {
+  test('sends no earlier or duplicate events to a watch on a future revision', async () => {
     await using cluster = await StoreCluster.start()
     const { leader, behind } = await lagging(cluster)
     const near = watch(behind, 5)
@@ -56,7 +56,7 @@ describe('a member that lags behind', () => {
     expect(now.revisions()).toEqual([3, 4, 5, 6, 7, 8, 9])
   })
 
-  test('tells watches of no progress beyond the events it has sent', async () => {
+  test('does not report progress beyond the events it has sent', async () => {
     await using cluster = await StoreCluster.start({ progressIntervalMs: 100 })
     const { leader, behind } = await lagging(cluster)
     const seen = watch(behind, 2, true)
@@ -82,7 +82,7 @@ describe('a member that lags behind', () => {
 })
 
 describe('compactions', () => {
-  test('a physical one asked of a follower is answered when the follower has swept', async () => {
+  test('a physical compaction on a follower returns after that follower has swept', async () => {
     await using cluster = await StoreCluster.start()
     const follower = await cluster.follower()
     for (let value = 0; value < 20; value++) await cluster.wait(put(follower, `${value}`))
@@ -99,7 +99,7 @@ describe('compactions', () => {
     }
   })
 
-  test('by itself compacts who leads, also after a change of leader', async () => {
+  test('auto-compaction runs on the leader, including after a leader change', async () => {
     await using cluster = await StoreCluster.start({
       autoCompaction: { mode: 'revision', revisions: 10 },
     })

@@ -6,7 +6,7 @@ import { FakeClock, settled } from '../support/fake-clock.js'
 
 type Role = Parameters<Parameters<RaftNode['onRoleChange']>[0]>[0]
 
-/** A node whose rounds fail until the test lets them pass. */
+/** Creates a node whose ReadIndex rounds fail until the test allows them. */
 function setUp() {
   const clock = new FakeClock()
   const told: string[] = []

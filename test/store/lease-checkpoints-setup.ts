@@ -9,7 +9,7 @@ interface Proposal {
   readonly reject: (error: unknown) => void
 }
 
-/** Members that hear of one log, whose proposals wait until they are applied in turn. */
+/** Members that share one log. Proposals stay pending until the test applies them in order. */
 export class CheckpointSetup {
   readonly clock = new FakeClock()
   readonly members: readonly Lessor[]
@@ -45,7 +45,7 @@ export class CheckpointSetup {
     return member
   }
 
-  /** Proposals that wait, as id to seconds. */
+  /** Pending proposals, as maps from lease ID to seconds. */
   get waiting(): Record<string, number>[] {
     return this.log.map(({ remainders }) =>
       Object.fromEntries(remainders.map(({ id, remainingSeconds }) => [id, remainingSeconds])),
@@ -56,7 +56,7 @@ export class CheckpointSetup {
     for (const member of this.members) member.granted(id, ttlSeconds)
   }
 
-  /** The next proposal is applied on all members. */
+  /** Applies the next proposal on all members. */
   async applyNext(): Promise<void> {
     const next = this.log.shift()
     if (next === undefined) throw new Error('nothing is proposed')
@@ -68,13 +68,13 @@ export class CheckpointSetup {
     await settled()
   }
 
-  /** The next proposal fails for its proposer. */
+  /** Fails the next proposal. */
   async failNext(): Promise<void> {
     this.log.shift()?.reject(new MetastoreError('request-timed-out'))
     await settled()
   }
 
-  /** Lets time pass while everything that is proposed is applied. */
+  /** Advances time, applying every proposal. */
   async run(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       await this.clock.advance(1000)

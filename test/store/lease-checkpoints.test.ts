@@ -11,8 +11,8 @@ function leading(enabled?: boolean): CheckpointSetup {
   return setup
 }
 
-describe('what is left of a lease', () => {
-  test('is noted every five minutes while it lasts longer than that', async () => {
+describe('the remaining TTL', () => {
+  test('is checkpointed every five minutes while it exceeds five minutes', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     setup.grant(2n, 300)
@@ -33,7 +33,7 @@ describe('what is left of a lease', () => {
     expect(setup.lessor.size).toBe(0)
   })
 
-  test('is what a new leader gives it, and an election timeout', async () => {
+  test('is restored by a new leader, plus an election timeout', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.run(301)
@@ -41,7 +41,7 @@ describe('what is left of a lease', () => {
     expect(setup.lessor.remainingSeconds(1n)).toBe(701)
   })
 
-  test('is not asked for without checkpoints: a change of leader gives all time', async () => {
+  test('resets to the full TTL on a leader change if checkpoints are disabled', async () => {
     const setup = leading(false)
     setup.grant(1n, 1000)
     setup.lessor.checkpointed(1n, 20)
@@ -51,7 +51,7 @@ describe('what is left of a lease', () => {
     expect(setup.lessor.remainingSeconds(1n)).toBe(1001)
   })
 
-  test('is noted of many leases in bounded batches, one at a time', async () => {
+  test('is checkpointed in bounded batches, one at a time', async () => {
     const setup = leading()
     for (let id = 1n; id <= 1000n; id++) setup.grant(id, 1000)
     await setup.clock.advance(intervalMs)
@@ -65,7 +65,7 @@ describe('what is left of a lease', () => {
     expect(sizes).toEqual([200, 200, 200, 200, 200])
   })
 
-  test('is noted again after a failure, for leases that are still there', async () => {
+  test('is checkpointed again after a failure if the lease still exists', async () => {
     const setup = leading()
     for (const id of [1n, 2n]) setup.grant(id, 1000)
     await setup.clock.advance(intervalMs)
@@ -76,7 +76,7 @@ describe('what is left of a lease', () => {
     expect(setup.waiting).toEqual([{ 1: 700 }])
   })
 
-  test('goes neither down nor up over three changes of leader', async () => {
+  test('does not drift over three leader changes', async () => {
     const setup = new CheckpointSetup(true, 3)
     setup.lead(0)
     setup.grant(1n, 2000)
@@ -84,7 +84,8 @@ describe('what is left of a lease', () => {
     for (const next of [1, 2, 0]) {
       await setup.run(301)
       setup.lead(next)
-      // Seen from the last note: five minutes less; each change adds the election timeout alone.
+      // Five minutes less than at the last checkpoint. Each leader change adds only the election
+      // timeout.
       expected -= 300
       expect(setup.member(next).remainingSeconds(1n)).toBe(expected + extraMs / secondMs)
     }
@@ -94,7 +95,7 @@ describe('what is left of a lease', () => {
     expect(setup.members.map(({ size }) => size)).toEqual([0, 0, 0])
   })
 
-  test('is not noted by a member that no longer leads', async () => {
+  test('is not checkpointed by a former leader', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     setup.lessor.demote()
@@ -104,7 +105,7 @@ describe('what is left of a lease', () => {
 })
 
 describe('a renewal', () => {
-  test('takes back what is noted before it answers, and only then', async () => {
+  test('clears the checkpoint before returning, but only if there is one', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.run(301)
@@ -122,7 +123,7 @@ describe('a renewal', () => {
     expect(setup.lessor.remainingSeconds(1n)).toBe(1001)
   })
 
-  test('of a lease whose checkpoint is under way takes that back', async () => {
+  test('clears a checkpoint that is in flight', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.clock.advance(intervalMs)
@@ -135,7 +136,7 @@ describe('a renewal', () => {
     expect(setup.lessor.remainingSeconds(1n)).toBe(1001)
   })
 
-  test('after a checkpoint that failed takes it back, as it may still come', async () => {
+  test('clears a failed checkpoint, which may still commit', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.clock.advance(intervalMs)
@@ -146,7 +147,7 @@ describe('a renewal', () => {
     expect(await renewal).toBe(1000)
   })
 
-  test('that is under way keeps checkpoints away from the lease; others share it', async () => {
+  test('blocks checkpoints while in flight and is shared by concurrent renewals', async () => {
     const setup = leading()
     setup.grant(1n, 700)
     await setup.run(301)
@@ -158,7 +159,7 @@ describe('a renewal', () => {
     expect(await Promise.all(renewals)).toEqual([700, 700])
   })
 
-  test('that cannot take it back fails, and what is noted is put right later', async () => {
+  test('fails if it cannot clear the checkpoint, which is corrected later', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.run(601)
@@ -170,7 +171,7 @@ describe('a renewal', () => {
     expect(setup.waiting).toEqual([{ 1: 700 }])
   })
 
-  test('ends when its caller gives up, and when the lease goes meanwhile', async () => {
+  test('stops waiting when the caller cancels or the lease is revoked', async () => {
     const setup = leading()
     setup.grant(1n, 1000)
     await setup.run(301)

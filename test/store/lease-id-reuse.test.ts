@@ -10,7 +10,7 @@ import { idOf, StoreCluster } from './store-cluster.js'
 
 const id = 7n
 
-/** The third member runs `version`. Leases expire by the returned clock. */
+/** The third member runs `version`. The returned clock drives lease expiry. */
 async function start(version: string) {
   const leaseClock = new FakeClock()
   const cluster = await StoreCluster.start((member) => ({
@@ -25,8 +25,8 @@ async function start(version: string) {
   return { cluster, leaseClock, leader: await cluster.leader() }
 }
 
-describe('an expiry', () => {
-  test('spares a new grant of its id, the first time and later', async () => {
+describe('lease expiry', () => {
+  test('never revokes a newer grant of the same ID', async () => {
     const { leaseClock, leader, ...started } = await start(thisRelease.version)
     await using cluster = started.cluster
     await cluster.wait(leader.leaseGrant({ id, ttl: 5 }))
@@ -55,7 +55,7 @@ describe('an expiry', () => {
   })
 })
 
-describe('the index of a grant', () => {
+describe('the grant index', () => {
   const grant = Command.create({ leaseGrant: { id, ttl: 5 } })
   const expiryOf = (grantIndex: number) => {
     const header = { requiredVersion: namedGrantsVersion, expiredGrant: { grantIndex } }
@@ -84,7 +84,7 @@ describe('the index of a grant', () => {
     expect(await apply(expiryOf(3))).toBeUndefined()
   })
 
-  test('leaves the rows of the first version unchanged when it is absent', () => {
+  test('leaves version 1 rows unchanged when absent', () => {
     const lease = { id, ttlSeconds: 5, remainingSeconds: undefined }
     expect(encodeLease(lease).toString('hex')).toBe('0000000000001440')
     expect(encodeLease({ ...lease, remainingSeconds: 2 }).toString('hex')).toBe(
@@ -93,7 +93,7 @@ describe('the index of a grant', () => {
   })
 })
 
-test('a checkpoint for an earlier grant of an id is deleted', async () => {
+test('a checkpoint for an earlier grant of the same ID is deleted', async () => {
   const setup = new CheckpointSetup()
   setup.lead(0)
   setup.grant(id, 310)

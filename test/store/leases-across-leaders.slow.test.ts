@@ -5,14 +5,14 @@ import { electionTimeoutMs, idOf, type Store, StoreCluster } from './store-clust
 const secondMs = 1000
 const key = bytes('owned')
 
-/** A lease with a key of its own. */
+/** Grants a lease and attaches a key to it. */
 async function grant(cluster: StoreCluster, id: bigint, ttl: number): Promise<void> {
   const leader = await cluster.leader()
   await cluster.wait(leader.leaseGrant({ id, ttl }))
   await cluster.wait(leader.put({ key, lease: id }))
 }
 
-/** Whether the key is there, as this member knows it. */
+/** Returns whether the key exists in the local state of this member. */
 async function holds(cluster: StoreCluster, store: Store): Promise<boolean> {
   const { count } = await cluster.wait(store.range({ key, serializable: true }))
   return count === 1
@@ -38,7 +38,7 @@ async function renew(cluster: StoreCluster, store: Store, id: bigint): Promise<n
 }
 
 describe('a lease', () => {
-  test('renewed just before its leader is cut off lives its whole time, and then ends', async () => {
+  test('renewed just before the leader is isolated lasts its full TTL, then expires', async () => {
     await using cluster = await StoreCluster.start()
     await grant(cluster, 1n, 5)
     const former = await cluster.leader()
@@ -51,7 +51,7 @@ describe('a lease', () => {
     expect(lastedMs).toBeLessThan(5 * secondMs + 4 * electionTimeoutMs)
   })
 
-  test('is not revoked by a leader that is cut off when its time comes, then or later', async () => {
+  test('is never revoked by a leader that is isolated when it expires', async () => {
     await using cluster = await StoreCluster.start()
     await grant(cluster, 1n, 3)
     const former = await cluster.leader()
@@ -59,7 +59,7 @@ describe('a lease', () => {
     cluster.network.isolate(idOf(former))
     const { term } = former.getRaftStatus()
     await cluster.clock.advance(300)
-    // Its time is over here, and it does not know yet that nobody follows it.
+    // The lease has expired locally, and the leader has not yet noticed that it lost its quorum.
     expect(former.getRaftStatus()).toMatchObject({ state: 'leader', term })
     const leader = await cluster.leader(cluster.others(former))
     cluster.network.heal()
@@ -72,7 +72,7 @@ describe('a lease', () => {
     expect(cluster.troubles).toEqual([])
   })
 
-  test('is not revoked by a leader that was stopped until it was deposed (etcd #15247)', async () => {
+  test('is not revoked by a leader that was paused until deposed (etcd #15247)', async () => {
     await using cluster = await StoreCluster.start()
     const former = await cluster.leader()
     for (let id = 1n; id <= 100n; id++) {
@@ -96,7 +96,7 @@ describe('a lease', () => {
     expect(cluster.troubles).toEqual([])
   })
 
-  test('is known for its whole time through many changes of leader, one soon after the other', async () => {
+  test('lasts its full TTL through rapid leader changes', async () => {
     await using cluster = await StoreCluster.start()
     await grant(cluster, 1n, 60)
     for (let change = 0; change < 6; change++) {
@@ -113,7 +113,7 @@ describe('a lease', () => {
     expect(lastedMs).toBeLessThan(61 * secondMs)
   })
 
-  test('with checkpoints loses no more than it ran, and gains no more than a checkpoint is old', async () => {
+  test('with checkpoints never loses time, and gains at most the age of the checkpoint', async () => {
     await using cluster = await StoreCluster.start({
       leaseCheckpoints: true,
       electionTimeoutMs: 10 * secondMs,
@@ -130,12 +130,13 @@ describe('a lease', () => {
       const { ttl } = await cluster.wait(leader.leaseTimeToLive({ id: 1n }))
       const left = hour - (cluster.clock.nowMs() - grantedMs) / secondMs
       expect(ttl).toBeGreaterThanOrEqual(Math.floor(left))
-      // Each change may give back what ran since the last note, five minutes at most, and the election.
+      // Each leader change may add the time since the last checkpoint (at most five minutes) plus
+      // the election time.
       expect(ttl).toBeLessThanOrEqual(left + change * (5 * 60 + 60))
     }
   })
 
-  test('that is renewed after its checkpoint gets its whole time from the next leader', async () => {
+  test('renewed after its checkpoint gets its full TTL from the next leader', async () => {
     await using cluster = await StoreCluster.start({
       leaseCheckpoints: true,
       electionTimeoutMs: 10 * secondMs,
@@ -150,7 +151,7 @@ describe('a lease', () => {
     expect(ttl).toBeGreaterThanOrEqual(3600)
   })
 
-  test('granted while the leader changes is there on all members or on none', async () => {
+  test('granted during a leader change exists on all members or on none', async () => {
     await using cluster = await StoreCluster.start()
     const former = await cluster.leader()
     const outcomes = new Map<bigint, string>()
@@ -175,7 +176,7 @@ describe('a lease', () => {
     expect((await cluster.wait(leader.leaseLeases())).leases).toEqual([])
   })
 
-  test('is promoted together with 5,000 others without a write', async () => {
+  test('is taken over along with 5,000 others without a write', async () => {
     await using cluster = await StoreCluster.start()
     const former = await cluster.leader()
     for (let round = 0; round < 5; round++) {
@@ -189,7 +190,7 @@ describe('a lease', () => {
     const leader = await cluster.depose(former)
     const { ttl } = await cluster.wait(leader.leaseTimeToLive({ id: 5000n }))
     expect(ttl).toBeGreaterThanOrEqual(600)
-    // The first entry of each new term, and nothing for the leases.
+    // Only the first entry of each new term; the leases add none.
     expect(leader.getRaftStatus().applied - applied).toBeLessThanOrEqual(
       leader.getRaftStatus().term - former.getRaftStatus().term,
     )
@@ -197,7 +198,7 @@ describe('a lease', () => {
 })
 
 describe('Jepsen 3.4.3: a lock', () => {
-  test('is not granted to who queued for it until his lease ran out', async () => {
+  test('is not granted to a waiter whose lease has expired', async () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     const queue = (name: string, lease: bigint) =>
@@ -214,7 +215,7 @@ describe('Jepsen 3.4.3: a lock', () => {
       next.range({ key: bytes('lock/'), rangeEnd: bytes('lock0') }),
     )
     expect(kvs).toEqual([])
-    // Neither a renewal nor a put brings the waiter back.
+    // Neither a renewal nor a put revives the waiter.
     expect(await renew(cluster, next, 2n)).toBe(0)
     await expect(cluster.wait(next.put({ key, lease: 2n }))).rejects.toMatchObject({
       code: 'lease-not-found',

@@ -3,11 +3,11 @@ import { PutRequest, RequestOp } from '../../src/wire/index.js'
 import { bytes } from '../support/requests.js'
 import { StoreCluster } from './store-cluster.js'
 
-/** To delete them takes two turns. */
+/** Deleting this many keys takes two event loop turns. */
 const keyCount = 1100
 const allKeys = { key: bytes('k'), rangeEnd: bytes('l') }
 
-/** Answers the leader, which has all keys attached to lease 1. */
+/** Attaches all keys to lease 1 and returns the leader. */
 async function fill(cluster: StoreCluster) {
   const store = await cluster.leader()
   await cluster.wait(store.leaseGrant({ id: 1n, ttl: 100 }))
@@ -22,7 +22,7 @@ async function fill(cluster: StoreCluster) {
   return store
 }
 
-test('the keys of a lease never show half of a deletion', async () => {
+test('the key list of a lease never reflects a partial deletion', async () => {
   await using cluster = await StoreCluster.start()
   const store = await fill(cluster)
   const [, { keys }, { leases }] = await cluster.wait(

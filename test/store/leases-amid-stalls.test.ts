@@ -16,7 +16,10 @@ async function leaseIds(cluster: StoreCluster, store: Store): Promise<bigint[]> 
   return leases.map((lease) => lease.id)
 }
 
-/** Starts three members with disks. `stall` holds the syncs of some, and returns what releases them. */
+/**
+ * Starts three members with disks. `stall` blocks syncs on the given members and returns a release
+ * function.
+ */
 async function startWithDisks() {
   const cluster = await StoreCluster.start({}, 0)
   const initialVoters = [1n, 2n, 3n]
@@ -39,7 +42,7 @@ async function startWithDisks() {
 }
 
 describe('a stalled disk', () => {
-  test('makes the leader hand over, and a renewed lease survives', async () => {
+  test('triggers a leadership transfer, and a renewed lease survives', async () => {
     const { members, stall, ...started } = await startWithDisks()
     await using cluster = started.cluster
     const leader = await cluster.leader(members)
@@ -74,8 +77,8 @@ describe('a stalled disk', () => {
   })
 })
 
-describe('a lease is not charged', () => {
-  test('for a pause of the process, and expires afterwards', async () => {
+describe('a lease does not lose time', () => {
+  test('during a process pause, and expires afterwards', async () => {
     await using cluster = await StoreCluster.start({}, 1)
     const leader = await cluster.leader()
     await cluster.wait(leader.leaseGrant({ id, ttl: 3 }))
@@ -101,7 +104,7 @@ describe('a lease is not charged', () => {
   })
 })
 
-test('a lease expires on a leader whose event loop is blocked again and again', async () => {
+test('a lease expires on a leader whose event loop is repeatedly blocked', async () => {
   await using cluster = await StoreCluster.start({}, 1)
   const leader = await cluster.leader()
   await cluster.wait(leader.leaseGrant({ id, ttl: 3 }))

@@ -11,12 +11,12 @@ const ttlMs = ttl * 1000
 
 interface Tracked {
   readonly id: bigint
-  /** When the last renewal that was answered was asked for. */
+  /** When the last acknowledged renewal was sent. */
   renewedMs: number
   goneMs: number | undefined
 }
 
-/** Renews all leases again and again, each time on any member, until the test ends it. */
+/** Keeps renewing all leases on random members until stopped. */
 class Renewals {
   readonly #ends: Promise<void>[] = []
   #over = false
@@ -54,7 +54,7 @@ class Renewals {
   }
 }
 
-/** Notes on every member when it hears that the key of a lease is gone, the earliest. */
+/** Records the earliest time at which any member sees the key of each lease deleted. */
 function observe(cluster: StoreCluster, store: Store, leases: readonly Tracked[]): () => void {
   const stream = store.watch({
     send: ({ events }) => {
@@ -85,7 +85,7 @@ async function disturb(cluster: StoreCluster, random: Random): Promise<void> {
 }
 
 test.each(Array.from({ length: Math.max(3, cases(12)) }, (_, seed) => [seed + 1]))(
-  'no lease ends before its time, and none lives on, whatever leaders come and go (seed %i)',
+  'leases expire neither early nor late under random leader changes (seed %i)',
   async (seed) => {
     const random = seededRandom(seed)
     await using cluster = await StoreCluster.start({ leaseCheckpoints: seed % 2 === 0 }, 3, seed)
@@ -107,7 +107,7 @@ test.each(Array.from({ length: Math.max(3, cases(12)) }, (_, seed) => [seed + 1]
     for (const { renewedMs, goneMs = 0 } of leases) {
       expect(goneMs - renewedMs).toBeGreaterThanOrEqual(ttlMs)
     }
-    // A late change of leader gives all of the time once more, and an election timeout.
+    // A late leader change restores the full TTL plus an election timeout.
     const limitMs = endMs + ttlMs + 3 * electionTimeoutMs
     for (const { goneMs } of leases) expect(goneMs).toBeLessThanOrEqual(limitMs)
     expect(renewals.answered).toBeGreaterThan(20)

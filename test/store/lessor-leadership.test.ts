@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { extraMs, LessorSetup, leading, secondMs } from './lessor-setup.js'
 
-describe('a change of leader', () => {
-  test('gives every lease its whole time and an election timeout', async () => {
+describe('a leader change', () => {
+  test('gives every lease its full TTL plus an election timeout', async () => {
     const setup = new LessorSetup()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(60 * secondMs)
@@ -14,7 +14,7 @@ describe('a change of leader', () => {
     expect(setup.proposed()).toEqual([[1n]])
   })
 
-  test('a member that no longer leads proposes nothing', async () => {
+  test('a former leader proposes nothing', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     setup.lessor.demote()
@@ -24,7 +24,7 @@ describe('a change of leader', () => {
     expect(setup.clock.timerCount).toBe(0)
   })
 
-  test('a proposal of former leadership that fails late changes nothing', async () => {
+  test('a late failure of a proposal from an earlier term is ignored', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -39,7 +39,7 @@ describe('a change of leader', () => {
     expect(setup.proposed()).toEqual([[1n]])
   })
 
-  test('a member that was deposed while a batch was under way proposes no other', async () => {
+  test('a leader deposed with a batch in flight proposes no further batches', async () => {
     const setup = leading(1)
     for (const id of [1n, 2n]) setup.lessor.granted(id, 5)
     await setup.clock.advance(5 * secondMs)
@@ -50,7 +50,7 @@ describe('a change of leader', () => {
     expect(setup.proposed()).toEqual([])
   })
 
-  test('leases of a snapshot take the place of those before', async () => {
+  test('leases from a snapshot replace existing leases', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     setup.lessor.clear()
@@ -60,8 +60,8 @@ describe('a change of leader', () => {
   })
 })
 
-describe('the list of leases', () => {
-  test('begins with the next to run out', async () => {
+describe('the lease list', () => {
+  test('starts with the next lease to expire', async () => {
     const setup = leading()
     for (const [id, ttlSeconds] of [
       [1n, 30],
@@ -78,7 +78,7 @@ describe('the list of leases', () => {
     expect(setup.lessor.idsByExpiry()).toEqual([2n, 1n, 3n])
   })
 
-  test('is in the order of grants on a member that does not lead', () => {
+  test('is in grant order on a follower', () => {
     const { lessor } = new LessorSetup()
     lessor.granted(2n, 30)
     lessor.granted(1n, 10)
@@ -86,7 +86,7 @@ describe('the list of leases', () => {
   })
 })
 
-test('closing ends what waits and proposes nothing more; twice is safe', async () => {
+test('close releases waiters, stops proposals and is idempotent', async () => {
   const setup = leading()
   setup.lessor.granted(1n, 5)
   await setup.clock.advance(5 * secondMs)

@@ -8,12 +8,12 @@ export const pauseMs = 10
 export const secondMs = 1000
 export const lateRenewalTimeoutMs = 7000
 
-/** A lessor whose proposals wait until the test answers them. */
+/** A lessor whose proposals stay pending until the test settles them. */
 export class LessorSetup {
   readonly clock = new FakeClock()
   readonly lessor: Lessor
   readonly errors: unknown[] = []
-  /** All batches proposed, and how to answer the last. */
+  /** All proposed batches. */
   readonly batches: (readonly bigint[])[] = []
   private answer: { resolve: () => void; reject: (error: unknown) => void } | undefined
 
@@ -34,19 +34,19 @@ export class LessorSetup {
     })
   }
 
-  /** Batches since the last call. */
+  /** Returns the batches proposed since the last call. */
   proposed(): (readonly bigint[])[] {
     return this.batches.splice(0)
   }
 
-  /** The last proposal has been applied. */
+  /** Applies the last proposal. */
   async commit(ids: readonly bigint[]): Promise<void> {
     for (const id of ids) this.lessor.revoked(id)
     this.answer?.resolve()
     await settled()
   }
 
-  /** As {@link commit}, and the pause after it is over. */
+  /** Like {@link commit}, but also waits out the pause between batches. */
   async commitAndGoOn(ids: readonly bigint[]): Promise<void> {
     await this.commit(ids)
     await this.clock.advance(pauseMs)

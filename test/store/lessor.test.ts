@@ -12,7 +12,7 @@ import {
 } from './lessor-setup.js'
 
 describe('a lease', () => {
-  test('is proposed for revocation when its time is over, not before, and once', async () => {
+  test('is proposed for revocation exactly once, when it expires', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs - 1)
@@ -23,7 +23,7 @@ describe('a lease', () => {
     expect(setup.proposed()).toEqual([])
   })
 
-  test('that is renewed in time lives on by its whole time', async () => {
+  test('gets its full TTL again when renewed in time', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     for (let turn = 0; turn < 10; turn++) {
@@ -35,7 +35,7 @@ describe('a lease', () => {
     expect(setup.proposed()).toEqual([[1n]])
   })
 
-  test('that was revoked is never proposed, and leaves no timer behind', async () => {
+  test('is never proposed after being revoked, and leaks no timer', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     setup.lessor.granted(2n, 7)
@@ -48,7 +48,7 @@ describe('a lease', () => {
     expect([setup.lessor.size, setup.clock.timerCount]).toEqual([0, 0])
   })
 
-  test('of the longest time asks for no delay that the platform’s timers cannot keep', async () => {
+  test('with the maximum TTL does not overflow the timer delay', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 9_000_000_000)
     await setup.clock.advance(90 * 24 * 3600 * secondMs)
@@ -57,7 +57,7 @@ describe('a lease', () => {
     expect(setup.clock.longestDelayMs).toBeLessThan(2 ** 31)
   })
 
-  test('tells its remaining whole seconds; an unknown one has none', async () => {
+  test('reports its remaining TTL in whole seconds, or none if unknown', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(1500)
@@ -69,11 +69,11 @@ describe('a lease', () => {
 })
 
 describe('renewing', () => {
-  test('an unknown lease answers nothing', async () => {
+  test('an unknown lease returns nothing', async () => {
     expect(await leading().lessor.renew(9n)).toBeUndefined()
   })
 
-  test('a lease that has run out waits until it is gone, then answers nothing', async () => {
+  test('an expired lease waits for its revocation, then returns nothing', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -87,7 +87,7 @@ describe('renewing', () => {
     expect(answers).toEqual([undefined, undefined])
   })
 
-  test('a lease that has run out ends with an error when this member is deposed', async () => {
+  test('an expired lease fails when the leader is deposed', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -96,7 +96,7 @@ describe('renewing', () => {
     await expect(late).rejects.toMatchObject({ code: 'not-leader' })
   })
 
-  test('a lease that has run out ends when the caller gives up', async () => {
+  test('an expired lease stops waiting when the caller cancels', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -108,7 +108,7 @@ describe('renewing', () => {
     await expect(aborted).rejects.toMatchObject({ code: 'request-canceled' })
   })
 
-  test('that is renewed too late, and cannot be revoked, answers in bounded time', async () => {
+  test('an expired lease that cannot be revoked completes in bounded time', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -119,7 +119,7 @@ describe('renewing', () => {
     expect(setup.clock.timerCount).toBe(0)
   })
 
-  test('is for the leader', async () => {
+  test('requires leadership', async () => {
     const setup = new LessorSetup()
     setup.lessor.granted(1n, 5)
     await expect(setup.lessor.renew(1n)).rejects.toMatchObject({ code: 'not-leader' })
@@ -128,7 +128,7 @@ describe('renewing', () => {
     )
   })
 
-  test('goes on while expiry is stuck, and the stuck leases do not come back', async () => {
+  test('continues while expiry is stalled, without reviving expired leases', async () => {
     const setup = leading(1)
     for (const id of [1n, 2n]) setup.lessor.granted(id, 5)
     setup.lessor.granted(3n, 60)
@@ -146,7 +146,7 @@ describe('renewing', () => {
 })
 
 describe('expiry', () => {
-  test('goes in bounded batches, one after the other', async () => {
+  test('runs in bounded, sequential batches', async () => {
     const setup = leading(3)
     for (let id = 1n; id <= 7n; id++) setup.lessor.granted(id, 5)
     await setup.clock.advance(5 * secondMs)
@@ -160,7 +160,7 @@ describe('expiry', () => {
     expect(setup.lessor.size).toBe(0)
   })
 
-  test('has one batch under way, whatever is granted and runs out meanwhile', async () => {
+  test('keeps one batch in flight while other leases are granted and expire', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -171,7 +171,7 @@ describe('expiry', () => {
     expect(setup.proposed()).toEqual([[2n]])
   })
 
-  test('leaves a pause to others after each batch, however much is due', async () => {
+  test('pauses after each batch regardless of the backlog', async () => {
     const setup = leading(2)
     for (let id = 1n; id <= 4n; id++) setup.lessor.granted(id, 5)
     await setup.clock.advance(5 * secondMs)
@@ -182,7 +182,7 @@ describe('expiry', () => {
     expect(setup.proposed().flat().length).toBe(2)
   })
 
-  test('is tried again after a failure, a while later, for what is still there', async () => {
+  test('retries the remaining leases after a failure and a delay', async () => {
     const setup = leading(2)
     for (const id of [1n, 2n, 3n]) setup.lessor.granted(id, 5)
     await setup.clock.advance(5 * secondMs)
@@ -200,7 +200,7 @@ describe('expiry', () => {
     expect(again).not.toContain(gone)
   })
 
-  test('is tried again when a proposal went through without the lease being gone', async () => {
+  test('retries if a proposal succeeded but the lease still exists', async () => {
     const setup = leading()
     setup.lessor.granted(1n, 5)
     await setup.clock.advance(5 * secondMs)
@@ -210,7 +210,7 @@ describe('expiry', () => {
     expect(setup.proposed()).toEqual([[1n]])
   })
 
-  test('waits for no lease that is renewed while others run out', async () => {
+  test('is not delayed by a lease that is renewed while others expire', async () => {
     const setup = leading()
     for (let id = 1n; id <= 100n; id++) setup.lessor.granted(id, 5)
     await setup.clock.advance(4 * secondMs)
@@ -219,7 +219,7 @@ describe('expiry', () => {
     expect(setup.proposed()).toEqual([[1n]])
   })
 
-  test('100,000 leases in one second go in bounded batches, each once', async () => {
+  test('revokes 100,000 leases due in one second in bounded batches, each once', async () => {
     const clock = new FakeClock()
     const maxBatch = 500
     const seen = new Set<bigint>()

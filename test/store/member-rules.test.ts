@@ -15,8 +15,8 @@ const learner = { peerUrls: ['http://new:1'], isLearner: true }
 const voter = { ...learner, isLearner: false }
 
 /**
- * A cluster in a word, a letter for each member: `v` a voter, `d` one that is down, `u` one that never started, `l` a
- * learner that has caught up, `b` one that is behind. Their ids are 1, 2, 3 and so on.
+ * Builds a cluster from one letter per member: `v` voter, `d` voter that is down, `u` unstarted
+ * voter, `l` caught-up learner, `b` lagging learner. IDs start at 1.
  */
 function cluster(word: string) {
   const members = [...word].map((letter, at) => ({
@@ -40,7 +40,7 @@ function outcome(check: () => unknown): string {
   }
 }
 
-describe('a member is added', () => {
+describe('adding a member', () => {
   test.each([
     ['v', 'ok'],
     ['vv', 'ok'],
@@ -49,7 +49,7 @@ describe('a member is added', () => {
     ['vvd', 'unhealthy-cluster'],
     ['vvvvd', 'ok'],
     ['vvvdd', 'unhealthy-cluster'],
-  ])('as a voter of %s: %s', (word, expected) => {
+  ])('as a voter to %s: %s', (word, expected) => {
     expect(outcome(() => requireAddable(cluster(word), voter, limits))).toBe(expected)
   })
 
@@ -58,11 +58,11 @@ describe('a member is added', () => {
     ['vvd', 'ok'],
     ['vu', 'ok'],
     ['vl', 'too-many-learners'],
-  ])('as a learner of %s: %s', (word, expected) => {
+  ])('as a learner to %s: %s', (word, expected) => {
     expect(outcome(() => requireAddable(cluster(word), learner, limits))).toBe(expected)
   })
 
-  test('with a URL of its own, and without a check of its health if that is wanted', () => {
+  test('requires a unique URL, and can skip the health check', () => {
     const taken = { ...voter, peerUrls: ['http://new:1', 'http://m2:1'] }
     expect(outcome(() => requireAddable(cluster('vv'), taken, limits))).toBe('peer-url-exists')
     const lax = { ...limits, strict: false }
@@ -83,11 +83,11 @@ test.each([
   ['vvvdd', 1n, 'unhealthy-cluster'],
   ['vdl', 3n, 'ok'],
   ['vv', 9n, 'member-not-found'],
-])('of %s, member %s is removed: %s', (word, id, expected) => {
+])('in %s, removing member %s: %s', (word, id, expected) => {
   expect(outcome(() => requireRemovable(cluster(word), id, limits))).toBe(expected)
 })
 
-test('the last voter stays even without a check of the health', () => {
+test('the last voter cannot be removed, even without the health check', () => {
   const lax = { strict: false }
   expect(outcome(() => requireRemovable(cluster('vl'), 1n, lax))).toBe('too-few-started-members')
   expect(outcome(() => requireRemovable(cluster('vvd'), 2n, lax))).toBe('ok')
@@ -99,7 +99,7 @@ test.each([
   ['vv', 2n, 'not-a-learner'],
   ['vl', 9n, 'member-not-found'],
   ['vuul', 4n, 'too-few-started-members'],
-])('of %s, member %s is promoted: %s', (word, id, expected) => {
+])('in %s, promoting member %s: %s', (word, id, expected) => {
   expect(outcome(() => requirePromotable(cluster(word), id, limits))).toBe(expected)
 })
 
@@ -107,11 +107,11 @@ test.each([
   ['vvd', 'm3', 'ok'],
   ['vvd', 'm2', 'member-runs'],
   ['vvd', 'm9', 'member-not-found'],
-])('of %s, %s is replaced: %s', (word, name, expected) => {
+])('in %s, replacing %s: %s', (word, name, expected) => {
   expect(outcome(() => requireReplaceable(cluster(word), name))).toBe(expected)
 })
 
-test('of two members with one name, neither is replaced', () => {
+test('an ambiguous name replaces neither member', () => {
   const { members, active } = cluster('vvvdd')
   const named = members.map((member) => (member.id === 5n ? { ...member, name: 'm4' } : member))
   expect(() => requireReplaceable({ members: named, active }, 'm4')).toThrow(
@@ -128,7 +128,7 @@ test.each([
   ['m3', 'new', 'm3', 'ok'],
   ['m4', 'new', 'm3', 'ok'],
 ])(
-  'while m4 is to replace m3, %s joins at host %s to replace "%s": %s',
+  'while m4 is replacing m3, %s joins at host %s to replace "%s": %s',
   (name, host, replaces, expected) => {
     const members = cluster('vvdb').members.map((each) =>
       each.isLearner ? { ...each, replaces: 3n } : each,
@@ -138,7 +138,7 @@ test.each([
   },
 )
 
-describe('the leader gives a vote by itself', () => {
+describe('automatic promotion', () => {
   const plan = (word: string, autoPromote: boolean, replaces?: bigint) => {
     const { members, ...condition } = cluster(word)
     const known = members.map((member) =>
@@ -156,22 +156,22 @@ describe('the leader gives a vote by itself', () => {
     ['vvdl', false, 2n, undefined],
     ['vvl', false, 2n, undefined],
     ['vdvb', true, 2n, undefined],
-    // The other one was removed meanwhile.
+    // The member to replace has already been removed.
     ['vvl', false, 9n, [3n, undefined]],
     ['vvl', true, 1n, [3n, undefined]],
-  ])('of %s, promoting: %s, replacing %s: %s', (word, autoPromote, replaces, expected) => {
+  ])('in %s, promoting: %s, replacing %s: %s', (word, autoPromote, replaces, expected) => {
     expect(plan(word, autoPromote, replaces)).toEqual(expected)
   })
 })
 
-test('a member moves to URLs that no other member has', () => {
+test('a member can only move to URLs that no other member uses', () => {
   const move = (id: bigint, url: string) => outcome(() => requireMovable(cluster('vv'), id, [url]))
   expect(move(1n, 'http://m1:1')).toBe('ok')
   expect(move(1n, 'http://m2:1')).toBe('peer-url-exists')
   expect(move(9n, 'http://new:1')).toBe('member-not-found')
 })
 
-test('URLs of new members have a host and a port, and nothing else', () => {
+test('new member URLs must have a host and port only', () => {
   expect(checkedPeerUrls(['https://b:2', ' http://[::1]:1 '])).toEqual([
     'http://[::1]:1',
     'https://b:2',

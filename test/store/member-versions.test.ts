@@ -18,13 +18,13 @@ function publish(cluster: StoreCluster, store: Store): Promise<void> {
   return cluster.wait(store.publish(self))
 }
 
-/** The last member has a release of its own. */
+/** Starts a cluster whose last member runs a different release. */
 function startMixed(last: Release, others: Release): Promise<StoreCluster> {
   return StoreCluster.start((id) => ({ release: id === 3n ? last : others }))
 }
 
-describe('a kind of command that came later', () => {
-  test('is refused while a member may not know it, and the refusal names that member', async () => {
+describe('a newer command type', () => {
+  test('is rejected, naming the member that might not support it', async () => {
     await using cluster = await startMixed(oldRelease, newRelease)
     const store = cluster.store(1n)
     await publish(cluster, store)
@@ -43,7 +43,7 @@ describe('a kind of command that came later', () => {
     await cluster.wait(store.put({ key }))
   })
 
-  test('is taken from every member as soon as all know it', async () => {
+  test('is accepted on every member once all support it', async () => {
     await using cluster = await startMixed(newRelease, newRelease)
     for (const store of cluster.all()) await publish(cluster, store)
     for (const store of cluster.all()) {
@@ -52,8 +52,8 @@ describe('a kind of command that came later', () => {
   })
 })
 
-describe("the cluster's version", () => {
-  test('is the lowest of its members, and not known before all have said theirs', async () => {
+describe('the cluster version', () => {
+  test('is the lowest member version, and unknown until all have published theirs', async () => {
     await using cluster = await startMixed(oldRelease, newRelease)
     await publish(cluster, cluster.store(3n))
     await publish(cluster, cluster.store(1n))
@@ -65,7 +65,7 @@ describe("the cluster's version", () => {
   })
 })
 
-describe('a member that is started again', () => {
+describe('a restarted member', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>
   let fatal: Error[]
   const self = { id: 7n, name: 'one', peerUrls: [], clientUrls: [] }
@@ -77,7 +77,7 @@ describe('a member that is started again', () => {
 
   afterEach(() => folder.remove())
 
-  /** Its state is in memory: a start carries out the whole log. */
+  /** State is in memory, so every start replays the whole log. */
   function open(
     release: Release,
     node: Partial<OpenStoreOptions['node']> = {},
@@ -92,7 +92,7 @@ describe('a member that is started again', () => {
     )
   }
 
-  test('with a new version tells the cluster, whose version goes up and not down again', async () => {
+  test('publishes its new version, and the cluster version rises but never falls', async () => {
     let store = await open(oldRelease)
     await store.publish(self)
     expect(store.clusterVersion()).toBe('3.7.0')
@@ -112,7 +112,7 @@ describe('a member that is started again', () => {
     expect(fatal).toEqual([])
   })
 
-  test('with a version that does not know an entry stops there, and a newer one goes on', async () => {
+  test('stops at an entry that its version does not support, and resumes after an upgrade', async () => {
     let store = await open(newRelease)
     await store.publish(self)
     await store.put({ key, value: Buffer.from('before') })

@@ -38,7 +38,7 @@ async function open(
   )
 }
 
-test('a member publishes itself once, and what it said outlives a restart', async () => {
+test('a member publishes its attributes once, and they survive a restart', async () => {
   let store = await open({ staticMembers: [founder] })
   await store.publish(self)
   expect(await store.members({ linearizable: true })).toEqual([{ ...self, isLearner: false }])
@@ -54,14 +54,14 @@ test('a member publishes itself once, and what it said outlives a restart', asyn
   store = await open({})
   await store.publish(self)
   await store.put({ key: Buffer.from('k') })
-  // The empty entry of the new term and the put.
+  // The empty entry for the new term, plus the put.
   expect(store.getRaftStatus().applied).toBe(before + 2)
   await store.deleteRange({ key: Buffer.from('k') })
   expect((await store.hashKv({ revision: 1 })).hash).toBe(hash)
   await store.close()
 })
 
-test('new URLs take the place of the old ones', async () => {
+test('new URLs replace the old ones', async () => {
   let store = await open({})
   await store.publish(self)
   await store.close()
@@ -72,7 +72,7 @@ test('new URLs take the place of the old ones', async () => {
   await store.close()
 })
 
-test('whoever has not published yet is shown as it was founded, or without a name', async () => {
+test('an unpublished member is listed with its bootstrap attributes, or without a name', async () => {
   const store = await open({ staticMembers: [founder] }, { initialVoters: [9n, 8n, 7n] })
   const unknown = { name: '', peerUrls: [], clientUrls: [], isLearner: false }
   expect(await store.members()).toEqual([
@@ -83,7 +83,7 @@ test('whoever has not published yet is shown as it was founded, or without a nam
   await store.close()
 })
 
-test('without a leader the list is answered from here, a linearizable one in bounded time not', async () => {
+test('without a leader, the list is served locally and a linearizable list fails in bounded time', async () => {
   const node = { initialVoters: [7n, 8n], requestTimeoutMs: 200 }
   const store = await open({ staticMembers: [founder] }, node)
   const publishing = store.publish(self)

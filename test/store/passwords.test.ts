@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { BcryptPasswords } from '../../src/store/auth/passwords.js'
 import { refusal } from '../support/requests.js'
 
-test('makes hashes that etcd reads, reads those of etcd, and refuses what bcrypt would cut', async () => {
+test('hashes are compatible with etcd, and passwords that bcrypt would truncate are rejected', async () => {
   const passwords = new BcryptPasswords(4)
   try {
     const hash = await passwords.hash('secret')
@@ -19,7 +19,7 @@ test('makes hashes that etcd reads, reads those of etcd, and refuses what bcrypt
   }
 })
 
-test('takes a bounded number of passwords at a time, and none once it is closed', async () => {
+test('limits pending passwords and accepts none after close', async () => {
   const passwords = new BcryptPasswords(4)
   const codes = await Promise.all(
     Array.from({ length: 100 }, () =>

@@ -4,7 +4,7 @@ import { FakeClock } from '../support/fake-clock.js'
 
 const mebibyte = 1024 * 1024
 
-/** Turns that end when the test says so. */
+/** Event loop turns that the test ends manually. */
 class Turns {
   #waiting: (() => void)[] = []
 
@@ -23,7 +23,7 @@ async function codeOf(call: Promise<unknown>): Promise<unknown> {
   )
 }
 
-test('reads under way at once draw on one budget', async () => {
+test('concurrent reads share one budget', async () => {
   const budget = new ReadBudget(new FakeClock(), () => Promise.resolve(), 10 * mebibyte)
   let finish = (): void => {}
   const first = budget.run(async (share) => {
@@ -39,7 +39,7 @@ test('reads under way at once draw on one budget', async () => {
   expect(await codeOf(first)).toBe('answered')
 })
 
-test('an answer counts until the turn in which it is handed off has ended', async () => {
+test('a response is charged until the end of the event loop turn that delivers it', async () => {
   const turns = new Turns()
   const budget = new ReadBudget(new FakeClock(), turns.next, 10 * mebibyte)
   const read = () => codeOf(budget.run((share) => share.take(6 * mebibyte)))
@@ -49,7 +49,7 @@ test('an answer counts until the turn in which it is handed off has ended', asyn
   expect(await read()).toBe('answered')
 })
 
-test('a read that fails gives back what it held at once', async () => {
+test('a failed read releases its budget immediately', async () => {
   const budget = new ReadBudget(new FakeClock(), new Turns().next, 10 * mebibyte)
   for (let round = 0; round < 5; round++) {
     const failing = budget.run((share) => {
@@ -60,7 +60,7 @@ test('a read that fails gives back what it held at once', async () => {
   }
 })
 
-test('after a large answer that came at once, others have as much time before the next read', async () => {
+test('after a large synchronous response, other work gets equal time before the next read', async () => {
   const clock = new FakeClock()
   const budget = new ReadBudget(clock, () => new Promise(setImmediate), 100 * mebibyte)
   await budget.run((share) => share.take(mebibyte / 2))

@@ -7,14 +7,14 @@ import { Command, type RequestOp, TxnRequest } from '../../src/wire/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { putOp, rangeOp } from '../support/requests.js'
 
-/** The first entry of the log: a transaction that was proposed on this member. */
+/** Builds the first log entry: a locally proposed transaction. */
 function txnEntry(success: RequestOp[]): AppliedEntry {
   const command = Command.create({ txn: TxnRequest.create({ success }) })
   const payload = Command.encode(command)
   return { index: 1, term: 1, payload, attachment: { command }, respond() {}, refuse() {} }
 }
 
-test('reads that wait for the end of an entry fail with that entry', async () => {
+test('reads waiting for an entry fail if that entry fails', async () => {
   const pause = () => Promise.reject(new Error('broken'))
   const state = await ReplicatedState.open(new MemoryEngine(), { pause, keysPerTurn: 1 })
   const applying = state.apply([txnEntry([putOp('a', ''), putOp('b', ''), putOp('c', '')])])
@@ -24,7 +24,7 @@ test('reads that wait for the end of an entry fail with that entry', async () =>
   await expect(state.betweenEntries(() => 'read')).rejects.toThrow('broken')
 })
 
-test('a write whose response is too large counts as done', async () => {
+test('a write whose response is too large is still applied', async () => {
   const state = await ReplicatedState.open(new MemoryEngine())
   const counts = new OperationCounts(new SimulatedClock())
   state.countIn(counts)

@@ -41,7 +41,7 @@ function entry(index: number, command: Partial<Command>): AppliedEntry {
   }
 }
 
-test('a snapshot that replaces the state says so, once the new revision can be read', async () => {
+test('a restore notifies listeners once the new revision is readable', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2), put(3)])
   const state = await ReplicatedState.open(new MemoryEngine())
@@ -53,7 +53,7 @@ test('a snapshot that replaces the state says so, once the new revision can be r
   expect(heard).toEqual([4])
 })
 
-test('ranges that are remembered are not those of the state that was replaced', async () => {
+test('a restore invalidates cached ranges', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2), put(3)])
   const state = await ReplicatedState.open(new MemoryEngine())
@@ -70,7 +70,7 @@ test('ranges that are remembered are not those of the state that was replaced', 
   for (let time = 0; time < 3; time++) expect(await values()).toEqual(['3'])
 })
 
-test('leases of a snapshot take the place of those before, with what was left of them', async () => {
+test('leases from a snapshot replace existing leases and keep their remaining TTL', async () => {
   const checkpoints = [LeaseCheckpoint.create({ id: 2n, remainingTtl: 40 })]
   const leaseCheckpoint = LeaseCheckpointRequest.create({ checkpoints })
   const source = await ReplicatedState.open(new MemoryEngine())
@@ -88,7 +88,7 @@ test('leases of a snapshot take the place of those before, with what was left of
   expect(left).toEqual([undefined, 40, 100])
 })
 
-test('a snapshot that the state has overtaken is not called damaged', async () => {
+test('an outdated snapshot is not reported as corrupt', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2)])
   const capture = source.capture()
@@ -100,7 +100,7 @@ test('a snapshot that the state has overtaken is not called damaged', async () =
   expect(state.revision).toBe(4)
 })
 
-test('the next start after a snapshot takes the index of keys from a file', async () => {
+test('the next start after a snapshot loads the key index from a file', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2), put(3)])
   const folder = await folders.make()
@@ -110,7 +110,7 @@ test('the next start after a snapshot takes the index of keys from a file', asyn
   const capture = source.capture()
   await (await state.restore({ ...capture, term: 1 })).install()
   capture.close()
-  // So many changes make the saver of the index begin.
+  // Enough changes to trigger an index save.
   expect(state.keyValues.unsavedChanges).toBe(3)
   await state.keyValues.saveIndex(
     () => Promise.resolve(),
@@ -135,7 +135,7 @@ async function* streamOf(pieces: readonly Buffer[]) {
   yield* pieces
 }
 
-test('where a state came from survives with it, and is not handed on', async () => {
+test('the origin of a state is persisted but not included in snapshots', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2)])
   const folder = await folders.make()
@@ -157,7 +157,7 @@ test('where a state came from survives with it, and is not handed on', async () 
   await again.close()
 })
 
-test('what cannot be a state is refused wherever it is cut, and changes nothing', async () => {
+test('invalid state is rejected wherever it is cut, and changes nothing', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2), grant(3, 2n, 100)])
   const [whole = Buffer.alloc(0)] = await piecesOf(source)
@@ -181,7 +181,7 @@ test('what cannot be a state is refused wherever it is cut, and changes nothing'
   expect([await readAll(engine), state.appliedIndex]).toEqual([before, 1])
 })
 
-test('who removes compacted rows hears of every compaction, and of a state that is not swept', async () => {
+test('the sweeper is notified of every compaction and of an unswept state', async () => {
   const compaction = CompactionRequest.create({ revision: 3 })
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2), put(3)])
@@ -193,13 +193,13 @@ test('who removes compacted rows hears of every compaction, and of a state that 
   const state = await ReplicatedState.open(new MemoryEngine())
   state.onCompacted(() => heard++)
   const chunks = streamOf(await piecesOf(source))
-  // Taking the snapshot was a read that the sweep of the source had to wait for.
+  // Taking the snapshot was a read that delayed the sweep on the source.
   expect(heard).toBe(4)
   await (await state.restore({ index: 5, term: 1, chunks })).install()
   expect(heard).toBe(5)
 })
 
-test('pieces stay small, however large the values are', async () => {
+test('pieces stay small regardless of value size', async () => {
   const value = Buffer.alloc(1024 * 1024)
   const source = await ReplicatedState.open(new MemoryEngine())
   for (let index = 1; index <= 24; index++) {
@@ -215,7 +215,7 @@ test('pieces stay small, however large the values are', async () => {
   expect(Buffer.concat(again).equals(Buffer.concat(pieces))).toBe(true)
 })
 
-test('who holds the state across a snapshot is told of its compaction, and gets no history with a gap', async () => {
+test('a reader that spans a restore gets a compaction error, not a gap in history', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   const compaction = CompactionRequest.create({ revision: 4 })
   await source.apply([put(1), put(2), put(3), entry(4, { compaction })])
@@ -229,7 +229,7 @@ test('who holds the state across a snapshot is told of its compaction, and gets 
   await expect(reading).rejects.toMatchObject({ code: 'compacted' })
 })
 
-test('a snapshot whose rows are not in order is refused', async () => {
+test('a snapshot with unsorted rows is rejected', async () => {
   const source = await ReplicatedState.open(new MemoryEngine())
   await source.apply([put(1), put(2)])
   const pieces = await piecesOf(source)
@@ -241,7 +241,7 @@ test('a snapshot whose rows are not in order is refused', async () => {
 test.each([
   ['0.0.1', 'data-corrupt'],
   ['99.0.0', 'program-too-old'],
-])('an unreadable change in a snapshot of version %s is refused as %s', async (version, code) => {
+])('an unreadable change in a version %s snapshot is rejected as %s', async (version, code) => {
   const engine = new MemoryEngine()
   const source = await ReplicatedState.open(engine)
   await source.apply([put(1)])

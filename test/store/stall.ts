@@ -2,8 +2,8 @@ import type { Clock } from '../../src/base/clock.js'
 import type { PeerReceiver, Transport } from '../../src/node/index.js'
 
 /**
- * A process that can be stopped and goes on later, as after SIGSTOP: then what its timers missed comes first, and
- * what arrived meanwhile afterwards.
+ * Simulates SIGSTOP and SIGCONT. On resume, overdue timers fire first, followed by the messages
+ * that arrived during the pause.
  */
 export class Stall {
   readonly clock: Clock

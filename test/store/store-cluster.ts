@@ -14,16 +14,16 @@ export type ClusterOptions = Partial<Omit<OpenStoreOptions, 'node'>> & {
   readonly node?: Partial<OpenStoreOptions['node']>
 }
 
-/** Whole volatile stores of one process that talk over a network that can be cut, in simulated time. */
+/** In-process volatile stores on a partitionable network, in simulated time. */
 export class StoreCluster implements AsyncDisposable {
   readonly clock = new SimulatedClock()
   readonly network = new InMemoryNetwork(this.clock.defer)
   readonly stores = new Map<bigint, Store>()
   private readonly stalls = new Map<bigint, Stall>()
-  /** What went wrong in the background. */
+  /** Background errors. */
   readonly troubles: { readonly what: string; readonly error: unknown }[] = []
   readonly fatal: Error[] = []
-  /** The members that have noticed that they were removed. */
+  /** Members that have detected their own removal. */
   readonly removed: bigint[] = []
   private readonly random
   private readonly ids: readonly bigint[]
@@ -33,7 +33,7 @@ export class StoreCluster implements AsyncDisposable {
     this.ids = Array.from({ length: count }, (_, at) => BigInt(at + 1))
   }
 
-  /** `options`: of all members, or those of each. */
+  /** `options` applies to all members or is given per member. */
   static async start(
     options: ClusterOptions | ((id: bigint) => ClusterOptions) = {},
     count = 3,
@@ -45,7 +45,7 @@ export class StoreCluster implements AsyncDisposable {
     return cluster
   }
 
-  /** Starts a member: a founder, or one that has been added. */
+  /** Starts an initial or added member. */
   async open(id: bigint, { node, ...options }: ClusterOptions = {}): Promise<void> {
     const { random } = this
     const stall = new Stall(this.clock)
@@ -88,12 +88,12 @@ export class StoreCluster implements AsyncDisposable {
     return [...this.stores.values()]
   }
 
-  /** Waits for an answer while time passes. */
+  /** Advances time until the promise settles. */
   wait<T>(promise: Promise<T>, limitMs?: number): Promise<T> {
     return this.clock.complete(promise, limitMs)
   }
 
-  /** The one that these members agree on, once they do, and once it can serve. */
+  /** Waits until these members agree on a leader that is ready to serve, and returns it. */
   async leader(among: readonly bigint[] = this.ids): Promise<Store> {
     const agreed = () => {
       const statuses = among.map((id) => this.store(id).getRaftStatus())
@@ -109,7 +109,7 @@ export class StoreCluster implements AsyncDisposable {
     return this.store(agreed() ?? 0n)
   }
 
-  /** A member that follows the leader all members agree on. */
+  /** Returns a follower once all members agree on the leader. */
   async follower(): Promise<Store> {
     const leader = await this.leader()
     const follower = this.all().find((store) => store !== leader)
@@ -117,7 +117,7 @@ export class StoreCluster implements AsyncDisposable {
     return follower
   }
 
-  /** Stops the process of a member until {@link resume}. */
+  /** Pauses a member until {@link resume}. */
   stall(store: Store): void {
     this.stalls.get(idOf(store))?.begin()
   }
@@ -130,13 +130,13 @@ export class StoreCluster implements AsyncDisposable {
     return this.ids.filter((id) => id !== idOf(store))
   }
 
-  /** The others elect a leader of their own, while this one is cut off. */
+  /** Isolates the leader and waits for the others to elect a new one. */
   async depose(leader: Store): Promise<Store> {
     this.network.isolate(idOf(leader))
     return this.leader(this.others(leader))
   }
 
-  /** All have applied the same. */
+  /** Waits until all members have applied the same entries. */
   async settled(): Promise<void> {
     await this.clock.until(() => {
       const statuses = this.all().map((store) => store.getRaftStatus())

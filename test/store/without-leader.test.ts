@@ -7,7 +7,7 @@ const key = bytes('k')
 const reading = (serializable: boolean) =>
   RequestOp.create({ requestRange: RangeRequest.create({ key, serializable }) })
 
-/** A member of two whose other one is not there. */
+/** Opens one member of a two-member cluster. */
 function openWithoutLeader() {
   return openMemberStore(
     { onBackgroundError: (what) => expect.unreachable(what) },
@@ -15,7 +15,7 @@ function openWithoutLeader() {
   )
 }
 
-test('without a leader, what is serializable or reads nothing is answered, and nothing else', async () => {
+test('without a leader, only serializable requests and those that read nothing are served', async () => {
   const store = await openWithoutLeader()
   try {
     expect((await store.range({ key, serializable: true })).header?.revision).toBe(1)

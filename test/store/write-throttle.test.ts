@@ -17,7 +17,7 @@ beforeEach(() => {
   throttle = new WriteThrottle(engine, clock)
 })
 
-/** The numbers of the writes that were let in, in order. */
+/** Returns the indexes of the admitted writes, in order. */
 function letIn(writes: readonly Promise<void>[]): number[] {
   const numbers: number[] = []
   for (const [number, write] of writes.entries()) {
@@ -30,7 +30,7 @@ function letIn(writes: readonly Promise<void>[]): number[] {
 }
 
 describe('writes wait while the engine is behind', () => {
-  test('and are let in as they came, a part at a time, when it is not any more', async () => {
+  test('and are admitted in order, in batches, once it catches up', async () => {
     const writes = [1, 2, 3].map(() => throttle.wait(200_000))
     const numbers = letIn(writes)
     await clock.advance(100)
@@ -48,7 +48,7 @@ describe('writes wait while the engine is behind', () => {
     expect(throttle.isOpen).toBe(true)
   })
 
-  test('at most 5,000 of them, and 16 MiB', async () => {
+  test('up to 5,000 writes and 16 MiB', async () => {
     const mebibyte = 1024 * 1024
     const large = Array.from({ length: 16 }, () => throttle.wait(mebibyte))
     expect(await refusal(throttle.wait(1))).toBe('too-many-requests')
@@ -61,7 +61,7 @@ describe('writes wait while the engine is behind', () => {
     await Promise.all([clock.advance(1_000), ...small])
   })
 
-  test('for five seconds', async () => {
+  test('for up to five seconds', async () => {
     const first = refusal(throttle.wait(1))
     await clock.advance(3_000)
     const second = throttle.wait(1)
@@ -71,7 +71,7 @@ describe('writes wait while the engine is behind', () => {
     await Promise.all([clock.advance(100), second])
   })
 
-  test('until it fails, or they are told to go', async () => {
+  test('until it fails or they are canceled', async () => {
     const failing = refusal(throttle.wait(1))
     engine.failure = new MetastoreError('no-space')
     await clock.advance(100)

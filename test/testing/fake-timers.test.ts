@@ -3,8 +3,9 @@ import { type Client, connect, Metastore, MetastoreCluster, TestClock } from '..
 import { take } from '../client/client-fixture.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-// Fakes installed before the import, and Jest's sandbox, are covered by test/package/runners. So is
-// the count of fake timers: this process is shared, and libraries that other files loaded schedule their own.
+// test/package/runners covers fakes installed before the import, Jest's sandbox and the fake timer
+// count. The count is unreliable here because libraries loaded by other files in this process
+// schedule timers too.
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 

@@ -28,7 +28,7 @@ async function others(member: Metastore): Promise<string[]> {
   return namesOf(cluster.members.filter((other) => other !== member))
 }
 
-/** What a member itself knows, whoever leads. */
+/** Reads a value from the local state of a member. */
 async function ownValue(name: string, key: string): Promise<string | undefined> {
   const { store } = cluster.member(name)
   const { kvs } = await store.range({ key: Buffer.from(key), serializable: true })
@@ -36,7 +36,7 @@ async function ownValue(name: string, key: string): Promise<string | undefined> 
 }
 
 describe('a cluster', () => {
-  test('has members that clients reach, a leader, and its seed', async () => {
+  test('starts with reachable members, a leader and the seed data', async () => {
     expect(namesOf(cluster.members)).toEqual(['a', 'b', 'c'])
     expect(cluster.members.flatMap(({ endpoints }) => endpoints)).toEqual(cluster.endpoints)
     expect(cluster.members).toContain(await cluster.leader())
@@ -46,7 +46,7 @@ describe('a cluster', () => {
     }
   })
 
-  test('survives its leader, who comes back with what it had and learns the rest', async () => {
+  test('survives a leader failure, and the restarted member keeps its data and catches up', async () => {
     await client.put('before').value('1')
     const leader = await cluster.leader()
     await cluster.kill(leader.name)
@@ -62,7 +62,7 @@ describe('a cluster', () => {
     ])
   })
 
-  test('loses nothing when all are killed', async () => {
+  test('loses no data when all members are killed', async () => {
     await client.put('key').value('value')
     await cluster.kill('a', 'b', 'c')
     await cluster.restart('a')
@@ -72,7 +72,7 @@ describe('a cluster', () => {
     expect(namesOf(cluster.members)).toEqual(['a', 'b'])
   })
 
-  test('with a leader cut off goes on without it, and brings it up to date when healed', async () => {
+  test('keeps serving with an isolated leader, which catches up after healing', async () => {
     const leader = await cluster.leader()
     const majority = await others(leader)
     cluster.partition([leader.name], majority)
@@ -85,7 +85,7 @@ describe('a cluster', () => {
     await lost
   })
 
-  test('reset heals the network, brings all members back, and leaves the seed alone', async () => {
+  test('reset heals the network, restarts all members and keeps only the seed data', async () => {
     await client.put('key').value('value')
     const leader = await cluster.leader()
     const [first = '', second = ''] = await others(leader)
@@ -98,15 +98,15 @@ describe('a cluster', () => {
     }
   })
 
-  test('refuses names it does not know', () => {
+  test('rejects unknown member names', () => {
     const message = 'unknown member "d"; members are a, b, c'
     expect(() => cluster.partition(['d'])).toThrow(message)
     expect(() => cluster.member('d')).toThrow(message)
   })
 })
 
-describe('its clock', () => {
-  test('lets leases run out on all members', async () => {
+describe('the cluster clock', () => {
+  test('expires leases on all members', async () => {
     const { store } = cluster.member('b')
     const { id } = await store.leaseGrant({ ttl: 60 })
     await store.put({ key: Buffer.from('leased'), lease: id })
@@ -124,7 +124,7 @@ describe('its clock', () => {
     ])
   })
 
-  test('gives no lease more time after an election', async () => {
+  test('does not extend leases after an election', async () => {
     const before = await cluster.leader()
     const { id } = await before.store.leaseGrant({ ttl: 60 })
     await before.store.put({ key: Buffer.from('leased'), lease: id })
@@ -134,7 +134,7 @@ describe('its clock', () => {
     expect(await ownValue(name, 'leased')).toBeUndefined()
   })
 
-  test('moves those who reach the leader, when a member is cut off', async () => {
+  test('advances members that can reach the leader while one is isolated', async () => {
     const leader = await cluster.leader()
     const [cutOff = '', reached = ''] = await others(leader)
     const { id } = await leader.store.leaseGrant({ ttl: 60 })
@@ -149,14 +149,14 @@ describe('its clock', () => {
   })
 })
 
-test('a cluster that nobody closes ends with its process, which waits for what was asked', async () => {
+test('an unclosed cluster lets the process exit once pending requests finish', async () => {
   const program = join(import.meta.dirname, 'use-and-forget.js')
   const args = [program]
   const { code, output } = await StartedProcess.run({ command: process.execPath, args })
   expect({ code, output }).toEqual({ code: 0, output: 'value, then undefined\n' })
 })
 
-test.each([0, 2.5, 10])('a cluster of %d is refused', async (size) => {
+test.each([0, 2.5, 10])('a cluster size of %d is rejected', async (size) => {
   await expect(MetastoreCluster.create(size)).rejects.toThrow(
     `cluster size must be between 1 and 9, not ${size}`,
   )

@@ -11,7 +11,7 @@ afterEach(() => {
   else process.env.METASTORE_ENDPOINTS = before
 })
 
-test('Vitest starts a server for a whole run, and ends', {
+test('Vitest starts one server for the whole run and exits', {
   timeout: 90_000,
 }, async () => {
   const vitest = fileURLToPath(new URL('vitest.mjs', import.meta.resolve('vitest/package.json')))
@@ -27,7 +27,7 @@ test('Vitest starts a server for a whole run, and ends', {
   expect(run.output).toMatch(/Tests +1 passed/)
 })
 
-test('Jest has a server of its own for each run, whose endpoint its processes inherit', async () => {
+test('Jest starts one server per run, and workers inherit its endpoint', async () => {
   await setupJest()
   const firstEndpoints = process.env.METASTORE_ENDPOINTS ?? ''
   await using first = connect(firstEndpoints)

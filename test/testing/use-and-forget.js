@@ -1,6 +1,6 @@
 import { MetastoreCluster, TestClock } from 'metastore-server'
 
-/** A process that has a cluster do what takes several members and some time, and does not close it. */
+/** Runs slow, multi-member operations on a cluster and never closes it. */
 const clock = new TestClock()
 const cluster = await MetastoreCluster.create(3, { clock })
 await cluster.kill((await cluster.leader()).name)

@@ -22,7 +22,8 @@ interface Call {
   readonly message: Buffer
 }
 
-// Reflection reads files, which takes real time. Topics take brokers; they and Peer have tests of their own.
+// Reflection reads files in real time, and Topics needs brokers. Topics and Peer have their own
+// tests.
 const methods = services
   .filter((service) => !/^metastore.v1.(Peer|Topics)|^grpc.reflection/.test(nameOf(service)))
   .flatMap((service) =>
@@ -42,7 +43,7 @@ const calls: fc.Arbitrary<readonly Call[]> = fc.array(
   { minLength: callsEach, maxLength: callsEach },
 )
 
-/** What there is before the first random call. */
+/** Requests that set up the initial state. */
 const beginning: readonly (readonly [path: string, ...fields: Buffer[]])[] = [
   ['/etcdserverpb.KV/Put', text(1, 'a'), text(2, '1')],
   ['/etcdserverpb.Lease/LeaseGrant', varintField(1, 1000), varintField(2, 5)],
@@ -51,7 +52,7 @@ const beginning: readonly (readonly [path: string, ...fields: Buffer[]])[] = [
   ['/etcdserverpb.Auth/UserGrantRole', text(1, 'root'), text(2, 'root')],
 ]
 
-test('damaged and absurd requests are refused, or answered as their plain form is', async () => {
+test('malformed and extreme requests are rejected or treated like their canonical form', async () => {
   await fc.assert(
     fc.asyncProperty(calls, async (list) => {
       await using member = await FuzzedMember.open()
@@ -71,7 +72,7 @@ test('damaged and absurd requests are refused, or answered as their plain form i
   )
 })
 
-test('so are requests for the proto files', async () => {
+test('reflection handles malformed and extreme requests', async () => {
   await using member = await serveMember()
   const type = services.flatMap((service) =>
     service.methodsArray.filter(({ name }) => name === 'ServerReflectionInfo'),
@@ -101,7 +102,8 @@ async function check(call: Call, member: FuzzedMember, twin: FuzzedMember): Prom
   const before = member.lastHash
   const answer = await member.call(path, message)
   const what = `${path} of ${message.toString('hex')}`
-  // Without valid credentials, a large request is rejected before it is decoded, while its plain form may be small.
+  // Without valid credentials, a large request is rejected before decoding, even if its canonical
+  // form is small.
   const isUndecoded =
     message.length > smallRequestBytes &&
     /user name is empty|invalid auth token/.test(answer.status.message)
@@ -116,7 +118,7 @@ async function check(call: Call, member: FuzzedMember, twin: FuzzedMember): Prom
   }
 }
 
-/** Those that queue write their place before they wait, and take it back when they give up. */
+/** Blocking methods write a queue key before waiting and delete it on cancellation. */
 function waits(path: string): boolean {
   return path.endsWith('/Lock') || path.endsWith('/Campaign')
 }

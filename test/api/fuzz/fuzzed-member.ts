@@ -10,20 +10,18 @@ import { openSimulatedMember } from '../../sim/simulated-member.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { newHost } from '../../support/hosts.js'
 
-/** What came back from a call. */
+/** The outcome of a request. */
 export interface Answer {
   readonly responses: readonly Buffer[]
   readonly status: CallStatus
 }
 
-/** Clients wait so long for an answer. */
 const deadlineMs = 2000
-/** After its only message, a stream stays open for so long. */
+/** How long a stream stays open after its only message. */
 const openMs = 50
 
 /**
- * A member over simulated time that takes the bytes of messages as they are. Two that get the same calls give the same
- * answers.
+ * A member that runs in simulated time and accepts raw message bytes. Responses are deterministic.
  */
 export class FuzzedMember implements AsyncDisposable {
   static async open(): Promise<FuzzedMember> {
@@ -34,16 +32,16 @@ export class FuzzedMember implements AsyncDisposable {
 
   /** Errors that no request should ever cause. */
   readonly faults: unknown[] = []
-  /** Shown with each call. Undefined: none. */
+  /** Auth token sent with each request, if any. */
   token: string | undefined
-  /** What {@link hash} has answered last. */
+  /** The last result of {@link hash}. */
   lastHash = ''
   readonly #clock = new SimulatedClock()
   #store: ReplicatedStore | undefined
   #host: Host | undefined
   #calls: CallStarter | undefined
 
-  /** Makes a call with one message, and waits for its end. */
+  /** Sends a single-message request and waits for it to finish. */
   async call(path: string, message: Buffer): Promise<Answer> {
     const recorded = new RecordedCall(this.#clock, message, this.token)
     const call = this.#calls?.add(path, recorded)
@@ -61,14 +59,14 @@ export class FuzzedMember implements AsyncDisposable {
     return { responses, status }
   }
 
-  /** Over the keys, revisions and leases as they are now. */
+  /** Hashes the current keys, revisions and leases. */
   async hash(): Promise<string> {
     const { hash, header } = await this.#clock.complete(this.#opened.hash())
     this.lastHash = `revision ${header?.revision}: ${hash}`
     return this.lastHash
   }
 
-  /** What calls have left behind that have ended. */
+  /** Resources leaked by finished requests. */
   get leftovers(): object {
     return { ...this.#opened.watchStatus(), calls: this.#host?.runningCalls }
   }
@@ -90,7 +88,7 @@ export class FuzzedMember implements AsyncDisposable {
       clock,
       {
         passwords: new PlainPasswords(),
-        // Stands still: no lease ends by itself, so that only calls change anything.
+        // Never advances, so leases do not expire and only requests change the state.
         leaseClock: new FakeClock(),
         onBackgroundError: (_what, error) => noteFault(error),
       },
@@ -120,7 +118,7 @@ export class FuzzedMember implements AsyncDisposable {
 
 const noWeb: WebHandler = { accept() {}, serve() {}, drain() {} }
 
-/** Carries one message to a member, and keeps what comes back. */
+/** Delivers one message to a member and records the responses. */
 class RecordedCall implements CallTransport {
   readonly timeoutMs = deadlineMs
   readonly peer = { address: '127.0.0.1:1', certificate: undefined }
@@ -168,7 +166,7 @@ class RecordedCall implements CallTransport {
   }
 }
 
-/** Hashes nothing: bcrypt takes a thread and real time. */
+/** Skips hashing, because bcrypt needs a thread and real time. */
 class PlainPasswords implements Passwords {
   hash(password: string): Promise<string> {
     return Promise.resolve(`hash of ${password}`)

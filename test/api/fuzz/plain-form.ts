@@ -2,23 +2,23 @@ import { isUtf8 } from 'node:buffer'
 import protobuf from 'protobufjs'
 import { bytesField, field as fieldBytes, varint } from '../../support/wire-bytes.js'
 
-/** Messages and groups may be nested this deep. */
+/** Maximum nesting depth of messages and groups. */
 const maxDepth = 100
 
 interface Field {
   readonly id: number
   readonly wireType: number
-  /** Of a number: its value. Of bytes: these. Otherwise nothing. */
+  /** The numeric value or the bytes. Undefined for other wire types. */
   readonly value: bigint | Buffer | undefined
 }
 
-/** What a message holds of one field. */
+/** All values of one field in a message. */
 type Values = (bigint | Buffer)[]
 
 /**
- * The same message as any encoder would write it: each field once and in order, and nothing that the type does not
- * have. Undefined: the bytes are no message. This reads protobuf by the rules of its specification, apart from the code
- * that it is to check.
+ * Returns the canonical encoding of a message: each field once and in order, without unknown
+ * fields. Returns undefined if the bytes are malformed. Follows the protobuf specification
+ * independently of the code under test.
  */
 export function plainForm(type: protobuf.Type, bytes: Buffer): Buffer | undefined {
   try {
@@ -29,7 +29,9 @@ export function plainForm(type: protobuf.Type, bytes: Buffer): Buffer | undefine
   }
 }
 
-/** Thrown so often that a trace of the stack each time would take a tenth of the test. */
+/**
+ * A symbol, because capturing a stack trace for every throw would take a tenth of the test time.
+ */
 const noMessage = Symbol('no message')
 
 function plain(type: protobuf.Type, bytes: Buffer, depth: number): Buffer {
@@ -43,7 +45,8 @@ function plain(type: protobuf.Type, bytes: Buffer, depth: number): Buffer {
     if (values === undefined) continue
     for (const other of field.partOf?.fieldsArray ?? []) if (other !== field) held.delete(other)
     const earlier = held.get(field) ?? []
-    // They would have to be merged, which no encoder asks for and no member does.
+    // Duplicate submessages would need merging, which no encoder relies on and the server does not
+    // support.
     if (isMessage(field) && !field.repeated && earlier.length > 0) throw noMessage
     for (const each of values) earlier.push(checked(field, each, depth))
     held.set(field, earlier)
@@ -51,13 +54,16 @@ function plain(type: protobuf.Type, bytes: Buffer, depth: number): Buffer {
   const inOrder = [...held].sort(([one], [other]) => one.id - other.id)
   return Buffer.concat(
     inOrder.flatMap(([field, values]) =>
-      // Of a field that is no list, the last value counts.
+      // For a non-repeated field, the last value wins.
       values.slice(field.repeated ? 0 : -1).map((value) => encode(field, value)),
     ),
   )
 }
 
-/** Undefined: a value of another wire type, which is passed over like an unknown field. */
+/**
+ * Returns undefined if the wire type does not match; the value is then skipped like an unknown
+ * field.
+ */
 function valuesOf(
   field: protobuf.Field,
   wireType: number,
@@ -91,7 +97,7 @@ function isMessage(field: protobuf.Field): boolean {
   return field.resolvedType instanceof protobuf.Type
 }
 
-/** The fields of a message, one after another, whatever its type. */
+/** Reads the fields of a message sequentially, without a schema. */
 class Fields {
   readonly #bytes: Buffer
   #at = 0
@@ -134,7 +140,7 @@ class Fields {
     return undefined
   }
 
-  /** Groups are of an older protobuf: no type here has any, so they are passed over. */
+  /** Skips a group. Groups are deprecated and none of our types use them. */
   #group(id: number, depth: number): void {
     if (depth === maxDepth) throw noMessage
     for (;;) {

@@ -9,7 +9,7 @@ import {
   varintField,
 } from '../../support/wire-bytes.js'
 
-/** Few, so that requests meet what others have made. */
+/** A small set, so that requests often refer to existing objects. */
 const names = ['a', 'b', 'root', 'ann', '']
 const texts = fc.oneof(
   { weight: 9, arbitrary: fc.constantFrom(...names.map((name) => Buffer.from(name))) },
@@ -25,7 +25,7 @@ const numbers = fc.oneof(
   },
 )
 
-/** The bytes of a message of a type: fields in any order, any number of times, with values of all kinds. */
+/** Generates an encoded message with arbitrary field order, repetition and values. */
 export function randomMessage(type: protobuf.Type, depth = 3): fc.Arbitrary<Buffer> {
   const known = type.fieldsArray
     .filter((field) => depth > 0 || !(field.resolvedType instanceof protobuf.Type))
@@ -46,18 +46,18 @@ function randomField(field: protobuf.Field, depth: number): fc.Arbitrary<Buffer>
     : numbers.map((number) => varintField(id, number))
 }
 
-/** Damage that no mistake of a few bytes makes. */
+/** A mutation too large to arise from corrupting a few bytes. */
 type Excess = (type: protobuf.Type, bytes: Buffer) => Buffer
 
-/** The message many times over: so its lists are long. */
+/** Repeats the message to produce long repeated fields. */
 const manyTimes: Excess = (_type, bytes) =>
   Buffer.concat(Array.from({ length: Math.ceil(5000 / (bytes.length + 1)) }, () => bytes))
 
-/** A field that claims four gigabytes. */
+/** A field with a declared length of 4 GB. */
 const endless: Excess = (type, bytes) =>
   Buffer.concat([bytes, fieldBytes(type.fieldsArray[0]?.id ?? 1, 2, varint(2 ** 32 - 1))])
 
-/** Each message that can hold another one of its kind, a hundred times within itself. */
+/** Nests a recursive message 100 levels deep. */
 const nested: Excess = (type, bytes) => {
   const way = wayToItself(type) ?? wayToItself(type, 1)
   if (way === undefined) return bytes
@@ -68,7 +68,7 @@ const nested: Excess = (type, bytes) => {
   return inner
 }
 
-/** The fields, from the inside out, through which a type holds itself. */
+/** Returns the field path through which a type contains itself, innermost first. */
 function wayToItself(type: protobuf.Type, skipped = 0): readonly protobuf.Field[] | undefined {
   const fields = type.fieldsArray.slice(skipped)
   for (const outer of fields) {
@@ -79,7 +79,7 @@ function wayToItself(type: protobuf.Type, skipped = 0): readonly protobuf.Field[
   return undefined
 }
 
-/** Most are right, some are damaged, and a few are out of all proportion. */
+/** Generates mostly valid messages, some corrupted ones and a few extreme ones. */
 export function damagedMessage(type: protobuf.Type): fc.Arbitrary<Buffer> {
   const message = randomMessage(type)
   const excess = fc.constantFrom(manyTimes, endless, nested)

@@ -11,10 +11,10 @@ import { patch, patchAll } from '../../sim/check/patch.js'
 type Admit = AuthTable['admit']
 type Method = (this: unknown, ...args: unknown[]) => unknown
 
-/** Changes one operation of a transaction; undefined: takes it out. */
+/** Rewrites a transaction operation, or returns undefined to remove it. */
 type Edit = (operation: RequestOp) => RequestOp | undefined
 
-/** The log checks a command as if some of it were not there. */
+/** Hides part of a command from the apply-time permission check. */
 function unseen(see: (txn: TxnRequest) => TxnRequest): () => () => void {
   return () =>
     patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
@@ -28,7 +28,7 @@ function unseen(see: (txn: TxnRequest) => TxnRequest): () => () => void {
     })
 }
 
-/** As {@link unseen}, for the operations of a transaction and of those inside it. */
+/** Like {@link unseen}, for the operations of a transaction and its nested transactions. */
 function unseenOperations(edit: Edit): () => () => void {
   const editAll = (operations: readonly RequestOp[]): RequestOp[] =>
     operations.flatMap((operation) => {
@@ -42,7 +42,7 @@ function unseenOperations(edit: Edit): () => () => void {
   return unseen(see)
 }
 
-/** Commands of some kinds are not checked by the log. */
+/** Disables the apply-time check for the given command types. */
 function unseenCommands(...kinds: readonly (keyof Command)[]): () => () => void {
   return () =>
     patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
@@ -52,7 +52,7 @@ function unseenCommands(...kinds: readonly (keyof Command)[]): () => () => void 
     })
 }
 
-/** A method does all it does without a check. */
+/** Disables the permission check of a method. */
 function unchecked(prototype: object, name: string): () => () => void {
   return () =>
     patch<Method>(prototype, name, (original) => {
@@ -69,7 +69,10 @@ function unchecked(prototype: object, name: string): () => () => void {
     })
 }
 
-/** One check left out in each place that has one. Each plants its hole, and returns what closes it again. */
+/**
+ * One mutation per permission check. Each disables its check and returns a function that restores
+ * it.
+ */
 export const holes: Readonly<Record<string, () => () => void>> = {
   'a put': unseenOperations((each) => (each.requestPut === undefined ? each : undefined)),
   'the value before a put': unseenOperations(({ requestPut: put, ...each }) => {
@@ -94,7 +97,7 @@ export const holes: Readonly<Record<string, () => () => void>> = {
   'the operations for when the compares fail': unseen((txn) => ({ ...txn, failure: [] })),
   'the revocation of a lease': unseenCommands('leaseRevoke'),
   'a compaction': unseenCommands('compaction'),
-  // It is checked twice, for it may have to hash a password first.
+  // Checked twice, because a password may need hashing first.
   'a change of rules': () =>
     patchAll(unseenCommands('changeAuth'), unchecked(AuthService.prototype, 'change')),
   'a range': unchecked(AuthorizedReads.prototype, 'range'),

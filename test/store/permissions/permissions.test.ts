@@ -16,20 +16,20 @@ async function run(taken: readonly Step[]): Promise<Trial> {
   return trial
 }
 
-test('a user may do what the rules say, whatever the rules and the request', async () => {
+test('access decisions match the model for random permissions and requests', async () => {
   const seen = { judged: 0, refused: 0 }
   const property = fc.asyncProperty(steps, async (taken) => {
     const { judged, refused } = await run(taken)
     seen.judged += judged
     seen.refused += refused
   })
-  // Each run judges some 40 requests.
+  // Each run checks about 40 requests.
   await fc.assert(property, { numRuns: cases(250) })
   expect(seen.refused).toBeGreaterThan(seen.judged / 5)
   expect(seen.refused).toBeLessThan((seen.judged * 4) / 5)
 })
 
-describe('it is seen when nobody checks', () => {
+describe('detects a missing check for', () => {
   const property = fc.asyncProperty(steps, async (taken) => void (await run(taken)))
   for (const [name, plant] of Object.entries(holes)) {
     test(name, async () => {

@@ -20,9 +20,9 @@ export const leases = [1n, 2n, 3n]
 export const users = ['root', 'ann', 'bob', 'eve']
 export const roles = ['one', 'two']
 
-/** What a user asks of a store, and what the rules say of it. */
+/** A user request and its expected outcome under the model. */
 export interface Request {
-  /** For the message of a failure. */
+  /** Description for failure messages. */
   readonly what: string
   readonly ask: (store: Store, options: { readonly caller: Caller }) => Promise<unknown>
   readonly isAllowed: (rights: Rights, user: string) => boolean
@@ -31,7 +31,7 @@ export interface Request {
 const letter = fc.constantFrom(...letters)
 const lease = fc.constantFrom(...leases)
 
-/** Single keys, ranges, ranges without an end, and some in which no key can be. */
+/** Single keys and bounded, open-ended and empty ranges. */
 /** Never reversed: etcd's rule for those depends on its data structure, and reversed-ranges.test.ts covers it. */
 export const range: fc.Arbitrary<ModelRange> = fc
   .record({
@@ -92,7 +92,7 @@ const { txn } = fc.letrec<{ txn: TxnRequest; operation: RequestOp }>((tie) => ({
     .map(RequestOp.create),
 }))
 
-/** Transactions of ranges alone do not go through the log. */
+/** Read-only transactions bypass the log. */
 const readingTxn = fc
   .tuple(fc.array(compare, { maxLength: 1 }), fc.array(reading, { minLength: 1, maxLength: 2 }))
   .map(([compared, ranges]) => {
@@ -105,7 +105,7 @@ const textOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): ModelR
   rangeEnd: rangeEnd.toString('latin1'),
 })
 
-/** Says what kind of request it is, and how to ask and to judge it. */
+/** Defines a request type: how to send it and whether it should be permitted. */
 function kind<Value>(
   name: string,
   values: fc.Arbitrary<Value>,

@@ -40,7 +40,7 @@ function newUser(name: string) {
   return change({ userAdd: { name, password: '', hashedPassword: '', options } })
 }
 
-test('who is given the right to a key does not see what it held before', async () => {
+test('a user granted access to a key does not see its earlier value', async () => {
   let goOn = () => {}
   const pause = () => {
     return new Promise<void>((resolve) => {
@@ -62,7 +62,7 @@ test('who is given the right to a key does not see what it held before', async (
   const applied = state.apply(
     commands.map((command, at) => entry(prepared.length + at + 1, command)),
   )
-  // The last command has many keys to delete, and lets others go on meanwhile.
+  // The last command deletes many keys, so it yields to the event loop.
   expect(applied).toBeInstanceOf(Promise)
   const request = RangeRequest.create({ key: bytes('secret') })
   const { keyValues } = await state.readsOf({ user: 'ann' }).range(request)

@@ -25,13 +25,13 @@ import {
   users,
 } from './requests.js'
 
-/** A user asks something, or watches keys, or the rules change. */
+/** A request, a watch or a permission change. */
 export type Step =
   | { readonly user: string; readonly request: Request }
   | { readonly user: string; readonly watched: ModelRange }
   | { readonly change: ChangeAuth }
 
-/** Mostly one of those who may do some things and not others. */
+/** Biased toward users with partial permissions. */
 const user = fc.constantFrom(...users, 'ann', 'ann', 'bob', 'bob')
 const role = fc.constantFrom(...roles)
 
@@ -55,7 +55,7 @@ const change = fc
   )
   .map(ChangeAuth.create)
 
-/** Where no key can be, a watch is refused for that. */
+/** Excludes empty ranges, which are rejected regardless of permissions. */
 const watched = range.filter(({ key, rangeEnd }) => rangeEnd <= '\0' || rangeEnd > key)
 
 export const step: fc.Arbitrary<Step> = fc.oneof(
@@ -75,11 +75,11 @@ interface OpenWatch {
   isCanceled: boolean
 }
 
-/** One store whose rules change, held against the rules as etcd documents them. */
+/** Checks a store with changing permissions against a model of etcd's documented rules. */
 export class Trial {
-  /** Requests and watches that were judged. */
+  /** Number of requests and watches checked. */
   judged = 0
-  /** Those of them that were refused. */
+  /** Number of those that were denied. */
   refused = 0
   private rules: Rules = noRules
   private attached = new Map<bigint, readonly string[]>()
@@ -90,7 +90,7 @@ export class Trial {
     private readonly store: Store,
   ) {}
 
-  /** Each letter is a key, and hangs on a lease. The user root has all rights, ann and bob have some. */
+  /** Each letter is a key attached to a lease. root has all permissions; ann and bob have some. */
   static async begin(): Promise<Trial> {
     const clock = new SimulatedClock()
     const broken = (what: string, error: unknown) => {
@@ -169,7 +169,7 @@ export class Trial {
     const expected = isAllowed(this.rightsOf(name), name)
     const before = this.store.header().revision
     const outcome = await this.outcomeOf(ask(this.store, { caller: { user: name } }))
-    // Such a transaction is refused for what it is, whoever asks.
+    // This transaction is invalid for every user.
     if (outcome === 'duplicate-key') return
     const isRefused = outcome === 'permission-denied'
     this.judge(`${name}: ${what}`, expected, isRefused)

@@ -1,6 +1,8 @@
 import { defineConfig } from 'vitest/config'
 
-/** A project of somebody who uses the server of a run; its test is not found by ours. */
+/**
+ * A sample project that uses the shared server. Our own test config does not match its test file.
+ */
 export default defineConfig({
   test: {
     root: import.meta.dirname,
