@@ -138,7 +138,7 @@ describe('RFC 9113, 4.2: the frame size', () => {
       'HEADERS too short for their priority',
       frame(frameTypes.headers, flags.priority | flags.endHeaders, 3, Buffer.alloc(4)),
     ],
-    ['padded DATA without room for the length of the padding', frame(0, flags.padded, 1)],
+    ['padded DATA without a pad length', frame(0, flags.padded, 1)],
   ])('%s is a FRAME_SIZE_ERROR', async (_name, bytes) => {
     client.send(headers(1), bytes)
     await client.expectConnectionError(errorCodes.frameSizeError)

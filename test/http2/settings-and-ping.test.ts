@@ -63,7 +63,11 @@ describe('RFC 9113, 6.5: SETTINGS', () => {
       settings([settingIds.maxFrameSize, 0x100_0000]),
       errorCodes.protocolError,
     ],
-    ['a bad one behind a good one', settings([5, 20_000], [5, 1]), errorCodes.protocolError],
+    [
+      'an invalid setting after a valid one',
+      settings([5, 20_000], [5, 1]),
+      errorCodes.protocolError,
+    ],
   ])('%s: connection error', async (_name, bytes, code) => {
     client.send(bytes)
     await client.expectConnectionError(code)

@@ -65,7 +65,7 @@ describe('rejected as malformed', () => {
     ['an unmatched end-group tag', field(9, 4, [])],
     ['an unterminated group', field(9, 3, [])],
     ['a group with a mismatched end tag', Buffer.concat([field(9, 3, []), field(8, 4, [])])],
-    ['groups nested beyond a hundred deep', groups(101)],
+    ['groups nested more than 100 deep', groups(101)],
     ['groups nested far deeper than the stack', groups(100_000)],
     ['a truncated fixed32', field(9, 5, [1, 2, 3])],
     ['a truncated fixed64', field(9, 1, [1, 2, 3, 4, 5, 6, 7])],

@@ -152,8 +152,8 @@ describe('the table version', () => {
 
   test.each([
     { change: 'an insertion', block: b, maxTableBytes: 4096 },
-    { change: 'a size that evicts', block: hex('20'), maxTableBytes: 4096 },
-    { change: 'a size that evicts nothing', block: hex('3fe10f'), maxTableBytes: 4096 },
+    { change: 'a resize that evicts entries', block: hex('20'), maxTableBytes: 4096 },
+    { change: 'a resize that evicts nothing', block: hex('3fe10f'), maxTableBytes: 4096 },
     { change: 'a field too large to keep', block: inserted('n', '!'.repeat(8)), maxTableBytes: 40 },
   ])('changes with $change', ({ block, maxTableBytes }) => {
     const decoder = newDecoder({ maxTableBytes })
@@ -232,29 +232,33 @@ function base128(value: number): number[] {
 
 const malformed = [
   { what: 'index 0', block: '80', message: 'invalid table index' },
-  { what: 'an index behind an empty table', block: 'be', message: 'invalid table index' },
-  { what: 'an index far behind everything', block: 'ff8001', message: 'invalid table index' },
-  { what: 'a name of no entry, to index', block: '7e 00', message: 'invalid table index' },
-  { what: 'a name of no entry', block: '0f 2f 00', message: 'invalid table index' },
-  { what: 'a size update behind a field', block: '82 20', message: 'update after a field' },
+  { what: 'an index into an empty dynamic table', block: 'be', message: 'invalid table index' },
+  { what: 'an index far out of range', block: 'ff8001', message: 'invalid table index' },
+  { what: 'an invalid name index with indexing', block: '7e 00', message: 'invalid table index' },
+  { what: 'an invalid name index', block: '0f 2f 00', message: 'invalid table index' },
+  { what: 'a size update after a field', block: '82 20', message: 'update after a field' },
   { what: 'a size above the limit', block: '3fe21f', message: 'table size exceeds the limit' },
-  { what: 'an integer that ends early', block: 'ff', message: 'truncated' },
-  { what: 'an integer that never ends', block: 'ff80', message: 'truncated' },
-  { what: 'a literal without name', block: '40', message: 'truncated' },
-  { what: 'a literal without value', block: '40 01 61', message: 'truncated' },
+  { what: 'a truncated integer', block: 'ff', message: 'truncated' },
+  { what: 'an unterminated integer', block: 'ff80', message: 'truncated' },
+  { what: 'a literal without a name', block: '40', message: 'truncated' },
+  { what: 'a literal without a value', block: '40 01 61', message: 'truncated' },
   { what: 'a name longer than the block', block: '40 03 6161', message: 'truncated' },
   { what: 'a value longer than the block', block: '04 02 61', message: 'truncated' },
   { what: 'a length far beyond the block', block: '04 7f ffffff7f 61', message: 'truncated' },
   { what: 'an integer of 33 bits', block: 'ff 81ffffff0f', message: 'integer too large' },
   { what: 'an integer of 35 bits', block: 'ff ffffffff7f', message: 'integer too large' },
-  { what: 'six bytes of continuation', block: 'ff 808080808000', message: 'integer too long' },
+  { what: 'six continuation bytes', block: 'ff 808080808000', message: 'integer too long' },
   { what: 'the end-of-string symbol', block: '04 84 ffffffff', message: 'end-of-string' },
-  { what: 'it behind other symbols', block: '04 85 1fffffffff', message: 'end-of-string' },
+  {
+    what: 'the end-of-string symbol after other symbols',
+    block: '04 85 1fffffffff',
+    message: 'end-of-string',
+  },
   { what: 'padding of zeros', block: '04 81 18', message: 'invalid Huffman padding' },
   { what: 'padding with one zero', block: '04 81 1e', message: 'invalid Huffman padding' },
   { what: 'padding of eight bits', block: '04 82 1fff', message: 'invalid Huffman padding' },
-  { what: 'nothing but a byte of padding', block: '04 81 ff', message: 'invalid Huffman padding' },
-  { what: 'a code that is cut off', block: '04 82 ffc0', message: 'invalid Huffman padding' },
+  { what: 'only a padding byte', block: '04 81 ff', message: 'invalid Huffman padding' },
+  { what: 'a truncated code', block: '04 82 ffc0', message: 'invalid Huffman padding' },
 ]
 
 describe('a malformed block', () => {
