@@ -47,7 +47,7 @@ function rowsOf(count: number, random: Random, largest: number): BoltRow[] {
 }
 
 describe('a bbolt file', () => {
-  test('has all rows that were written, in order', async () => {
+  test('round-trips all rows in order', async () => {
     const random = seededRandom(1)
     const buckets = {
       empty: [],

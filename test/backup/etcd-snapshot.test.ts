@@ -124,7 +124,7 @@ async function openHarness(): Promise<StateHarness & AsyncDisposable> {
   return Object.assign(harness, { [Symbol.asyncDispose]: () => harness.close() })
 }
 
-/** Counts and the keys of leases are not part of the hashes. */
+/** The hashes do not cover counts or attached keys. */
 async function expectSameKeys(before: KeyValueState, after: KeyValueState): Promise<void> {
   for (const id of before.leases.ids()) {
     expect(await after.attachedKeys(id)).toEqual(await before.attachedKeys(id))

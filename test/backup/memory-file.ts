@@ -1,6 +1,6 @@
 import type { FileHandle } from '../../src/base/file-system.js'
 
-/** A file that is only read. */
+/** A read-only in-memory file. */
 export function memoryFile(content: Buffer): FileHandle {
   const refuse = () => Promise.reject(new Error('this file is only read'))
   return {

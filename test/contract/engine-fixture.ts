@@ -33,7 +33,7 @@ export class EngineUnderTest {
     this.#fixture = undefined
   }
 
-  /** Commits texts at the next position. `undefined` deletes a row. */
+  /** Commits string values at the next position. `undefined` deletes a row. */
   commit(changes: Record<ByteString, string | undefined>): void {
     const entries = Object.entries(changes).map(
       ([key, text]) => [key, text === undefined ? undefined : Buffer.from(text)] as const,
@@ -77,7 +77,7 @@ export async function drain(scan: RowScan, limit: number): Promise<Row[]> {
   return all
 }
 
-/** Returns the next rows. The promise is also rejected if `next` throws. */
+/** Returns the next rows, converting a synchronous throw into a rejection. */
 export async function nextOf(scan: RowScan): Promise<Row[]> {
   return await scan.next(10)
 }

@@ -14,7 +14,7 @@ type Step =
   | { readonly kind: 'scan'; readonly range: RowRange; readonly limit: number }
   | { readonly kind: 'close' }
 
-/** Few and short keys, so that many rows are overwritten. */
+/** A small set of short keys, so that rows are often overwritten. */
 const keyArbitrary = fc
   .array(fc.constantFrom('\x00', 'a', 'b', '\xff'), { maxLength: 3 })
   .map((units) => units.join(''))
@@ -96,7 +96,7 @@ function modelRows(model: Model, range: RowRange): Row[] {
 }
 
 export function describeModel(under: EngineUnderTest): void {
-  test('has the same rows as a model after random commits, flushes, views and scans', async () => {
+  test('matches a model after random commits, flushes, views and scans', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
         const { engine: fresh, dispose } = await under.create()

@@ -62,7 +62,7 @@ function describeRows(under: EngineUnderTest): void {
       expect(under.engine.get('key')).toBeUndefined()
     })
 
-    test('a commit is visible at once, and also after it is durable', async () => {
+    test('a commit is visible both immediately and once durable', async () => {
       under.commit({ a: '1', b: '2' })
       under.commit({ b: undefined, c: '3' })
       const read = () => ['a', 'b', 'c'].map((key) => textAt(under.engine, key))
@@ -71,7 +71,7 @@ function describeRows(under: EngineUnderTest): void {
       expect(read()).toEqual(['1', undefined, '3'])
     })
 
-    test('a row that is already durable is gone as soon as it is deleted', async () => {
+    test('deleting a durable row takes effect immediately', async () => {
       under.commit({ key: 'value' })
       await under.engine.flush()
       under.commit({ key: undefined })
@@ -95,7 +95,7 @@ function describeRows(under: EngineUnderTest): void {
       expect(under.engine.get('key')).toEqual(emptyBuffer)
     })
 
-    test('keys can have any bytes, and are ordered by them', async () => {
+    test('keys can contain any bytes and are ordered bytewise', async () => {
       const keys = [
         '',
         '\x00',
@@ -135,7 +135,7 @@ function describeRows(under: EngineUnderTest): void {
 
 function describeViews(under: EngineUnderTest): void {
   describe('views', () => {
-    test('a view does not change with later commits', async () => {
+    test('a view is unaffected by later commits', async () => {
       under.commit({ kept: '1', changed: '1', deleted: '1' })
       await under.engine.flush()
       under.commit({ overlaid: '1' })
@@ -225,7 +225,7 @@ function describeScans(under: EngineUnderTest): void {
       }
     })
 
-    test('a scan skips any number of rows that are deleted but still on the disk', async () => {
+    test('a scan skips any number of deleted rows that are still on disk', async () => {
       const gone = numberedKeys(500).slice(1, 499)
       under.commit(Object.fromEntries(gone.map((key) => [key, undefined])))
       expect(await keysOf(under.engine, everything)).toEqual(['key0000', 'key0499'])
@@ -258,7 +258,7 @@ function describeScans(under: EngineUnderTest): void {
       await expect(reading).rejects.toThrow('the scan is closed')
     })
 
-    test('many single rows are read in the order of their keys, from memory and from the disk', async () => {
+    test('a batch lookup returns values in request order, from memory and from disk', async () => {
       under.commit({ key0001: undefined, key0499: 'new' })
       const view = under.engine.view()
       const keys = [...numberedKeys(500).reverse(), 'missing', 'key0003']
@@ -274,7 +274,7 @@ function describeScans(under: EngineUnderTest): void {
       view.close()
     })
 
-    test('many scans at once get all of their rows', async () => {
+    test('concurrent scans each return all their rows', async () => {
       const ranges = Array.from({ length: 20 }, (_, index) => ({
         gte: `key0${String(index * 10).padStart(3, '0')}`,
         lt: undefined,
@@ -317,7 +317,7 @@ function describeClosing(under: EngineUnderTest): void {
       other.close()
     })
 
-    test('closing a scan before its end does not close its view', async () => {
+    test('closing a scan early leaves its view open', async () => {
       under.commit(Object.fromEntries(numberedKeys(200).map((key) => [key, 'x'])))
       await under.engine.flush()
       const view = under.engine.view()
@@ -359,7 +359,7 @@ async function replacementWith(
 
 function describeReplacement(under: EngineUnderTest): void {
   describe('replacing all rows', () => {
-    test('removes all old rows, and later commits change the new ones', async () => {
+    test('removes all old rows, and later commits apply to the new ones', async () => {
       under.commit({ both: 'old', gone: 'old' })
       await under.engine.flush()
       under.commit({ pending: 'old' })
@@ -371,7 +371,7 @@ function describeReplacement(under: EngineUnderTest): void {
       expect(await keysOf(under.engine, everything)).toEqual(['both', 'come', 'later'])
     })
 
-    test('does not change anything before it is finished, and old rows can still be changed', async () => {
+    test('has no effect until finished, and old rows stay writable', async () => {
       under.commit({ key: '1' })
       const replacement = await under.engine.replacement()
       await replacement.add(rowsWith({ key: 'beside', other: 'beside' }))
@@ -396,7 +396,7 @@ function describeReplacement(under: EngineUnderTest): void {
       expect(textAt(under.engine, 'key')).toBe('last')
     })
 
-    test('has no effect if the replacement is discarded before, and is not undone if it is discarded after', async () => {
+    test('is prevented by an earlier discard, but not undone by a later one', async () => {
       under.commit({ key: 'old' })
       const unfinished = await under.engine.replacement()
       await unfinished.add(rowsWith({ key: 'half' }))

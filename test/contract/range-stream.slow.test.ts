@@ -45,7 +45,7 @@ function quiet(fixture: StoreFixture): Promise<void> {
   })
 }
 
-/** Returns all keys and values as one text. Comparing it is much faster than comparing each of them. */
+/** Encodes all keys and values as one string, which is much faster to compare. */
 function encodedOf(responses: readonly RangeResponse[]): string {
   const encoded = responses.flatMap(({ kvs }) => kvs.map((each) => each.encoded))
   return Buffer.concat(encoded).toString('latin1')
@@ -173,7 +173,7 @@ for (const kind of storeKindsOfReads) {
         }))
     }
 
-    test('releases its view when the loop over it ends or it is cancelled', () =>
+    test('releases its view when iteration ends or is canceled', () =>
       withStore(async (fixture) => {
         const { store } = fixture
         await putMany(store, keyCount)

@@ -44,7 +44,7 @@ for (const kind of storeKindsOfReads) {
         }
       }))
 
-    test('includes a sorted stream until it ends', () =>
+    test('counts a sorted stream until it finishes', () =>
       withBudget(6_000_000, async (store) => {
         const backwards = { ...everything, sortOrder: SortOrder.DESCEND }
         for (let round = 0; round < 2; round++) {
@@ -60,7 +60,7 @@ for (const kind of storeKindsOfReads) {
         expect((await store.range(everything)).kvs).toHaveLength(40)
       }))
 
-    test('does not affect counts, keys without values, single keys, and streams in key order', () =>
+    test('does not apply to counts, keys-only reads, single keys or key-ordered streams', () =>
       withBudget(50_000, async (store) => {
         expect((await store.range({ ...everything, countOnly: true })).count).toBe(40)
         for (const sortTarget of [SortTarget.KEY, SortTarget.MOD]) {
@@ -77,7 +77,7 @@ for (const kind of storeKindsOfReads) {
         expect(streamed).toBe(40)
       }))
 
-    test('does not affect transactions that write, because every member has to apply them', () =>
+    test('does not apply to write transactions, which every member must apply', () =>
       withBudget(50_000, async (store) => {
         const { responses } = await store.txn({ success: [putOp('a', '1'), allKeys()] })
         expect(responses[1]?.responseRange?.kvs).toHaveLength(41)

@@ -36,7 +36,7 @@ async function change(store: Store, index: number): Promise<string | undefined> 
 describe.each(storeKindsOfReads)('changes: %s', (kind) => {
   let fixture: StoreFixture
   let store: Store
-  /** All changes, the newest one first. */
+  /** All changes, newest first. */
   const made: string[] = []
 
   beforeAll(async () => {
@@ -136,7 +136,7 @@ test('the changes of a key include its deletion at the compacted revision', asyn
   expect(await changesOf(fixture.store, { key: bytes('a') })).toEqual(['4 a=2', '3 -a'])
 })
 
-describe('of a revision with very many changes', () => {
+describe('in a very large revision', () => {
   let fixture: StoreFixture
   const keys = { key: bytes('k'), rangeEnd: bytes('l') }
 
@@ -150,7 +150,7 @@ describe('of a revision with very many changes', () => {
 
   afterAll(() => fixture.dispose())
 
-  test('only the first thousand are returned, and the response says so', async () => {
+  test('only the first thousand are returned, and the response reports the truncation', async () => {
     const { events, truncated, nextBefore } = await fixture.store.changes(keys)
     expect([events.length, truncated, nextBefore]).toEqual([1 + 1000, true, 1003])
   })
@@ -162,7 +162,7 @@ describe('of a revision with very many changes', () => {
     }
   })
 
-  test('a narrower range shows the others', async () => {
+  test('a narrower range returns the rest', async () => {
     const { events, truncated } = await fixture.store.changes({ ...keys, key: bytes('k1') })
     expect([String(events[0]?.kv.key), events.length, truncated]).toEqual(['k999', 1000, false])
   })

@@ -89,7 +89,7 @@ for (const kind of storeKinds) {
       expect(await hashAt(16)).toEqual([1545547435, 15])
       if (kind === 'volatile memory') return
       await fixture.restart()
-      // A range waits until the log has been applied again.
+      // A range waits for log replay to finish.
       await fixture.store.range({ key: bytes('a') })
       expect(await refusal(hashAt(7))).toBe('compacted')
       expect(await hashAt(16)).toEqual([1545547435, 16])

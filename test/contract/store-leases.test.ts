@@ -31,7 +31,7 @@ for (const kind of storeKinds) {
       }
     }
 
-    test('are attached by the branch of a transaction that is executed, also by nested ones', () =>
+    test('are attached by the executed branch of a transaction, including nested ones', () =>
       withLeases(async ({ store }) => {
         await store.txn({
           success: [leasedPutOp('b', 1n), txnOp({ success: [leasedPutOp('a', 1n)] })],
@@ -61,7 +61,7 @@ for (const kind of storeKinds) {
         expect((await store.leaseRevoke({ id: 1n })).header?.revision).toBe(2)
       }))
 
-    test('are attached to the lease of their last put, unless it had ignore_lease; also after a restart', () =>
+    test('follow their last put unless it set ignore_lease, even after a restart', () =>
       withLeases(async (fixture) => {
         const { store } = fixture
         for (const key of ['moved', 'kept', 'detached', 'deleted']) {
@@ -150,7 +150,7 @@ for (const kind of storeKinds) {
   })
 }
 
-test('a request for the keys of a lease ends at once when it is cancelled', async () => {
+test("a request for a lease's keys stops immediately when canceled", async () => {
   const fixture = await StoreFixture.create('level')
   await fixture.store.leaseGrant({ id: 1n, ttl })
   await fixture.store.txn({ success: [leasedPutOp('a', 1n), putOp('b', '')] })

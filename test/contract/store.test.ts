@@ -45,7 +45,7 @@ for (const kind of storeKinds) {
         expect([kv?.createRevision, kv?.modRevision, kv?.version]).toEqual([5, 5, 1])
       }))
 
-    test('counts all keys of a range whatever the limit, also after a restart', () =>
+    test('counts all keys in a range regardless of the limit, even after a restart', () =>
       withStore(async (fixture) => {
         const keyOf = (index: number): string => `many/${String(index).padStart(5, '0')}`
         const requests = Array.from({ length: 20 }, (_, request) => {
@@ -96,7 +96,7 @@ for (const kind of storeKinds) {
         expect([more, count]).toEqual([true, 4])
       }))
 
-    test('evaluates all compares of a transaction before its first write, also nested ones', () =>
+    test("evaluates all compares, including nested ones, before a transaction's first write", () =>
       withStore(async ({ store }) => {
         const exists = Compare.create({
           key: bytes('a'),
@@ -192,7 +192,7 @@ for (const kind of storeKinds) {
         expect(at.kvs[0]?.value.toString()).toBe('2')
       }))
 
-    test('sends a watch that starts in the past each event once', () =>
+    test('delivers each event once to a watch that starts at an old revision', () =>
       withStore(async ({ store }) => {
         await store.put({ key: bytes('a'), value: bytes('1') })
         await store.put({ key: bytes('a'), value: bytes('2') })
@@ -256,7 +256,7 @@ for (const kind of storeKinds) {
         expect((await store.range({ key: bytes('a') })).count).toBe(1)
       }))
 
-    test('returns the true Raft status, and none once it is closed', () =>
+    test('reports the current Raft status, and none once closed', () =>
       withStore(async ({ store }) => {
         await store.put({ key: bytes('a') })
         const status = store.getRaftStatus()
@@ -312,7 +312,7 @@ for (const kind of ['memory', 'level'] as const) {
   })
 }
 
-test('a transaction that only reads is not written to the log', async () => {
+test('a read-only transaction is not written to the log', async () => {
   const fixture = await StoreFixture.create('volatile memory')
   try {
     await fixture.store.put({ key: bytes('a') })

@@ -7,7 +7,7 @@ import { waitFor } from '../support/wait-for.js'
 
 const none = { streams: 0, watchers: 0, behind: 0 }
 
-/** A watch stream of a real store. Its responses are read as texts. */
+/** A watch stream on a real store, with responses formatted as strings. */
 class Client {
   readonly sink = new RecordingSink()
   readonly stream
@@ -25,7 +25,7 @@ class Client {
     const { responses } = this.sink
     const before = this.received
     await waitFor(`${count} responses`, () => responses.length >= before + count)
-    // If there were too many responses, the next one would arrive meanwhile.
+    // Give any extra response time to arrive.
     await this.fixture.store.range({ key: bytes('unrelated') })
     const news = this.sink.news()
     this.received = responses.length
@@ -53,7 +53,7 @@ for (const kind of storeKinds) {
       }
     }
 
-    test('gets all events of a revision in one response, new ones and old ones', () =>
+    test('gets all events of a revision in one response, whether live or historical', () =>
       withStore(async (fixture) => {
         const live = new Client(fixture)
         live.create({ rangeEnd: 'z' })
@@ -72,7 +72,7 @@ for (const kind of storeKinds) {
         ])
       }))
 
-    test('gets the value of the revision before as prev_kv, and none for a new key', () =>
+    test('gets the previous value as prev_kv, and none for a new key', () =>
       withStore(async (fixture) => {
         const live = new Client(fixture)
         live.create({ prevKv: true })
@@ -93,7 +93,7 @@ for (const kind of storeKinds) {
         expect(past.sink.eventsOf(0n)).toEqual(expected)
       }))
 
-    test('gets no prev_kv if the revision before is compacted', () =>
+    test('gets no prev_kv if the previous revision is compacted', () =>
       withStore(async (fixture) => {
         await putAll(fixture, 'a', ['1', '2', '3', '4'])
         await fixture.store.compact({ revision: 4, physical: true })
@@ -149,9 +149,9 @@ for (const kind of storeKinds) {
         ])
       }))
 
-    // Without files there is nothing left after a restart.
+    // A volatile store keeps nothing across a restart.
     if (kind !== 'volatile memory') {
-      test('can be continued after a restart from the next revision', () =>
+      test('can resume from the next revision after a restart', () =>
         withStore(async (fixture) => {
           await putAll(fixture, 'a', ['1', '2'])
           const before = new Client(fixture)

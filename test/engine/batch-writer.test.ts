@@ -154,7 +154,7 @@ describe('a batch writer', () => {
     await engine.close()
   })
 
-  test('makes the engine congested while too many bytes wait for the disk', async () => {
+  test('reports congestion while the write backlog is too large', async () => {
     const { engine, gate } = await openGated(folders, { maxOverlayBytes: 1000 })
     engine.commit(rows({ a: 'x'.repeat(500) }), 1)
     await gate.untilBatchWaits()
@@ -168,7 +168,7 @@ describe('a batch writer', () => {
   })
 })
 
-/** Counts the LevelDB batches that are made and closed. */
+/** Counts the LevelDB batches created and closed. */
 class CountedBatches {
   made = 0
   closed = 0
@@ -199,7 +199,7 @@ async function flushed(engine: LevelEngine, position: number, text: string): Pro
 }
 
 describe('the LevelDB batch object', () => {
-  test('is reused for all batches, and has only the rows of one at a time', async () => {
+  test('is reused for every batch and cleared in between', async () => {
     const counted = new CountedBatches()
     const folder = await folders.make()
     const engine = await LevelEngine.open({ folder, createDatabase: counted.create })

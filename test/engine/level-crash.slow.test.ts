@@ -75,7 +75,7 @@ async function openAfterCrash(folder: string, states: readonly State[]): Promise
   }
 }
 
-/** Copies a folder while LevelDB uses it. It starts again if files were added or deleted meanwhile. */
+/** Copies a live LevelDB directory, retrying if files are added or deleted during the copy. */
 async function imageOf(live: string): Promise<string> {
   for (;;) {
     const before = await manifestOf(live)

@@ -14,7 +14,7 @@ const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())
 
 describe('durability', () => {
-  test('a new engine has all rows that were flushed, and their position', async () => {
+  test('a reopened engine has all flushed rows and their position', async () => {
     const folder = await folders.make()
     const first = await LevelEngine.open({ folder })
     expect(first.durablePosition).toBe(0)
@@ -33,7 +33,7 @@ describe('durability', () => {
     await second.close()
   })
 
-  test('the durable position grows when a batch is written, not when it is committed', async () => {
+  test('the durable position advances on write, not on commit', async () => {
     const { engine, gate } = await openGated(folders)
     const heard: number[] = []
     engine.onDurable((position) => heard.push(position))
@@ -86,7 +86,7 @@ describe('durability', () => {
   })
 })
 
-describe('a read of one row', () => {
+describe('a single-row lookup', () => {
   test('finds long keys whose characters take two bytes in LevelDB', async () => {
     const engine = await LevelEngine.open({ folder: await folders.make() })
     const keys = Array.from(

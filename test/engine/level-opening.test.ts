@@ -16,7 +16,7 @@ const tuning = {
   compression: false,
 }
 
-/** Opens the LevelDB of an engine directly and changes it. */
+/** Modifies an engine's LevelDB database directly. */
 async function tamper(
   folder: string,
   change: (database: ReturnType<typeof createLevelDatabase>) => Promise<unknown>,
@@ -38,8 +38,8 @@ async function filled(batches: number): Promise<string> {
   return folder
 }
 
-describe('an engine is not opened in a folder', () => {
-  test('that another engine uses, until that is closed', async () => {
+describe('an engine fails to open in a directory', () => {
+  test('that another engine has open', async () => {
     const folder = await folders.make()
     const first = await LevelEngine.open({ folder })
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
@@ -71,7 +71,7 @@ describe('an engine is not opened in a folder', () => {
     })
   })
 
-  test('with other files, which are not changed', async () => {
+  test('with unrelated files, and leaves them unchanged', async () => {
     const folder = await folders.make()
     await writeFile(join(folder, 'letter.txt'), 'dear reader')
     await expect(LevelEngine.open({ folder })).rejects.toMatchObject({
@@ -160,7 +160,7 @@ describe('an engine detects the loss of', () => {
     })
   })
 
-  test('nothing if a crash came before the first batch', async () => {
+  test('nothing after a crash before the first batch', async () => {
     const folder = await folders.make()
     await tamper(folder, async () => {})
     const engine = await LevelEngine.open({ folder })

@@ -90,7 +90,7 @@ describe('a scan of LevelDB', () => {
     await engine.close()
   })
 
-  test('reads at most 64 rows at once, in turn with other scans', async () => {
+  test('reads at most 64 rows at a time, interleaved with other scans', async () => {
     const reads = new RecordedReads()
     const engine = await openFilled(reads, 1000)
     const view = engine.view()
@@ -116,7 +116,7 @@ describe('a scan of LevelDB', () => {
     await engine.close()
   })
 
-  test('returns rows without a promise if it has already read them', async () => {
+  test('returns buffered rows synchronously', async () => {
     const reads = new RecordedReads()
     const engine = await openFilled(reads, 60)
     const view = engine.view()

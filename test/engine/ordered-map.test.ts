@@ -7,7 +7,7 @@ import { cases } from '../support/effort.js'
 type Model = Map<ByteString, Buffer | undefined>
 type Entry = [ByteString, Buffer | undefined]
 
-/** Returns all rows of a range by means of a cursor. */
+/** Reads all rows in a range through a cursor. */
 function rowsOf(map: OrderedMap, gte: ByteString, lt: ByteString | undefined): Entry[] {
   const entries: Entry[] = []
   const cursor = map.cursor(gte, lt)
@@ -36,7 +36,7 @@ const operation = fc.oneof(
 )
 
 describe('an ordered map', () => {
-  test('has the same rows as a model after random writes, and so has every snapshot', () => {
+  test('matches a model after random writes, as does every snapshot', () => {
     const run = fc.array(operation, { maxLength: 3000, size: 'max' })
     fc.assert(
       fc.property(run, keyText, keyText, (operations, one, other) => {

@@ -71,7 +71,7 @@ describe('replacing all rows', () => {
     await engine.close()
   })
 
-  test('works with a database that is in the root of the folder', async () => {
+  test('works with a database in the root directory', async () => {
     const folder = await folders.make()
     const plain = await LevelEngine.open({ folder })
     plain.commit(rows(oldRows), 10)
@@ -83,7 +83,7 @@ describe('replacing all rows', () => {
     expect(await afterCrash(folder)).toEqual(newState)
   })
 
-  test('has no effect if a crash comes before its end; the new database is removed', async () => {
+  test('has no effect if interrupted by a crash, and the new database is removed', async () => {
     const folder = await folders.make()
     const engine = await filled(folder)
     const begun = await engine.replacement()
@@ -123,7 +123,7 @@ describe('replacing all rows', () => {
     expect((await readdir(folder)).sort()).toEqual(['ACTIVE', 'state-1'])
   })
 
-  test('works repeatedly, also if a crash leaves several databases', async () => {
+  test('works repeatedly, even if a crash leaves several databases', async () => {
     const folder = await folders.make()
     const engine = await filled(folder)
     await engine.replaceBy(await finished(engine))
@@ -145,7 +145,7 @@ describe('replacing all rows', () => {
     }
   })
 
-  test('removes the old database after its last view was closed', async () => {
+  test('removes the old database once its last view is closed', async () => {
     const folder = await folders.make()
     const engine = await filled(folder)
     const [first, last] = [engine.view(), engine.view()]

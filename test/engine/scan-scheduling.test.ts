@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { TaskQueue } from '../../src/engine/scan-scheduling.js'
 
 describe('a task queue', () => {
-  test('runs one task at a time, in order, also after one has failed', async () => {
+  test('runs one task at a time in order, even after a failure', async () => {
     const queue = new TaskQueue()
     const seen: string[] = []
     const step = (name: string) => async () => {
@@ -18,7 +18,7 @@ describe('a task queue', () => {
     expect(await queue.run(step('d'))).toBe('d')
   })
 
-  test('runs tasks for the log first and background tasks last, but some of them in between', async () => {
+  test('runs tasks by priority without starving background tasks', async () => {
     const queue = new TaskQueue()
     const seen: string[] = []
     const enter = (name: string, priority: 'start' | 'read' | 'background') =>

@@ -18,7 +18,7 @@ const rowCount = 20_000
 const value = Buffer.alloc(500, 'v')
 const name = (index: number) => `key/with/a/common/start/${String(index).padStart(6, '0')}`
 
-/** Opens an engine. Its reclaiming steps are counted, and can be made to wait. */
+/** Opens an engine whose reclaim steps are counted and can be blocked. */
 async function openCounting(clock: Clock = systemClock) {
   const folder = await folders.make()
   const steps = { begun: 0, underWay: 0, most: 0, hold: undefined as Promise<void> | undefined }
@@ -59,7 +59,7 @@ async function fillAndDelete(engine: LevelEngine, rounds: readonly number[] = [1
   }
 }
 
-/** Begins to reclaim in several steps. The first one waits until `release` is called. */
+/** Starts a multi-step reclaim whose first step blocks until `release` is called. */
 async function holdFirstStep(signal?: CancelSource) {
   const { engine, steps } = await openCounting()
   await fillAndDelete(engine, [1])
@@ -79,7 +79,7 @@ async function sizeOf(folder: string): Promise<number> {
 }
 
 describe('reclaiming disk space', () => {
-  test('makes the folder smaller and keeps all rows that were not deleted', async () => {
+  test('shrinks the directory and keeps all live rows', async () => {
     const { engine, folder, steps } = await openCounting()
     await fillAndDelete(engine)
     const before = await sizeOf(folder)
@@ -90,7 +90,7 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('waits for a view that shows deleted rows, also if LevelDB has moved them to its last level', async () => {
+  test("waits for a view that sees deleted rows, even if they are in LevelDB's last level", async () => {
     const { engine, folder, compactAll } = await openCounting()
     await fillAndDelete(engine, [1])
     const view = engine.view()
@@ -122,7 +122,7 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('is done in several steps', async () => {
+  test('runs in several steps', async () => {
     const { engine, steps } = await openCounting()
     await fillAndDelete(engine, [1])
     await engine.reclaim()
@@ -130,7 +130,7 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('does not hold up commits', async () => {
+  test('does not block commits', async () => {
     const { engine, reclaiming, release } = await holdFirstStep()
     engine.commit(new Map([['new', value]]), 2)
     await engine.flush()
@@ -140,7 +140,7 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('ends after the current step when it is cancelled', async () => {
+  test('stops after the current step when canceled', async () => {
     const signal = new CancelSource()
     const { engine, steps, reclaiming, release } = await holdFirstStep(signal)
     signal.abort(undefined)
@@ -150,7 +150,7 @@ describe('reclaiming disk space', () => {
     await engine.close()
   })
 
-  test('ends after the current step when the engine is closed', async () => {
+  test('stops after the current step when the engine is closed', async () => {
     const { engine, steps, reclaiming, release } = await holdFirstStep()
     const closing = engine.close()
     release()
@@ -160,7 +160,7 @@ describe('reclaiming disk space', () => {
   })
 })
 
-test('there is a byte string between two others, unless they are next to each other', () => {
+test('finds a byte string between two others unless they are adjacent', () => {
   const bytes = fc
     .uint8Array({ maxLength: 12 })
     .map((array) => Buffer.from(array).toString('latin1'))

@@ -41,7 +41,7 @@ function backgroundFailure(verifier: TableVerifier): Promise<MetastoreError> {
 test.each(['EMFILE', 'ENFILE', 'ENOMEM', 'EACCES'])('a table that fails with %s', async (code) => {
   const verifier = await verifierFailingWith(code, code, code)
   await expect(verifier.verify(1)).rejects.toMatchObject({ code: 'disk-failed' })
-  // In the background it is tried until it can be read.
+  // Background verification retries until the table is readable.
   expect(await backgroundFailure(verifier)).toMatchObject({
     code: 'data-corrupt',
     message: expect.stringContaining('invalid footer'),
@@ -67,7 +67,7 @@ test('sequence rows that cannot be read are not corruption', async () => {
 test('an active folder that cannot be listed is not corruption', async () => {
   const root = await temporaryFolder()
   await writeFile(join(root, 'ACTIVE'), 'state-1\n')
-  // Listing a link to itself fails with ELOOP, also for root.
+  // Listing a self-referential symlink fails with ELOOP, even for root.
   await symlink(join(root, 'state-1'), join(root, 'state-1'), 'junction')
   await expect(new LevelFolders(root).active()).rejects.toMatchObject({
     code: 'data-directory-unusable',

@@ -219,7 +219,7 @@ for (const engine of ['memory', 'level'] as const) {
       }
     })
 
-    test('compacting at a tombstone keeps its event readable, and drops it with the next', async () => {
+    test('compacting at a tombstone keeps its event readable until the next compaction', async () => {
       const harness = await StateHarness.open(engine)
       try {
         await harness.apply(operation.put('a', '1', 0n))

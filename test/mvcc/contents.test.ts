@@ -15,7 +15,7 @@ async function restoredKeys(contents: StateContents): Promise<string[]> {
   return (await state.range(everything)).keyValues.map(({ key }) => `${key}`)
 }
 
-test('deleted keys stay deleted in a backup, however many compacted rows are removed by then', async () => {
+test('deleted keys stay deleted in a backup, regardless of sweep progress', async () => {
   const state = await KeyValueState.open(new MemoryEngine())
   await applyAll(state, operation.put('a', 'v', 0n), operation.put('b', 'v', 0n))
   await applyAll(state, operation.deleteRange('a', 'c'), operation.put('x', 'v', 0n))

@@ -6,7 +6,7 @@ import { RecordingEngine } from './recording-engine.js'
 import { bytes, operation, type PastEvent, StateHarness } from './state-harness.js'
 
 const lease = 7n
-/** Several chunks of any scan; with zero bytes in some keys, and values too large for their rows. */
+/** Enough keys for several scan chunks, some containing zero bytes. */
 const keys = Array.from({ length: 1500 }, (_, index) =>
   index % 10 === 0 ? `k${number(index)}\0` : `k${number(index)}`,
 )
@@ -76,7 +76,7 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
     }
   })
 
-  test('leaves the same rows behind as deletions one by one in a transaction', async () => {
+  test('leaves the same rows as individual deletions in a transaction', async () => {
     const together = await filled(kind)
     const apart = await filled(kind)
     const ranges = keys.map((key) => ({ kind: 'delete' as const, key, rangeEnd: '' }))
@@ -148,7 +148,7 @@ test('a small deletion does not yield', async () => {
   expect(pauses).toBe(2)
 })
 
-/** What a follower would be sent. */
+/** The snapshot that a follower would receive. */
 async function snapshotOf(engine: RecordingEngine): Promise<Buffer> {
   const view = engine.view()
   const chunks: Buffer[] = []

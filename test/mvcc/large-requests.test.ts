@@ -53,7 +53,7 @@ describe('a range', () => {
     expect(pause).toHaveBeenCalledTimes(2)
   })
 
-  test('of long keys without values comes in small pieces', async () => {
+  test('of long keys without values is streamed in small chunks', async () => {
     const state = await KeyValueState.open(new MemoryEngine())
     await applyAll(state, ...[...'abc'].map((each) => operation.put(each.repeat(400), '', 0n)))
     const request = RangeRequest.create({ ...everything, keysOnly: true })

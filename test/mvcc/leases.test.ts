@@ -12,7 +12,7 @@ import {
 } from '../../src/wire/index.js'
 import { bytes, operation } from './state-harness.js'
 
-/** A state that is driven without a log, and counts the pauses that it makes. */
+/** A state that is driven without a log and counts its yields. */
 class Leases {
   pauses = 0
   private index = 0
@@ -42,7 +42,7 @@ class Leases {
     return outcome
   }
 
-  /** The keys it deleted, in order. */
+  /** Returns the deleted keys, in order. */
   async revoke(id: bigint): Promise<string[]> {
     const outcome = await this.apply(operation.revoke(id))
     return outcome?.events.map(({ kv }) => kv.key.toString()) ?? []

@@ -76,7 +76,7 @@ export class Draft {
   }
 }
 
-/** etcd's reading of key and range end. */
+/** Interprets the key and range end as etcd does. */
 export function containsOf(key: string, rangeEnd: string): (candidate: string) => boolean {
   if (rangeEnd === '') return (candidate) => candidate === key
   if (rangeEnd === '\0') return (candidate) => candidate >= key

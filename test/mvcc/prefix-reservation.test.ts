@@ -36,7 +36,7 @@ test('a write that an earlier version rejected stays rejected on replay', async 
   expect(state.requiredVersion).toBe('0.1.0')
 })
 
-test('user keys block the first broker at apply, also after a restart or a restore', async () => {
+test('user keys block the first broker at apply time, even after a restart or restore', async () => {
   const engine = new MemoryEngine()
   const first = await KeyValueState.open(engine)
   expect(await apply(first, user, putOp(broker, 'x'))).toBe('ok')

@@ -10,10 +10,10 @@ import {
 import { bytes, operation } from './state-harness.js'
 
 const leases = [1n, -7n, 2n ** 62n]
-/** More than fit the smallest table, and enough of them in a row for a deletion to stay a run. */
+/** Enough keys to span several index leaves and allow long range deletions. */
 export const keyCount = 3000
 
-/** Keys of all lengths around what the table takes, with bytes of all kinds. */
+/** Keys of varying lengths, containing arbitrary bytes. */
 export const keys = Array.from({ length: keyCount }, (_, index) => {
   const name = `k${String(index).padStart(5, '0')}`
   if (index % 97 === 0) return name.padEnd(253 + (index % 5), 'x')

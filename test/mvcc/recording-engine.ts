@@ -8,7 +8,7 @@ export class RecordingEngine implements Engine {
   readonly failure = undefined
   readonly commits: (readonly [changes: RowChanges, position: number])[] = []
   reclaims = 0
-  /** Commits that no flush has waited for yet, and the most there ever were. */
+  /** Current and peak number of unflushed commits. */
   unflushed = 0
   mostUnflushed = 0
   totalBytes = 0
@@ -60,7 +60,7 @@ export class RecordingEngine implements Engine {
     return this.#rows.close()
   }
 
-  /** Every row there is, as text that can be compared. */
+  /** All rows, as comparable strings. */
   async allRows(): Promise<string[]> {
     const view = this.view()
     const scan = view.scan({ gte: '', lt: undefined })

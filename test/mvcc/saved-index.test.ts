@@ -90,7 +90,7 @@ async function sweep(engine: RecordingEngine, state: KeyValueState): Promise<voi
   await sweeper.close()
 }
 
-/** What clients can see. */
+/** The client-visible state. */
 async function contentsOf(state: KeyValueState): Promise<unknown> {
   const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
   const { revision, compactedRevision } = state
@@ -112,7 +112,7 @@ async function expectSameAsFromRows(member: Member): Promise<void> {
   const fromRows = await KeyValueState.open(engine)
   expect(member.state.unsavedChanges).toBeLessThan(fromRows.unsavedChanges)
   expect(await contentsOf(member.state)).toEqual(await contentsOf(fromRows))
-  // Rows of deletions stay until the saved index knows of them, but no backup holds them.
+  // Tombstone rows are kept until the saved index reflects them, but backups omit them.
   await sweep(member.engine, member.state)
   await sweep(engine, fromRows)
   expect(await backupOf(member.state)).toEqual(await backupOf(fromRows))
@@ -178,7 +178,7 @@ describe('a saved key index', () => {
     expect(state.unsavedChanges).toBe(2)
   })
 
-  test('holds keys that fill a segment of its memory, or more', async () => {
+  test('supports keys as large as a memory segment or larger', async () => {
     const member = new Member(1)
     await member.start()
     for (const bytes of [1_040_000, 1, 950_000, 1_500_000, 1_030_000]) {

@@ -41,7 +41,7 @@ const historyRows = [
   [9, 0],
   [9, 1],
 ].map(([main, sub]) => changeRow(main as number, sub as number))
-/** Every run of neighbouring rows, as a table would hold them. */
+/** Every run of adjacent rows that a table could hold. */
 const historyRuns = historyRows.flatMap((_, from) =>
   historyRows.slice(from).map((_, length) => historyRows.slice(from, from + length + 1)),
 )
@@ -133,7 +133,7 @@ test('writes, compaction and sweeping during a snapshot are not reported as gaps
   await expect(drain(chunks)).resolves.toBeUndefined()
 })
 
-test('a change that is not stored is corruption, but does not prevent a start', async () => {
+test('a missing change is reported as corruption but does not prevent startup', async () => {
   const { engine, state } = await openState()
   engine.commit(new Map([[changeRow(8, 0), undefined]]), state.appliedIndex)
   for (const scan of [scans['watch history'] as Scan, wholeScans['a backup']]) {

@@ -4,7 +4,7 @@ import { sortInTurns } from '../../src/mvcc/reads/range.js'
 import { runSteps } from '../../src/mvcc/steps.js'
 import { KeyValue } from '../../src/wire/index.js'
 
-test('sorts any number of keys with pauses, and keeps the order of equal ones', async () => {
+test('sorts any number of keys stably, yielding periodically', async () => {
   const random = seededRandom(1)
   for (const count of [0, 1, 1023, 1024, 1025, 2049, 10_000]) {
     const keyValues = Array.from({ length: count }, (_, index) =>

@@ -42,7 +42,7 @@ function txnOperation(step: TxnStep): RequestOp {
   return RequestOp.create({ requestRange: RangeRequest.create(last) })
 }
 
-/** Commands as the log holds them. */
+/** Builders for log commands. */
 export const operation = {
   put: (key: string, value: string, lease: bigint): Command =>
     Command.create({ put: PutRequest.create({ key: bytes(key), value: bytes(value), lease }) }),
@@ -50,7 +50,7 @@ export const operation = {
     Command.create({
       deleteRange: DeleteRangeRequest.create({ key: bytes(key), rangeEnd: bytes(rangeEnd) }),
     }),
-  /** `last` asks for the last key of a range, and how many there are. */
+  /** `last` requests the last key in a range and the key count. */
   txn: (steps: readonly TxnStep[]): Command =>
     Command.create({ txn: TxnRequest.create({ success: steps.map(txnOperation) }) }),
   deleteThenKeepValue: (key: string): Command =>
@@ -85,10 +85,10 @@ export interface PastEvent {
   readonly revision: number
 }
 
-/** Most rows have to be read from the engine. */
+/** A tiny cache, so that most rows are read from the engine. */
 const fewCachedRows = { rowCacheBytes: 2000 }
 
-/** A key-value state over a fresh engine, driven as the log drives it. */
+/** A key-value state on a fresh engine, driven as if by the log. */
 export class StateHarness {
   #engine: Engine
   #state: KeyValueState
@@ -160,7 +160,7 @@ export class StateHarness {
     }
   }
 
-  /** All events of the revisions, read in small pieces. */
+  /** All events in the revision range, read in small chunks. */
   async history(from: number, to: number): Promise<PastEvent[]> {
     const events: PastEvent[] = []
     let next = from
@@ -189,7 +189,7 @@ export class StateHarness {
     return events
   }
 
-  /** Names of the rows of changes that are left of a key. */
+  /** Names of a key's remaining change rows. */
   async rowsNaming(key: string): Promise<string[]> {
     const view = this.#engine.view()
     const scan = view.scan({ gte: '', lt: undefined })

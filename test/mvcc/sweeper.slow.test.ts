@@ -33,7 +33,9 @@ class Driven {
   }
 }
 
-/** Many revisions of few keys; deletes; one revision of more rows than a piece; a compaction. */
+/**
+ * A history with frequent overwrites, deletions, a revision larger than a chunk, and a compaction.
+ */
 async function busyHistory(): Promise<Driven> {
   const driven = await Driven.on(new RecordingEngine())
   for (let count = 0; count < 4300; count++) {
@@ -67,7 +69,7 @@ describe('sweeping', () => {
     }
   }, 60_000)
 
-  test('leaves only what can be read: the newest change of each key, and what came later', async () => {
+  test("leaves only readable rows: each key's last compacted change and all later ones", async () => {
     const { engine, state, sweeper } = await Driven.on(new RecordingEngine()).then((driven) =>
       driven
         .apply(
@@ -88,7 +90,7 @@ describe('sweeping', () => {
     expect(state.canSweep).toBe(false)
   })
 
-  test('waits for the disk after each piece, however much there is', async () => {
+  test('flushes regularly, regardless of how much is swept', async () => {
     const driven = await busyHistory()
     await driven.sweeper().sweep()
     expect(driven.engine.mostUnflushed).toBeLessThan(20)
@@ -160,7 +162,7 @@ describe('reclaiming space', () => {
   test.each([
     [40, 1],
     [21, 0],
-  ])('after a start with 20 MiB of rows in %i MiB is done %i times', async (totalMib, times) => {
+  ])('at startup with 20 MiB of rows in %i MiB runs %i times', async (totalMib, times) => {
     const driven = await Driven.on(new RecordingEngine())
     await driven.apply(...Array.from({ length: 20 }, () => put))
     driven.engine.totalBytes = totalMib * mebibyte

@@ -37,13 +37,13 @@ class KnownMembers implements MemberHistory {
   }
 }
 
-test('a member may start when its peers are new or cannot be reached', async () => {
+test('a member can start when its peers are new or unreachable', async () => {
   const network = new InMemoryNetwork()
   checkOf(network, one)
   expect(await checkOf(network, self).findConflict(peers, undefined)).toBeUndefined()
 })
 
-test('a member must not start without data when one peer remembers it', async () => {
+test('a member cannot start without data if a peer has a record of it', async () => {
   const network = new InMemoryNetwork()
   checkOf(network, one).serveFrom(new KnownMembers([other]))
   checkOf(network, other).serveFrom(new KnownMembers([self, one]))
@@ -122,7 +122,7 @@ test('a peer that is too busy to accept a connection is asked again', async () =
   expect(await check.findConflict(only, undefined)).toEqual({ peerId: one, response: 'remembers' })
 })
 
-test('aborting the start rejects with the reason of the signal', async () => {
+test('aborting startup rejects with the abort reason', async () => {
   const network = new InMemoryNetwork()
   checkOf(network, one, { hasData: true })
   const controller = new AbortController()

@@ -71,7 +71,7 @@ async function rejection(choice: Choice = {}): Promise<string> {
   return message
 }
 
-/** Every file with its size and time. */
+/** Lists every file with its size and timestamp. */
 async function pictureOf(directory: string): Promise<string[]> {
   const names = await readdir(directory, { recursive: true })
   const lines = names.map(async (name) => {

@@ -36,7 +36,7 @@ async function acquire(directory: string, locker?: FileLocker): Promise<Director
   return lock
 }
 
-/** Tries the lock from another process, the way earlier releases take it. */
+/** Tries to acquire the lock from another process, as earlier releases do. */
 function tryAsEarlierRelease(): string {
   const code = `new (require('classic-level').ClassicLevel)(process.argv[1]).open()
     .then(() => 'opened', (error) => error.cause.code).then(console.log)`
@@ -106,7 +106,7 @@ test('a second copy of the package in a worker thread neither gets nor breaks th
   expect(tryAsEarlierRelease()).toBe('LEVEL_LOCKED')
 })
 
-test('deleting the lock folder does not admit a second server', async () => {
+test('deleting the lock folder does not let a second server start', async () => {
   const options = { dataDirectory: path, engine: 'memory' } as const
   held.push(await Metastore.create(options))
   await rm(join(path, 'lock'), { recursive: true })

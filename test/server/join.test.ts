@@ -5,7 +5,7 @@ import { findCluster } from '../../src/server/join.js'
 import { freePorts } from '../../src/testing/free-ports.js'
 import { serveMember } from '../support/served-member.js'
 
-test('a member cannot join under the name of another one', async () => {
+test("a member cannot join with another member's name", async () => {
   const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`)
   const [firstUrl = '', ownUrl = '', downUrl = ''] = urls
   await using first = await serveMember(

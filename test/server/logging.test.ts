@@ -70,7 +70,7 @@ test.each([
   ['error', ['e', 'f']],
   ['panic', ['f']],
   ['fatal', ['f']],
-] as const)('level %s lets through %s', async (level, messages) => {
+] as const)('level %s logs %s', async (level, messages) => {
   const lines = await linesOf({ level }, everyLevel)
   expect(lines.map((line) => JSON.parse(line).msg)).toEqual(messages)
 })

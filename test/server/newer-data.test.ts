@@ -201,7 +201,7 @@ test('older formats, a damaged version field and an unknown saved index pass the
   await expect(checked).resolves.toBeUndefined()
 })
 
-test('min-version names what the data needs, never drops, and is repaired', async () => {
+test('min-version records the required release, never decreases, and is repaired', async () => {
   const recorded = (): Promise<string> => readFile(join(data, 'min-version'), 'utf8')
   await run()
   expect(await recorded()).toBe('0.1.0\n')

@@ -54,7 +54,7 @@ test.each([
   expect((await replace(moved)).member?.peerUrls).toEqual(moved)
 })
 
-test('a plaintext peer port warns, and rejects a moved replacement and requests from non-members', async () => {
+test('a plaintext peer port logs a warning, and rejects replacements at a new URL and requests from non-members', async () => {
   const [url = '', ownUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
   await using served = await serveMember(
     ...['--name', 'a', '--listen-client-urls', 'http://127.0.0.1:0'],

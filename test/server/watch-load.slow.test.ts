@@ -145,25 +145,28 @@ describe('a stalled reader', () => {
 })
 
 describe('ten thousand watches on one stream', () => {
-  test('are created, get one put each, are cancelled, and leave nothing', { timeout: longMs }, () =>
-    withServer({}, async (server, client) => {
-      const count = 10_000
-      const stream = await openWatches(client, count)
-      expect(server.store.watchStatus()).toEqual({ streams: 1, watchers: count, behind: 0 })
-      await putMany(server, 1, 10)
-      const seen = new Seen(stream)
-      await stream.until(() => seen.take() >= count)
-      expect(seen.byWatch.size).toBe(count)
-      for (const each of seen.byWatch.values()) expect(each).toEqual([2])
-      for (let watchId = 0n; watchId < count; watchId++) {
-        const cancelRequest = WatchCancelRequest.create({ watchId })
-        stream.send(WatchRequest.create({ cancelRequest }))
-      }
-      await stream.at(3 * count - 1)
-      expect(server.store.watchStatus()).toEqual({ streams: 1, watchers: 0, behind: 0 })
-      stream.cancel()
-      await waitFor('the stream is gone', () => server.store.watchStatus().streams === 0)
-    }),
+  test(
+    'are created, receive one put each, and are canceled without leaks',
+    { timeout: longMs },
+    () =>
+      withServer({}, async (server, client) => {
+        const count = 10_000
+        const stream = await openWatches(client, count)
+        expect(server.store.watchStatus()).toEqual({ streams: 1, watchers: count, behind: 0 })
+        await putMany(server, 1, 10)
+        const seen = new Seen(stream)
+        await stream.until(() => seen.take() >= count)
+        expect(seen.byWatch.size).toBe(count)
+        for (const each of seen.byWatch.values()) expect(each).toEqual([2])
+        for (let watchId = 0n; watchId < count; watchId++) {
+          const cancelRequest = WatchCancelRequest.create({ watchId })
+          stream.send(WatchRequest.create({ cancelRequest }))
+        }
+        await stream.at(3 * count - 1)
+        expect(server.store.watchStatus()).toEqual({ streams: 1, watchers: 0, behind: 0 })
+        stream.cancel()
+        await waitFor('the stream is gone', () => server.store.watchStatus().streams === 0)
+      }),
   )
 })
 
@@ -229,7 +232,7 @@ describe('watch settings', () => {
       create(stream, { rangeEnd: Buffer.from('l') })
       await stream.at(1)
       await server.store.txn({ success: keysWith(Buffer.alloc(8000, 'v'), 100) })
-      // With the previous values, a second revision is above the limit.
+      // Including previous values, a second revision exceeds the limit.
       const past = await openWatches(client, 1, {
         rangeEnd: Buffer.from('l'),
         prevKv: true,

@@ -14,7 +14,7 @@ describe('creating a watch', () => {
     expect(sink.news()).toEqual(['0 @2: put a=1 at 2'])
   })
 
-  test('sends the header of the member, with the revision of the hub', () => {
+  test("sends the member's header with the hub's revision", () => {
     const { sink } = new WatchSetup().watch()
     expect(sink.responses[0]?.header).toEqual({
       clusterId: 7n,
@@ -32,7 +32,7 @@ describe('creating a watch', () => {
     expect(sink.news()).toEqual(['0 @2 created', '0 @3: put a=new at 3'])
   })
 
-  test('chooses the lowest id that was not chosen before and is not in use', () => {
+  test('assigns the lowest ID that is neither in use nor previously assigned', () => {
     const { sink, stream } = new WatchSetup().open()
     for (const watchId of [0, 2, 0, 0, -7, 0]) stream.create(watchRequest({ watchId }))
     expect(sink.news().map((line) => line.split(' ')[0])).toEqual(['0', '2', '1', '3', '-7', '4'])
@@ -75,7 +75,7 @@ describe('creating a watch', () => {
     ])
   })
 
-  test('with an empty key watches the key of one zero byte', () => {
+  test('with an empty key watches the zero-byte key', () => {
     const setup = new WatchSetup()
     const one = setup.watch({ key: '' }).sink
     const upToB = setup.watch({ key: '', rangeEnd: 'b' }).sink
@@ -86,7 +86,7 @@ describe('creating a watch', () => {
     expect(upToB.eventsOf(0n)).toEqual(['put \0=zero at 2', 'put a=1 at 3'])
   })
 
-  test('with a range end of one zero byte watches all keys from the given one on', () => {
+  test('with a zero-byte range end watches all keys from the start key onward', () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ key: 'b', rangeEnd: '\0' })
     for (const key of ['a', 'b', 'c', '\xff\xff\xff']) setup.put(key, '1')
@@ -152,7 +152,7 @@ describe('cancelling a watch', () => {
 })
 
 describe('closing', () => {
-  test('a stream releases all its watches, in whatever state they are', async () => {
+  test('a stream releases all its watches, regardless of their state', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2', '3']) setup.put('a', value)
     setup.history.compact(3)
@@ -183,7 +183,7 @@ describe('closing', () => {
     expect(sink.news()).toEqual([])
   })
 
-  test('a stream while it receives an event releases all its watches, too', async () => {
+  test('a stream during event delivery also releases all its watches', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     const streams = new Set<unknown>()
@@ -205,7 +205,7 @@ describe('closing', () => {
     expect(reachableFrom(setup.hub, streams)).toBe(false)
   })
 
-  test('the hub cancels the next attempt after a failed read', async () => {
+  test('the hub cancels the pending retry of a failed read', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     setup.history.failReads(new Error('the disk failed'))

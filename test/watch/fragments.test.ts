@@ -11,8 +11,8 @@ function putAll(setup: WatchSetup, ...keys: readonly string[]): void {
   setup.change(...keys.map((put) => ({ put, value: large })))
 }
 
-describe('a watch that asked for fragments', () => {
-  test('gets a large revision in several responses, and all but the last say that more follow', () => {
+describe('a watch with fragmentation enabled', () => {
+  test('gets a large revision in several responses, all but the last marked as fragments', () => {
     const setup = new WatchSetup({ fragmentBytes })
     const { sink } = setup.watch({ rangeEnd: 'z', fragment: true })
     putAll(setup, 'a', 'b', 'c', 'd', 'e')
@@ -38,7 +38,7 @@ describe('a watch that asked for fragments', () => {
     ])
   })
 
-  test('gets smaller fragments if it wants previous values, which take space too', () => {
+  test('gets fewer events per fragment if it requests previous values', () => {
     const setup = new WatchSetup({ fragmentBytes })
     putAll(setup, 'a', 'b', 'c')
     const { sink, stream } = setup.watch({ rangeEnd: 'z', fragment: true, prevKv: true })
@@ -65,7 +65,7 @@ describe('a watch that asked for fragments', () => {
     ])
   })
 
-  test('gets no response of another watch between them', async () => {
+  test('gets its fragments without interleaved responses for other watches', async () => {
     const setup = new WatchSetup({ fragmentBytes })
     putAll(setup, 'a', 'b', 'c')
     const { sink, stream } = setup.open()
@@ -85,7 +85,7 @@ describe('a watch that asked for fragments', () => {
   })
 })
 
-test('a watch that did not ask for fragments gets a large revision in one response', () => {
+test('a watch without fragmentation gets a large revision in one response', () => {
   const setup = new WatchSetup({ fragmentBytes })
   const { sink } = setup.watch({ rangeEnd: 'z' })
   putAll(setup, 'a', 'b', 'c', 'd', 'e')

@@ -115,7 +115,7 @@ describe('an interval tree', () => {
     return tree
   }
 
-  test('compares a key with few of many thousand intervals', () => {
+  test('needs few comparisons to search thousands of intervals', () => {
     const tree = treeOf(10_000)
     CountedGroup.comparisons = 0
     const found: Group<string>[] = []
@@ -124,7 +124,7 @@ describe('an interval tree', () => {
     expect(CountedGroup.comparisons).toBeLessThan(150)
   })
 
-  test('is seldom sorted while many intervals are added', () => {
+  test('is rarely re-sorted while many intervals are added', () => {
     CountedGroup.comparisons = 0
     treeOf(10_000)
     expect(CountedGroup.comparisons / 10_000).toBeLessThan(500)

@@ -14,7 +14,7 @@ interface ModelRead extends HistoryReadOptions {
   readonly rows: number
 }
 
-/** A simple history in memory, to test watches against. */
+/** A simple in-memory history for watch tests. */
 export class ModelHistory implements History {
   revision = 1
   compactedRevision = -1
@@ -54,7 +54,7 @@ export class ModelHistory implements History {
     this.compactedRevision = revision
   }
 
-  /** Reads that begin now do not resolve before {@link release}. */
+  /** Blocks new reads until {@link release} is called. */
   hold(): void {
     this.gate ??= new Promise((resolve) => {
       this.openGate = resolve

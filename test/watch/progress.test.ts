@@ -46,7 +46,7 @@ describe('a progress request', () => {
     expect(sink.news()).toEqual(['-1 @3 progress'])
   })
 
-  test('is ignored if a watch was ended by a compaction and is not cancelled yet', async () => {
+  test('is ignored until the client cancels a compacted watch', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2', '3']) setup.put('a', value)
     setup.history.compact(4)
@@ -96,7 +96,7 @@ describe('a progress request', () => {
 })
 
 describe('a periodic progress notification', () => {
-  test('is sent in each interval to a watch that asked for it and had no events', async () => {
+  test('is sent every interval to an idle watch that requested it', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.watch({ progressNotify: true })
     stream.create(watchRequest({ key: 'c' }))
@@ -136,7 +136,7 @@ describe('a periodic progress notification', () => {
     expect([past.news(), slow.news()]).toEqual([[], []])
   })
 
-  test('needs no timer once the last watch that asked for it is cancelled', async () => {
+  test('stops its timer once the last watch that requested it is canceled', async () => {
     const setup = new WatchSetup()
     const { stream } = setup.watch({ progressNotify: true })
     expect(setup.clock.timerCount).toBe(1)

@@ -42,7 +42,7 @@ function kind<Kind extends string, Fields extends object>(
 const startOffset = fc.option(fc.integer({ min: -12, max: 3 }), { nil: undefined })
 const room = fc.nat(4)
 
-/** A change of the store, a request of a client, or a change of how fast it reads. */
+/** A store change, a client request, or a change in the client's read speed. */
 const step = fc.oneof(
   { weight: 12, arbitrary: kind('change', { changes }) },
   { weight: 1, arbitrary: kind('compact', { back: fc.nat(30) }) },
@@ -139,7 +139,7 @@ class ModelWatch {
     }
   }
 
-  /** No revision in two responses. */
+  /** Checks that no revision is split across responses. */
   private checkWhole(whole: readonly (readonly Event[])[]): void {
     const revisions = whole.flatMap((events) => [
       ...new Set(events.map(({ kv }) => kv.modRevision)),
@@ -264,7 +264,7 @@ class Run {
 }
 
 test.each([1, 3, 512])(
-  'after any steps, each watch has received exactly its events, in order and once (%d in a turn)',
+  'each watch receives exactly its events, once and in order, after random steps (%d per turn)',
   async (costPerTurn) => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {

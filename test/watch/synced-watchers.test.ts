@@ -9,7 +9,7 @@ import { watchRequest } from '../support/requests.js'
 import { WatchSetup } from './watch-setup.js'
 
 describe('a synced watch', () => {
-  test('gets each event at once, and its revision in the header', () => {
+  test('gets each event immediately, with its revision in the header', () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch()
     setup.put('a', '1')
@@ -19,7 +19,7 @@ describe('a synced watch', () => {
     expect(setup.history.reads).toEqual([])
   })
 
-  test('gets all events of one revision in one response, in their order', () => {
+  test('gets all events of a revision in one response, in order', () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch({ key: 'a', rangeEnd: 'z' })
     setup.put('c', '0')
@@ -96,7 +96,7 @@ describe('a synced watch', () => {
     expect(neither.news()).toEqual([created])
   })
 
-  test('gets the same event object as others, which is encoded once', () => {
+  test('shares event objects with other watches, so each is encoded once', () => {
     const setup = new WatchSetup()
     const first = setup.watch().sink
     const second = setup.watch({ rangeEnd: 'b' }).sink
@@ -162,7 +162,7 @@ describe('a watch hub', () => {
     expect(sink.news()).toEqual(['0 @1 created', '0 @5: put a=1 at 5'])
   })
 
-  test('sends each event once, also if a snapshot comes while the history is being read', async () => {
+  test('sends each event once, even if a snapshot is installed during a history read', async () => {
     const setup = new WatchSetup()
     setup.put('a', '1')
     setup.history.hold()
@@ -178,7 +178,7 @@ describe('a watch hub', () => {
   })
 })
 
-/** Turns of the event loop, which the test controls. */
+/** Event loop turns controlled by the test. */
 class Turns {
   private waiting: (() => void)[] = []
 
@@ -200,7 +200,9 @@ interface ManyWatchers {
   readonly sinks: readonly RecordingSink[]
 }
 
-/** Creates watchers of the key `a`, each on its own stream. In a turn, `costPerTurn` of them get an event. */
+/**
+ * Creates watchers of key `a`, each on its own stream. `costPerTurn` of them are served per turn.
+ */
 function manyWatchers(size: number, costPerTurn: number): ManyWatchers {
   const turns = new Turns()
   const setup = new WatchSetup({ costPerTurn, nextTurn: turns.next })
@@ -250,7 +252,7 @@ describe('events for many watchers', () => {
     expect(countServed(sinks)).toBe(1000)
   })
 
-  test('are sent at once if there are few watchers', async () => {
+  test('are sent immediately if there are few watchers', async () => {
     const { setup, turns, sinks } = manyWatchers(10, 100)
     setup.put('a', '1')
     expect(countServed(sinks)).toBe(10)
@@ -259,7 +261,7 @@ describe('events for many watchers', () => {
     expect(sinks[0]?.news()).toEqual(['0 @2: put a=1 at 2', '0 @3: put a=2 at 3'])
   })
 
-  test('are sent to fewer watchers in a turn if they are large', () => {
+  test('are sent to fewer watchers per turn if they are large', () => {
     const { setup, sinks } = manyWatchers(100, 100)
     setup.put('a', 'x'.repeat(40 * 1024))
     expect(countServed(sinks)).toBeLessThan(12)
@@ -274,7 +276,7 @@ describe('events for many watchers', () => {
     }
   })
 
-  test('of one key do not hold up those of another', async () => {
+  test('on one key do not delay events on another', async () => {
     const { setup, turns } = manyWatchers(10, 2)
     const quiet = setup.watch({ key: 'b' }).sink
     setup.put('a', '1')
@@ -286,7 +288,7 @@ describe('events for many watchers', () => {
     expect(quiet.eventsOf(0n)).toEqual(['put b=1 at 3'])
   })
 
-  test('are read from the history if too many wait to be sent', async () => {
+  test('are read from history if too many are queued', async () => {
     const { setup, turns, sinks } = manyWatchers(6, 2)
     for (let value = 0; value < 5000; value++) setup.put('a', `${value}`)
     for (let turn = 0; turn < 200; turn++) await turns.take()
@@ -298,7 +300,7 @@ describe('events for many watchers', () => {
     for (const sink of sinks) expect(sink.eventsOf(0n).length).toBe(5001)
   })
 
-  test('are not sent to a watch that is cancelled or created meanwhile', async () => {
+  test('are not sent to a watch that is canceled or created during delivery', async () => {
     const { setup, turns } = manyWatchers(4, 2)
     const { sink, stream } = setup.watch()
     setup.put('a', '1')
@@ -309,7 +311,7 @@ describe('events for many watchers', () => {
     expect(late.news()).toEqual(['0 @2 created'])
   })
 
-  test('are sent to a watch that starts in the future only from its start on (etcd #20221)', async () => {
+  test('are not sent to a future watch before its start revision (etcd #20221)', async () => {
     const { setup, turns } = manyWatchers(4, 2)
     const { sink } = setup.watch({ startRevision: 4 })
     for (const value of ['1', '2', '3', '4']) setup.put('a', value)
@@ -330,7 +332,7 @@ describe('events for many watchers', () => {
     expect(sink.news()).toEqual(['0 @2: put a=1 at 2', '-1 @2 progress'])
   })
 
-  test('are sent once, also if a snapshot comes meanwhile', async () => {
+  test('are sent once, even if a snapshot is installed during delivery', async () => {
     const { setup, turns, sinks } = manyWatchers(6, 2)
     for (const value of ['1', '2', '3']) setup.put('a', value)
     await turns.take(1)

@@ -6,7 +6,7 @@ import { FakeClock, settled } from '../support/fake-clock.js'
 import { watchRequest } from '../support/requests.js'
 import { ModelHistory } from './model-history.js'
 
-/** Only counts, so that the test measures the time of the hub. */
+/** Only counts responses, so that the test measures the hub alone. */
 class CountingSink implements WatchSink {
   static events = 0
 
@@ -16,7 +16,7 @@ class CountingSink implements WatchSink {
   }
 }
 
-test('an event for 1,000 watchers takes little time for each of them', async () => {
+test('fan-out to 1,000 watchers has a low per-watcher cost', async () => {
   const history = new ModelHistory()
   const header = { clusterId: 1n, memberId: 1n, revision: 0, raftTerm: 1 }
   const hub = new WatchHub({

@@ -7,7 +7,7 @@ import { watchRequest } from '../support/requests.js'
 import { WatchSetup } from './watch-setup.js'
 
 describe('a watch from an old revision', () => {
-  test('gets the events of the history and then new ones, each once', async () => {
+  test('gets historical events and then new ones, each exactly once', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2']) setup.put('a', value)
     const { sink } = setup.watch({ startRevision: 2, prevKv: true })
@@ -36,7 +36,7 @@ describe('a watch from an old revision', () => {
     expect(setup.history.reads.length).toBe(1)
   })
 
-  test('reads the history again if too much was published meanwhile', async () => {
+  test('reads the history again if too many events were published during the read', async () => {
     const setup = new WatchSetup()
     setup.put('a', 'first')
     setup.history.hold()
@@ -68,7 +68,7 @@ describe('a watch from an old revision', () => {
     const setup: WatchSetup = new WatchSetup({
       nextTurn: async () => {
         turns++
-        // Of these keys, so that it joins the watchers whose events are being found.
+        // Watch the same keys, so that it joins the group being matched.
         if (turns === 3) later = setup.watch(request).sink
       },
     })
@@ -84,7 +84,7 @@ describe('a watch from an old revision', () => {
     expect(turns).toBeGreaterThanOrEqual(5)
   })
 
-  test('reads fewer rows at once if they are large', async () => {
+  test('reads fewer rows at a time if they are large', async () => {
     const setup = new WatchSetup()
     const value = 'x'.repeat(100_000)
     for (let count = 0; count < 400; count++) setup.put('a', value)
@@ -108,7 +108,7 @@ describe('a watch from an old revision', () => {
     ])
   })
 
-  test('gets no revision in a header whose events it has not received yet', async () => {
+  test('never gets a header revision ahead of the events it has received', async () => {
     const setup = new WatchSetup({ responseBytes: 1000 })
     for (let count = 0; count < 3; count++) setup.put('a', 'x'.repeat(900))
     setup.put('b', '1')
@@ -145,7 +145,7 @@ describe('a watch from an old revision', () => {
 })
 
 describe('many watches from old revisions', () => {
-  test('share the reads of the history', async () => {
+  test('share history reads', async () => {
     const setup = new WatchSetup()
     for (let value = 0; value < 100; value++) setup.put('a', `${value}`)
     const { sink, stream } = setup.open()
@@ -159,7 +159,7 @@ describe('many watches from old revisions', () => {
     }
   })
 
-  test('share most reads also if they start at different revisions', async () => {
+  test('share most reads even if they start at different revisions', async () => {
     const setup = new WatchSetup()
     for (let value = 0; value < 10_000; value++) setup.put('a', `${value}`)
     const { sink, stream } = setup.open()
@@ -175,7 +175,7 @@ describe('many watches from old revisions', () => {
     expect(rows).toBeLessThan(25_000)
   })
 
-  test('do not wait for one that reads all of the history', async () => {
+  test('are not starved by a watch that replays the full history', async () => {
     const setup = new WatchSetup()
     for (let value = 0; value < 20_000; value++) setup.put('a', `${value}`)
     const all = setup.watch({ startRevision: 1 }).sink
@@ -207,7 +207,7 @@ describe('many watches from old revisions', () => {
     expect(asked).toEqual([[], ['a']])
   })
 
-  test('of many keys share one read of previous values, also if their client is slow', async () => {
+  test('on many keys share one read of previous values, even if their client is slow', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.open()
     const keys = Array.from({ length: 1000 }, (_, at) => `${at}`)
@@ -220,7 +220,7 @@ describe('many watches from old revisions', () => {
     expect([setup.hub.unsyncedCount, setup.history.reads.length]).toEqual([0, 1])
   })
 
-  test('get previous values also if a read for those of another key is under way', async () => {
+  test('get previous values even while those of another key are being read', async () => {
     const setup = new WatchSetup()
     for (const value of ['1', '2']) setup.put('b', value)
     setup.history.hold()
@@ -346,8 +346,8 @@ describe('a compaction', () => {
   })
 })
 
-describe('a client that reads too slowly', () => {
-  test('gets no more events until it can take them, and then each of them once', async () => {
+describe('a slow client', () => {
+  test('gets no events while paused, then each one exactly once', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.watch({ prevKv: true })
     sink.makeRoom(2)
@@ -368,7 +368,7 @@ describe('a client that reads too slowly', () => {
     )
   })
 
-  test('causes no events to be kept in memory', async () => {
+  test('does not cause events to be buffered in memory', async () => {
     const setup = new WatchSetup()
     const { sink } = setup.watch()
     sink.makeRoom(1)
@@ -384,7 +384,7 @@ describe('a client that reads too slowly', () => {
     expect(reachableFrom(setup.hub, new Set(events))).toBe(false)
   })
 
-  test('does not hold up other clients', async () => {
+  test('does not delay other clients', async () => {
     const setup = new WatchSetup()
     const slow = setup.watch()
     const quick = setup.watch()
@@ -400,7 +400,7 @@ describe('a client that reads too slowly', () => {
     expect(setup.history.reads.length).toBe(1)
   })
 
-  test('unsyncs only its watches that have events', async () => {
+  test('has only its watches with pending events marked unsynced', async () => {
     const setup = new WatchSetup()
     const { sink, stream } = setup.open()
     for (const key of ['a', 'b', 'c']) stream.create(watchRequest({ key }))
@@ -416,7 +416,7 @@ describe('a client that reads too slowly', () => {
     expect(setup.history.reads.length).toBe(1)
   })
 
-  test('gets all events in order, also if it takes one response at a time', async () => {
+  test('gets all events in order, even if it accepts one response at a time', async () => {
     const setup = new WatchSetup({ responseBytes: 200 })
     const { sink, stream } = setup.open()
     for (let id = 0; id < 5; id++) stream.create(watchRequest({ startRevision: 2 }))
@@ -444,7 +444,7 @@ describe('a client that reads too slowly', () => {
     expect(sink.news()).toEqual(['0 @4: put a=900 bytes at 4', '0 @5: put a=900 bytes at 5'])
   })
 
-  test('needs only a few reads of the history for many watches', async () => {
+  test('needs only a few history reads for many watches', async () => {
     const setup = new WatchSetup({ responseBytes: 1000 })
     const { sink, stream } = setup.open()
     for (let id = 0; id < 50; id++) stream.create(watchRequest({}))

@@ -4,7 +4,7 @@ import { imageOf, restoreImage } from '../../../src/mvcc/key-index/index-image.j
 import { KeyIndex, type KeySpan, versionCost } from '../../../src/mvcc/key-index/key-index.js'
 import { cases } from '../../support/effort.js'
 
-/** What a key was after one of its changes. */
+/** The state of a key after a change. */
 interface Version {
   readonly main: number
   readonly sub: number
@@ -136,13 +136,13 @@ function span(start: string, end: string | undefined): KeySpan {
   return { start: bytes(start), end: end === undefined ? undefined : bytes(end) }
 }
 
-/** An index and its model, which go through the same changes. */
+/** Applies the same changes to an index and its model. */
 class Pair {
   index = new KeyIndex()
   readonly plain = new PlainIndex()
   revision = 1
   compacted = -1
-  /** Of all changes that the index has not forgotten. */
+  /** Positions of all changes that the index has not discarded. */
   readonly places = new Set<string>()
 
   run(operation: Operation): void {

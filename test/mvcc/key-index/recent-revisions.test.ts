@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { RecentRevisions } from '../../../src/mvcc/key-index/recent-revisions.js'
 
-test('knows the revisions with a single change since the last gap', () => {
+test('tracks single-change revisions since the last gap', () => {
   const recent = new RecentRevisions()
   for (const main of [2, 4, 5]) recent.add(main, 0)
   recent.add(5, 1)
