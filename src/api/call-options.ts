@@ -26,7 +26,7 @@ export class PacedSink<Response> {
   #full = false
   #resume: () => void = () => {}
 
-  /** Waits end when `signal` aborts. */
+  /** Pending waits resolve when `signal` aborts. */
   constructor(sink: ResponseSink<Response>, signal: CancelSignal) {
     this.#sink = sink
     this.#signal = signal

@@ -10,7 +10,7 @@ import { identity, methodRights } from './rights.js'
 export interface MemberInterceptorsOptions {
   readonly store: Store
   readonly clock: Clock
-  /** Streams that require a leader are aborted after three of these without one. */
+  /** Streams that require a leader are aborted after three election timeouts without one. */
   readonly electionTimeoutMs: number
 }
 

@@ -15,7 +15,7 @@ import { readPage } from './key-page.js'
 
 const defaultEntries = 100
 const maxEntries = 1000
-/** Scan limits per search request, worth a few hundred milliseconds. */
+/** Scan limits per search request. Reaching them takes a few hundred milliseconds. */
 const maxSearchedKeys = 200_000
 const maxSearchedBytes = 128 * 1024 * 1024
 /** Maximum keys per read. */
@@ -34,7 +34,7 @@ export function keysRoutes(store: Store): Route[] {
   ]
 }
 
-/** Entries are not from one revision, because historical counts would require a scan. */
+/** Entries may come from different revisions, because historical counts would require a scan. */
 async function listKeys(
   store: Store,
   request: ListKeysRequest,
@@ -76,7 +76,7 @@ async function listKeys(
     const last = entries.at(-1)
     const isInFolder = next !== undefined && last !== undefined && last.count > 0
     if (isInFolder) next = prefixEnd(toByteString(last.name))
-    // The contents of large folders are skipped, so read less while they dominate.
+    // Folder contents are skipped, so shrink the batch size while inside a folder.
     readSize = isInFolder ? Math.max(2, readSize >> 1) : Math.min(keysPerRead, readSize * 2)
   }
   return ListKeysResponse.create({ header, entries, more: false })

@@ -15,7 +15,7 @@ type Request = reflectionV1.ServerReflectionRequest
 type Response = reflectionV1.ServerReflectionResponse
 type Answer = Partial<Response>
 
-/** grpc.reflection, both versions: they differ in their names only. */
+/** grpc.reflection v1 and v1alpha, which differ only in name. */
 export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
   const names = [...serviceNames, ...ownNames].sort()
   let loading: Promise<Descriptors> | undefined
@@ -100,11 +100,11 @@ function failure(errorCode: number, errorMessage: string): Answer {
   return { errorResponse: { errorCode, errorMessage } }
 }
 
-/** A file of descriptors, as reflection clients see it: everything of one package. */
+/** A descriptor file as served to reflection clients. Each covers one package. */
 interface DescriptorFile {
   /** An encoded google.protobuf.FileDescriptorProto. */
   readonly bytes: Buffer
-  /** Names of the files it refers to. */
+  /** Names of the files that it imports. */
   readonly dependencies: ReadonlySet<string>
 }
 
@@ -122,10 +122,10 @@ interface TypeDescriptor {
   readonly oneofDecl?: readonly { readonly name: string }[]
 }
 
-/** Descriptors of all messages and services of a folder of proto files. */
+/** Message and service descriptors for a directory of proto files. */
 class Descriptors {
   readonly #files: ReadonlyMap<string, DescriptorFile>
-  /** Full names of services, methods, messages, enums and fields, and the file of each. */
+  /** Maps the fully qualified name of each service, method, message, enum and field to its file. */
   readonly #symbols: ReadonlyMap<string, string>
   readonly #messages: ReadonlySet<string>
 
@@ -250,7 +250,10 @@ async function packageDependencies(
   return dependencies
 }
 
-/** Field 3 of FileDescriptorProto is repeated: bytes added at the end add elements. */
+/**
+ * Field 3 of FileDescriptorProto is repeated, so dependencies can be appended to the encoded
+ * message.
+ */
 function withDependencies(bytes: Buffer, dependencies: ReadonlySet<string>): Buffer {
   const added = [...dependencies].map((name) =>
     Buffer.concat([Buffer.from([0x1a, name.length]), Buffer.from(name)]),
@@ -263,7 +266,7 @@ function nameInside(bytes: Buffer): string {
   return bytes.toString('utf8', 2, 2 + (bytes[1] ?? 0))
 }
 
-/** The name that proto-loader gives the one file it makes of a package. */
+/** Returns the file name that proto-loader generates for a package. */
 function fileOfPackage(packageName: string): string {
   return `${packageName.replaceAll('.', '_')}.proto`
 }

@@ -22,7 +22,7 @@ export interface CallCost {
   readonly startedMs: number
   readonly endedMs: number
   readonly stages: readonly Stage[]
-  /** Keys that were read for the response, or deleted. */
+  /** Number of keys returned or deleted. */
   readonly keys: number
 }
 

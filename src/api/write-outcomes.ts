@@ -2,8 +2,8 @@ import { hasCode, MetastoreError } from '../base/errors.js'
 import type { FailedCall } from '../rpc/call-context.js'
 
 /**
- * Methods that change state, by service. Lock and Campaign are absent: they withdraw from the queue before they fail,
- * and a repeated request reuses the key of its lease.
+ * Mutating methods, by service. Lock and Campaign are excluded: they leave the queue before
+ * failing, and a retry reuses the same key for its lease.
  */
 const writeMethods: Readonly<Record<string, readonly string[]>> = {
   'etcdserverpb.KV': ['Put', 'DeleteRange', 'Txn', 'Compact'],

@@ -74,7 +74,7 @@ export interface DowngradesParts {
   readonly versions: MemberVersions
 }
 
-/** Such as 3.6, 3.6.0 or 3.6.0-rc.1+build. */
+/** Matches versions such as 3.6, 3.6.0 or 3.6.0-rc.1+build. */
 const versionFormat = /^(\d+)\.(\d+)(\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$/
 
 /**

@@ -23,9 +23,7 @@ export function checkRange(request: RangeRequest): void {
   }
 }
 
-/**
- * @throws MetastoreError `unimplemented`, and what {@link checkRange} throws
- */
+/** @throws MetastoreError `unimplemented`, and the errors of {@link checkRange} */
 export function checkRangeStream(request: RangeRequest): void {
   checkRange(request)
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
@@ -48,8 +46,8 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
 }
 
 /**
- * Validates a transaction recursively. A nested transaction is limited to what its parent leaves of
- * `maxOperations`.
+ * Validates a transaction recursively. A nested transaction gets the remainder of its parent's
+ * `maxOperations` budget.
  * @throws MetastoreError `too-many-operations`, `duplicate-key`, and the errors of its operations
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {

@@ -24,10 +24,7 @@ export interface SelfPublisherParts {
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
-/**
- * Publishes this member's name, URLs and versions in the cluster, and the storage quota that it was
- * started with.
- */
+/** Publishes this member's name, URLs, versions and configured storage quota to the cluster. */
 export class SelfPublisher {
   readonly #parts: SelfPublisherParts
   readonly #stop = new CancelSource()

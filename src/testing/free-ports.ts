@@ -22,7 +22,7 @@ export async function freePort(): Promise<number> {
   throw new Error('no free port found')
 }
 
-/** Finds `count` different ports, see {@link freePort}. */
+/** Finds `count` distinct free ports. See {@link freePort}. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>()
   while (ports.size < count) ports.add(await freePort())

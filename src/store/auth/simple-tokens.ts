@@ -12,7 +12,7 @@ export function randomTokenPrefix(random: Random): string {
   return Array.from({ length: prefixLength }, () => letters[random.below(letters.length)]).join('')
 }
 
-/** The index of the log entry that issued a token; 0 for a malformed one. */
+/** Returns the index of the log entry that issued the token, or 0 if the token is malformed. */
 export function logIndexOf(token: string): number {
   return Number(/^[A-Za-z]+\.(\d{1,16})$/.exec(token)?.[1] ?? 0)
 }

@@ -233,7 +233,7 @@ export interface LeasesOptions {
   readonly leaseClock?: Clock | undefined
   readonly random: Random
   readonly electionTimeoutMs: number
-  /** Whether leases keep their remaining time when the leader changes. */
+  /** Whether remaining lease TTLs are preserved across leader changes. */
   readonly leaseCheckpoints?: boolean | undefined
   /** Timeout for a request to the leader. */
   readonly requestTimeoutMs: number
@@ -247,7 +247,7 @@ export function startLeases(options: LeasesOptions): LeaseService {
   let term = 0
   const lessor = new Lessor({
     clock,
-    // Leases are not charged for time in which this leader could not have renewed them.
+    // The lease clock pauses while this leader cannot serve renewals.
     leaseClock: options.leaseClock ?? node.servingClock,
     expire: (ids) => expireLeases({ proposer, state }, ids, term),
     pace: expiryPace,

@@ -24,7 +24,7 @@ export interface LessorOptions {
   readonly checkpoints: boolean
   /** How long the renewal of an expired lease waits for its revocation. */
   readonly lateRenewalTimeoutMs: number
-  /** Called when `expire` fails, or when a `checkpoint` fails that no renewal is waiting for. */
+  /** Called when `expire` or a background `checkpoint` fails. */
   readonly onError?: (what: string, error: unknown) => void
 }
 
@@ -423,7 +423,7 @@ class LeaseCheckpoints {
     this.clearing.delete(lease)
   }
 
-  /** Whether a renewal has to delete a checkpoint of the lease; see {@link clear}. */
+  /** Whether a renewal must first {@link clear} the lease's checkpoint. */
   mustClear(lease: TimedLease): boolean {
     return lease.remainingSeconds !== undefined || this.unconfirmed.has(lease)
   }
