@@ -25,7 +25,7 @@ export interface AdminOptions {
 }
 
 /** Timeout for another member's status. */
-const answerTimeoutMs = 1000
+const statusTimeoutMs = 1000
 
 /** metastore.v1.Admin. */
 export function adminRoutes(options: AdminOptions): Route[] {
@@ -44,15 +44,15 @@ export async function clusterStatus(
   const own = statuses.own()
   const all = await store.members(call)
   const members = await withLinkedSource(signal, async (source) => {
-    const timer = clock.schedule(answerTimeoutMs, () => source.abort(undefined))
-    const asked = all.map(({ id: memberId }) =>
+    const timer = clock.schedule(statusTimeoutMs, () => source.abort(undefined))
+    const requests = all.map(({ id: memberId }) =>
       memberId === own.memberId
         ? own
         : statuses.ask(memberId, source).catch(() => MemberStatus.create({ memberId })),
     )
-    const answers = await Promise.all(asked)
+    const members = await Promise.all(requests)
     timer.cancel()
-    return answers
+    return members
   })
   return GetClusterStatusResponse.create({ members })
 }

@@ -50,7 +50,7 @@ export class PacedSink<Response> {
   }
 
   /** Resolves when the sink has capacity or the request is aborted. */
-  async room(): Promise<void> {
+  async ready(): Promise<void> {
     if (!this.#full || this.#signal.aborted) return
     await new Promise<void>((resolve) => {
       this.#resume = resolve

@@ -28,7 +28,7 @@ export const statusNumbers: Readonly<Record<StatusName, number>> = {
 const sentAsUnknown: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['too-many-requests'])
 
 /** Server faults, never caused by the client. */
-const troubles: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+const serverFaults: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'log-corrupt',
   'data-corrupt',
   'disk-failed',
@@ -46,7 +46,7 @@ export function errorMapping(memberLogger: Logger): ErrorToStatus {
       logger.error('unexpected error in request handler', { error: thrown })
       return { code: statusNumbers.Unknown, message: messageOf(thrown) }
     }
-    if (troubles.has(thrown.code))
+    if (serverFaults.has(thrown.code))
       logger.error('request failed with an internal error', { error: thrown })
     return statusOf(call === undefined ? thrown : withoutUnsafeRetry(thrown, call))
   }

@@ -8,7 +8,7 @@ import { HealthService } from './generated/services.js'
 import { lacksLeader } from './interceptors.js'
 
 /** Polling interval for Health.Watch. */
-const lookIntervalMs = 1000
+const pollIntervalMs = 1000
 
 /** grpc.health.v1.Health. Only the empty service name, meaning the whole member, is supported. */
 export function healthRoutes(store: Store, clock: Clock): Route[] {
@@ -40,7 +40,7 @@ async function watch(
       const status = look()
       if (status !== told) sink.send(HealthCheckResponse.create({ status }))
       told = status
-      await pause(clock, lookIntervalMs, context.signal)
+      await pause(clock, pollIntervalMs, context.signal)
     }
     return
   }

@@ -5,7 +5,7 @@ import type { Interceptor } from '../rpc/interceptor.js'
 import type { Store } from '../store/store.js'
 import type { RangeRequest } from '../wire/index.js'
 import { KvService, MaintenanceService } from './generated/services.js'
-import { identity, methodRights } from './rights.js'
+import { identity, methodPermissions } from './permissions.js'
 
 export interface MemberInterceptorsOptions {
   readonly store: Store
@@ -21,7 +21,7 @@ export function memberInterceptors(options: MemberInterceptorsOptions): Intercep
     identity(store),
     learnerLimits(store),
     new LeaderRequirement(options).interceptor,
-    methodRights(store),
+    methodPermissions(store),
   ]
 }
 
@@ -30,7 +30,7 @@ export function memberInterceptors(options: MemberInterceptorsOptions): Intercep
  * serializable ranges and non-etcd services are allowed.
  */
 function learnerLimits(store: Store): Interceptor {
-  const refuseOnLearner = () => {
+  const rejectOnLearner = () => {
     if (store.getRaftStatus().state === 'learner') throw new MetastoreError('learner-refuses')
   }
   return ({ path }) => {
@@ -41,16 +41,16 @@ function learnerLimits(store: Store): Interceptor {
       case KvService.range.path:
         return {
           onRequest(request) {
-            if (!(request as RangeRequest).serializable) refuseOnLearner()
+            if (!(request as RangeRequest).serializable) rejectOnLearner()
           },
         }
     }
-    return isOfEtcd(path) ? { onCall: refuseOnLearner } : undefined
+    return isEtcdMethod(path) ? { onCall: rejectOnLearner } : undefined
   }
 }
 
 /** Whether the method belongs to an etcd service. Learner and leader checks apply only to those. */
-function isOfEtcd(path: string): boolean {
+function isEtcdMethod(path: string): boolean {
   return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
 }
 
@@ -77,7 +77,7 @@ class LeaderRequirement {
   }
 
   readonly interceptor: Interceptor = ({ path, kind }) => {
-    if (!isOfEtcd(path)) return undefined
+    if (!isEtcdMethod(path)) return undefined
     return {
       onCall: (context) => {
         if (context.metadata('hasleader') !== 'true') return

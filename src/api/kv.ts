@@ -33,7 +33,7 @@ async function rangeStream(
   for await (const request of requests) {
     for await (const rangeResponse of store.rangeStream(request, options)) {
       paced.send(RangeStreamResponse.create({ rangeResponse }))
-      await paced.room()
+      await paced.ready()
     }
     return
   }

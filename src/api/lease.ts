@@ -22,7 +22,7 @@ export function leaseRoutes(store: Store): Route[] {
 }
 
 /** Maximum in-flight renewals per stream. At the limit, the stream stops reading. */
-const maxUnderWay = 1024
+const maxInFlight = 1024
 
 /**
  * Sends one response per renewal, normally in order. Renewals share leadership confirmations.
@@ -37,7 +37,7 @@ async function keepAlive(
   const renewals = new Renewals(store, sink, context)
   for await (const request of requests) {
     renewals.begin(request)
-    await renewals.room()
+    await renewals.ready()
   }
   await renewals.ended()
 }
@@ -47,7 +47,7 @@ class Renewals {
   readonly #context: CallContext
   readonly #options: CallOptions
   readonly #sink: PacedSink<LeaseKeepAliveResponse>
-  #underWay = 0
+  #inFlight = 0
   #wake: () => void = () => {}
 
   constructor(store: Store, sink: ResponseSink<LeaseKeepAliveResponse>, context: CallContext) {
@@ -58,14 +58,14 @@ class Renewals {
   }
 
   begin(request: LeaseKeepAliveRequest): void {
-    this.#underWay++
+    this.#inFlight++
     void this.#renew(request)
   }
 
   /** Resolves when another renewal may begin. */
-  async room(): Promise<void> {
-    await this.#until(() => this.#underWay < maxUnderWay)
-    await this.#sink.room()
+  async ready(): Promise<void> {
+    await this.#until(() => this.#inFlight < maxInFlight)
+    await this.#sink.ready()
   }
 
   /**
@@ -73,7 +73,7 @@ class Renewals {
    * @throws the first failure
    */
   async ended(): Promise<void> {
-    await this.#until(() => this.#underWay === 0)
+    await this.#until(() => this.#inFlight === 0)
     if (this.#context.signal.aborted) throw this.#context.signal.reason
   }
 
@@ -86,7 +86,7 @@ class Renewals {
       const reason = known ? error : new MetastoreError('invariant-violated', messageOf(error))
       this.#context.abort(reason)
     }
-    this.#underWay--
+    this.#inFlight--
     this.#wake()
   }
 

@@ -80,7 +80,7 @@ async function observe(
     for await (const { revision, keyValue } of watchFirst(store, name, callOptions(context))) {
       const header = { ...store.header(), revision }
       paced.send(LeaderResponse.create({ header, kv: keyValue }))
-      await paced.room()
+      await paced.ready()
     }
     throw context.signal.reason
   }

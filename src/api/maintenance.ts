@@ -55,7 +55,7 @@ async function snapshot(
   for await (const _request of requests) {
     for await (const response of store.snapshot(callOptions(context))) {
       paced.send(response)
-      await paced.room()
+      await paced.ready()
     }
     return
   }

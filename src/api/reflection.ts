@@ -13,7 +13,7 @@ import { ServerReflectionV1alphaService, ServerReflectionV1Service } from './gen
 
 type Request = reflectionV1.ServerReflectionRequest
 type Response = reflectionV1.ServerReflectionResponse
-type Answer = Partial<Response>
+type ResponseBody = Partial<Response>
 
 /** grpc.reflection v1 and v1alpha, which differ only in name. */
 export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
@@ -37,15 +37,15 @@ export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
     const descriptors = await loading
     const paced = new PacedSink(sink, context.signal)
     for await (const request of requests) {
-      const answer = answerTo(request, descriptors, names)
+      const body = responseTo(request, descriptors, names)
       paced.send(
         reflectionV1.ServerReflectionResponse.create({
           validHost: request.host,
           originalRequest: request,
-          ...answer,
+          ...body,
         }),
       )
-      await paced.room()
+      await paced.ready()
     }
   }
   return [
@@ -56,11 +56,11 @@ export function reflectionRoutes(serviceNames: readonly string[]): Route[] {
 
 const ownNames = ['grpc.reflection.v1.ServerReflection', 'grpc.reflection.v1alpha.ServerReflection']
 
-function answerTo(
+function responseTo(
   request: Request,
   descriptors: Descriptors,
   serviceNames: readonly string[],
-): Answer {
+): ResponseBody {
   if (request.listServices !== undefined) {
     return { listServicesResponse: { service: serviceNames.map((name) => ({ name })) } }
   }
@@ -86,17 +86,17 @@ function answerTo(
   return failure(statusNumbers.InvalidArgument, 'empty reflection request')
 }
 
-function filesOr(files: readonly Buffer[] | undefined, what: string): Answer {
+function filesOr(files: readonly Buffer[] | undefined, what: string): ResponseBody {
   return files === undefined
     ? notFound(what)
     : { fileDescriptorResponse: { fileDescriptorProto: files } }
 }
 
-function notFound(what: string): Answer {
+function notFound(what: string): ResponseBody {
   return failure(statusNumbers.NotFound, `${what} not found`)
 }
 
-function failure(errorCode: number, errorMessage: string): Answer {
+function failure(errorCode: number, errorMessage: string): ResponseBody {
   return { errorResponse: { errorCode, errorMessage } }
 }
 

@@ -6,7 +6,7 @@ import { type RequestLimits, type Sender, smallRequestBytes } from '../rpc/reque
 import { maxTxnElements, type Store } from '../store/index.js'
 import { BoundedReader, type MessageCodec, type ReadBounds } from '../wire/index.js'
 import { AuthService, KvService, TopicsService } from './generated/services.js'
-import { credentialsOf } from './rights.js'
+import { credentialsOf } from './permissions.js'
 
 export interface RequestLimitOptions {
   readonly store: Store

@@ -50,7 +50,7 @@ async function follow(
   for await (const request of requests) {
     for await (const response of topics.follow(request, callOptions(context))) {
       paced.send(response)
-      await paced.room()
+      await paced.ready()
     }
     return
   }

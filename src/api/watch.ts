@@ -30,7 +30,7 @@ async function watch(
     for await (const request of requests) {
       serve(watches, request)
       // Create and cancel responses ignore backpressure, so pause reading requests instead.
-      await paced.room()
+      await paced.ready()
     }
     await aborted(context.signal)
   } finally {

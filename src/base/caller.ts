@@ -12,7 +12,7 @@ export interface Caller {
   /** Revalidates the token after users or roles have changed. */
   readonly refresh?: (() => Caller) | undefined
   /** Bypasses authorization. Set for members and the embedding program. */
-  readonly hasAllRights?: boolean | undefined
+  readonly bypassesAuth?: boolean | undefined
   /** Can also modify topic metadata; see `base/reserved-keys.ts`. */
   readonly keepsTopics?: boolean | undefined
   /** Why the token is invalid. Thrown by any operation that requires a permission. */
@@ -23,13 +23,13 @@ export const anonymous: Caller = {
   user: undefined,
   authRevision: undefined,
   refresh: undefined,
-  hasAllRights: undefined,
+  bypassesAuth: undefined,
   keepsTopics: undefined,
   tokenError: undefined,
 }
 
 /** A member or its embedding program. */
-export const program: Caller = { ...anonymous, hasAllRights: true }
+export const program: Caller = { ...anonymous, bypassesAuth: true }
 
 /** The internal caller that maintains topic metadata. */
 export const topicKeeper: Caller = { ...program, keepsTopics: true }

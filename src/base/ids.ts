@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
  * Derives an initial member's ID as etcd does: the first 8 bytes (big-endian) of the SHA-1 of the
  * sorted peer URLs concatenated with the cluster token.
  */
-export function foundingMemberId(peerUrls: readonly string[], clusterToken: string): bigint {
+export function initialMemberId(peerUrls: readonly string[], clusterToken: string): bigint {
   return leadingId([Buffer.from([...peerUrls].sort().join('') + clusterToken, 'utf8')])
 }
 

@@ -412,9 +412,9 @@ class AsyncSink implements WatchSink {
   }
 
   /** Handles the rejection of an async sink method. */
-  #catchLater(answer: unknown): unknown {
-    if (types.isPromise(answer)) answer.catch(this.#fail)
-    return answer
+  #catchLater(result: unknown): unknown {
+    if (types.isPromise(result)) result.catch(this.#fail)
+    return result
   }
 
   readonly #fail = (error: unknown): void => {

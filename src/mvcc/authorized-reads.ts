@@ -2,7 +2,11 @@ import type { ByteShare } from '../base/byte-budget.js'
 import { toByteString } from '../base/bytes.js'
 import type { Caller } from '../base/caller.js'
 import type { RangeRequest, TxnRequest } from '../wire/index.js'
-import { type Right, rightsForRange, rightsForReads } from './auth/required-permissions.js'
+import {
+  permissionsForRange,
+  permissionsForReads,
+  type RequiredPermission,
+} from './auth/required-permissions.js'
 import { singleKey } from './key-set.js'
 import type { KeyValueState } from './key-value-state.js'
 import type { PieceSize } from './reads/range.js'
@@ -25,7 +29,7 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
   }
 
   range(request: RangeRequest, share?: ByteShare): ReturnType<KeyValueState['range']> {
-    this.#require(rightsForRange(request))
+    this.#require(permissionsForRange(request))
     return this.#state.range(request, share)
   }
 
@@ -34,12 +38,12 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
     size: PieceSize,
     share: ByteShare,
   ): ReturnType<KeyValueState['rangePieces']> {
-    this.#require(rightsForRange(request))
+    this.#require(permissionsForRange(request))
     return this.#state.rangePieces(request, size, share)
   }
 
   readTxn(request: TxnRequest, share?: ByteShare): ReturnType<KeyValueState['readTxn']> {
-    this.#require(rightsForReads(request))
+    this.#require(permissionsForReads(request))
     return this.#state.readTxn(request, share)
   }
 
@@ -51,7 +55,7 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
     return keys
   }
 
-  #require(rights: readonly Right[]): void {
-    this.#state.auth.require(this.#caller, ...rights)
+  #require(permissions: readonly RequiredPermission[]): void {
+    this.#state.auth.require(this.#caller, ...permissions)
   }
 }

@@ -1,5 +1,5 @@
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
-export { type Right, rightsForRange } from './auth/required-permissions.js'
+export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
 export {
   type CapturedContents,

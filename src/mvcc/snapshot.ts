@@ -151,7 +151,7 @@ class Piece {
   #bytes: Buffer = emptyBuffer
 
   add({ key, value }: Row): void {
-    this.#makeRoom(8 + key.length + value.length)
+    this.#ensureCapacity(8 + key.length + value.length)
     const bytes = this.#bytes
     const keyEnd = this.length + 4 + key.length
     bytes.writeUInt32LE(key.length, this.length)
@@ -168,7 +168,7 @@ class Piece {
     return taken
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     const needed = this.length + bytes
     if (needed <= this.#bytes.length) return
     const larger = Buffer.allocUnsafeSlow(Math.max(needed, chunkBytes + spareBytes))

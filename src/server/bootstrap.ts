@@ -3,7 +3,7 @@ import type { MemberStatuses } from '../api/index.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
-import { clusterIdOf, foundingMemberId, toHexId } from '../base/ids.js'
+import { clusterIdOf, initialMemberId, toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
 import type { NodeStorage, PeerReceiver, Transport } from '../node/index.js'
 import { incompatiblePeer } from '../peers/index.js'
@@ -146,7 +146,7 @@ export class Bootstrap {
  */
 export function configuredIdentity(configuration: MemberConfiguration): ConfiguredIdentity {
   const { engine, name, initialCluster, initialClusterToken } = configuration
-  const idOf = (peerUrls: readonly string[]) => foundingMemberId(peerUrls, initialClusterToken)
+  const idOf = (peerUrls: readonly string[]) => initialMemberId(peerUrls, initialClusterToken)
   const founders = initialCluster.map((member) => ({ id: idOf(member.peerUrls), ...member }))
   return {
     identity: {
@@ -297,7 +297,7 @@ export class BootstrapCheck implements PeerReceiver {
     } = ProcessRequest.decode(request)
     if (hashKv !== undefined && this.#history !== undefined) {
       return HashKVResponse.encode(
-        await this.#history.comparableHash(hashKv.revision, { signal, anew: bypassCache }),
+        await this.#history.comparableHash(hashKv.revision, { signal, bypassCache }),
       )
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.js'
 import type { Pause } from '../mvcc/index.js'
 
 /** Roughly the latency of a write on a fast disk. */
-const giveWayMs = 1
+const throttleMs = 1
 
 export interface BackgroundTurnParts {
   readonly clock: Clock
@@ -20,6 +20,6 @@ export interface BackgroundTurnParts {
 export function backgroundTurnOf({ clock, nextTurn, hasWrites }: BackgroundTurnParts): Pause {
   return async () => {
     await nextTurn()
-    if (hasWrites()) await new Promise<void>((resolve) => clock.schedule(giveWayMs, resolve))
+    if (hasWrites()) await new Promise<void>((resolve) => clock.schedule(throttleMs, resolve))
   }
 }

@@ -1,7 +1,7 @@
 import { toByteString } from '../base/bytes.js'
 import { program } from '../base/caller.js'
 import { readCanceledError } from '../base/cancel-signal.js'
-import { deletionEvent, keysOf, rightsForRange } from '../mvcc/index.js'
+import { deletionEvent, keysOf, permissionsForRange } from '../mvcc/index.js'
 import type { RaftNode } from '../node/index.js'
 import { ChangesRequest, ChangesResponse, Event, EventType, RangeRequest } from '../wire/index.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
@@ -46,7 +46,7 @@ export class Changes {
     checkKey(request.key)
     const { state, node, headers, nextTurn } = this.#parts
     await node.readIndex(options)
-    state.keyValues.auth.require(options.caller ?? program, ...rightsForRange(request))
+    state.keyValues.auth.require(options.caller ?? program, ...permissionsForRange(request))
     const { revision } = state
     const isKey = request.rangeEnd.length === 0
     const page = new Page(request)
@@ -85,8 +85,8 @@ export class Changes {
     const changedAt = state.keyValues.lastChange(key, last)
     const reads = state.readsOf(options.caller)
     // A live value may predate the compacted revision.
-    const answer = await reads.range(RangeRequest.create({ key, revision: last, keysOnly }))
-    const [put] = answer.keyValues
+    const result = await reads.range(RangeRequest.create({ key, revision: last, keysOnly }))
+    const [put] = result.keyValues
     const part = new Part(changedAt)
     part.seen = 1
     if (put === undefined && changedAt >= this.#oldest) part.add(deletionEvent(key, changedAt))
@@ -115,7 +115,7 @@ export class Changes {
       return part.add(request.keysOnly ? withoutValue(event) : event) && !isTooLarge()
     }
     for (let next = first; next <= last; ) {
-      keyValues.auth.require(caller, ...rightsForRange(request))
+      keyValues.auth.require(caller, ...permissionsForRange(request))
       await keyValues.scan(next, last, visit)
       if (isTooLarge()) return undefined
       // A scan stops early when it truncates a revision.

@@ -36,7 +36,7 @@ import {
   requireReplaceable,
 } from './member-rules.js'
 import { type MemberInfo, type Members, wireMember } from './members.js'
-import { allRights, type Proposer } from './proposer.js'
+import { internalHeader, type Proposer } from './proposer.js'
 import type { Headers } from './replicated-state.js'
 import type { CallOptions, Cluster } from './store.js'
 
@@ -47,7 +47,7 @@ const maxLagOfPromoted = 1000
 const healIntervalMs = 500
 
 /** How often a new leader checks whether all members have responded. */
-const answerCheckMs = 10
+const responsePollMs = 10
 
 export interface ClusterServiceParts {
   readonly node: RaftNode
@@ -178,7 +178,7 @@ export class ClusterService implements Cluster {
    * @throws MetastoreError `not-leader` if this member is not the leader, or stepped down in order
    * to be removed
    */
-  async answer(request: MemberChangeRequest, signal: CancelSignal): Promise<Buffer> {
+  async handleForwarded(request: MemberChangeRequest, signal: CancelSignal): Promise<Buffer> {
     const change = this.#lastChange.then(() => this.#change(request, signal))
     this.#lastChange = change.catch(() => {})
     await change
@@ -256,7 +256,7 @@ export class ClusterService implements Cluster {
     const { node, clock, electionTimeoutMs } = this.#parts
     const deadlineMs = this.#leadsSinceMs + electionTimeoutMs
     while (clock.nowMs() < deadlineMs && node.followers.some(({ active }) => !active)) {
-      await pause(clock, answerCheckMs, signal)
+      await pause(clock, responsePollMs, signal)
       if (signal.aborted) throw signal.reason
     }
   }
@@ -381,5 +381,5 @@ function removal(memberId: bigint): PlannedChange {
  */
 export function encodeRemoval(memberId: bigint): Buffer {
   const changeMembers = { members: [...removal(memberId).record] }
-  return Command.encode(Command.create({ header: allRights, changeMembers }))
+  return Command.encode(Command.create({ header: internalHeader, changeMembers }))
 }

@@ -133,7 +133,7 @@ export class Downgrades {
 
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
-  readonly anew?: boolean
+  readonly bypassCache?: boolean
 }
 
 export interface HashesParts {
@@ -148,7 +148,7 @@ export interface HashesParts {
 }
 
 /** Maximum concurrent hash requests. Each holds an engine view and some memory. */
-const maxUnderWay = 8
+const maxInFlight = 8
 /** Number of compaction hashes to retain, as in etcd. */
 const maxCompactions = 10
 /** Larger stores are not hashed on compaction, to limit I/O. 2 GiB is etcd's default quota. */
@@ -157,7 +157,7 @@ const maxBytesAtCompaction = 2 * 1024 ** 3
 /** Hashes this member's state incrementally, so that requests are not blocked. */
 export class Hashes {
   readonly #parts: HashesParts
-  readonly #underWay = new Set<Promise<StateHash>>()
+  readonly #inFlight = new Set<Promise<StateHash>>()
   /**
    * Hashes of recent compactions by ascending revision, computed before the compacted rows were
    * removed.
@@ -204,7 +204,7 @@ export class Hashes {
     options: HashOptions | undefined,
     compute: (pause: Pause) => Promise<StateHash>,
   ): Promise<HashKVResponse> {
-    const compacted = options?.anew === true ? undefined : this.#compactions.get(revision)
+    const compacted = options?.bypassCache === true ? undefined : this.#compactions.get(revision)
     const known = compacted && (await abortable(compacted, options?.signal))
     const { keyValues } = this.#parts.state
     const found = known ?? (await this.#run(options, compute))
@@ -228,7 +228,7 @@ export class Hashes {
   /** Aborts running hashes with `server-stopped` and waits for them. */
   async close(): Promise<void> {
     this.#closed = true
-    await Promise.allSettled([...this.#underWay, ...this.#compactions.values()])
+    await Promise.allSettled([...this.#inFlight, ...this.#compactions.values()])
     this.#compactions.clear()
   }
 
@@ -236,17 +236,17 @@ export class Hashes {
     { signal }: CallOptions = {},
     start: (pause: Pause) => Promise<StateHash>,
   ): Promise<StateHash> {
-    if (this.#underWay.size >= maxUnderWay) throw new MetastoreError('too-many-requests')
+    if (this.#inFlight.size >= maxInFlight) throw new MetastoreError('too-many-requests')
     const running = start(async () => {
       await this.#parts.nextTurn()
       if (signal?.aborted) throw signal.reason
       if (this.#closed) throw new MetastoreError('server-stopped')
     })
-    this.#underWay.add(running)
+    this.#inFlight.add(running)
     try {
       return await running
     } finally {
-      this.#underWay.delete(running)
+      this.#inFlight.delete(running)
     }
   }
 

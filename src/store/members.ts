@@ -123,7 +123,7 @@ export class MemberVersions {
    * @returns `not-capable` if a member might not support the command, in which case it must not be
    * proposed
    */
-  refusalOf(command: Command): MetastoreError | undefined {
+  rejectionOf(command: Command): MetastoreError | undefined {
     for (const [kind, version] of this.#laterKinds) {
       if (command[kind] !== undefined) makeRequire(command, version)
     }

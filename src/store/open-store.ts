@@ -216,7 +216,7 @@ function connect(
     passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
     tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
-    onRightsChanged: () => hub.rightsChanged(),
+    onPermissionsChanged: () => hub.permissionsChanged(),
   })
   return new ReplicatedStore({
     auth,
@@ -291,8 +291,8 @@ function openCluster(
       if (state.keyValues.auth.isEnabled) requireRecordedUrls(members.list(), memberChange.add)
     }
     return memberChange === undefined
-      ? leases.answer(forwarded, signal)
-      : cluster.answer(memberChange, signal)
+      ? leases.handleForwarded(forwarded, signal)
+      : cluster.handleForwarded(memberChange, signal)
   })
   return cluster
 }

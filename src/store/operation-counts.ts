@@ -23,7 +23,7 @@ export class OperationCounts {
   #transactions = 0
   readonly #clock: Clock
   readonly #succeeded = new Map<CommandKind, Histogram>()
-  readonly #refused = new Map<CommandKind, Histogram>()
+  readonly #rejected = new Map<CommandKind, Histogram>()
   /** When the current batch of commands started to be applied. */
   #startedMs = 0
   /** The histogram for each command in the current batch. */
@@ -50,7 +50,7 @@ export class OperationCounts {
   get applyDurations(): ApplyDurations[] {
     const list = (histograms: ReadonlyMap<CommandKind, Histogram>, succeeded: boolean) =>
       [...histograms].map(([kind, seconds]) => ({ kind, succeeded, seconds }))
-    return [...list(this.#succeeded, true), ...list(this.#refused, false)]
+    return [...list(this.#succeeded, true), ...list(this.#rejected, false)]
   }
 
   /** Returns the number of commands of this kind that were applied successfully. */
@@ -127,7 +127,7 @@ export class OperationCounts {
   }
 
   #secondsOf(kind: CommandKind, succeeded: boolean): Histogram {
-    const histograms = succeeded ? this.#succeeded : this.#refused
+    const histograms = succeeded ? this.#succeeded : this.#rejected
     let seconds = histograms.get(kind)
     if (seconds === undefined) {
       seconds = new Histogram(applySeconds)

@@ -28,11 +28,11 @@ import type { CallOptions } from './store.js'
 const encodingOverheadBytes = 13
 /** Small commands share buffers of this size. */
 const chunkBytes = 32 * 1024
-const roomForId = new Uint8Array(proposalIdBytes)
+const idPlaceholder = new Uint8Array(proposalIdBytes)
 
 /** Header for internal commands, which bypass authorization. */
-export const allRights = CommandHeader.create({ allRights: true })
-const ofTopicKeeper = CommandHeader.create({ allRights: true, keepsTopics: true })
+export const internalHeader = CommandHeader.create({ allRights: true })
+const topicKeeperHeader = CommandHeader.create({ allRights: true, keepsTopics: true })
 
 type WriteOptions = ProposeOptions & Pick<CallOptions, 'caller' | 'timing'>
 
@@ -79,8 +79,8 @@ export class Proposer {
     options: WriteOptions = {},
   ): Promise<Response> {
     const { caller = program } = options
-    if (caller.hasAllRights === true) {
-      const header = caller.keepsTopics === true ? ofTopicKeeper : allRights
+    if (caller.bypassesAuth === true) {
+      const header = caller.keepsTopics === true ? topicKeeperHeader : internalHeader
       return this.#propose(init, init.header ?? header, options)
     }
     const { auth } = this.#parts.state.keyValues
@@ -143,8 +143,8 @@ export class Proposer {
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
-    const refusal = versions.refusalOf(command)
-    if (refusal !== undefined) return Promise.reject(refusal)
+    const rejection = versions.rejectionOf(command)
+    if (rejection !== undefined) return Promise.reject(rejection)
     const envelope = this.#encode(command)
     if (isTooLarge(envelope, command, maxRequestBytes)) {
       return Promise.reject(new MetastoreError('request-too-large'))
@@ -185,9 +185,9 @@ export class Proposer {
     if (engine.failure !== undefined) throw engine.failure
     // The state machine must not reject a change that Raft has made, so permissions are checked
     // beforehand.
-    const command = Command.create({ header: allRights, changeMembers })
-    const refusal = versions.refusalOf(command)
-    if (refusal !== undefined) throw refusal
+    const command = Command.create({ header: internalHeader, changeMembers })
+    const rejection = versions.rejectionOf(command)
+    if (rejection !== undefined) throw rejection
     const proposed: Proposed = { command, timing: undefined }
     await node.changeMembers(changes, this.#encode(command), proposed, options)
   }
@@ -201,7 +201,7 @@ export class Proposer {
     // The writer fills its buffer back to front.
     const writer = this.#writer.begin()
     Command.write(command, writer)
-    writer.raw(roomForId)
+    writer.raw(idPlaceholder)
     return { bytes: writer.finish() }
   }
 
@@ -240,7 +240,7 @@ interface Waiter {
   readonly bytes: number
   readonly sinceMs: number
   admit(): void
-  refuse(error: MetastoreError): void
+  reject(error: MetastoreError): void
 }
 
 /**
@@ -275,14 +275,14 @@ export class WriteThrottle {
     if (isFull) return Promise.reject(new MetastoreError('too-many-requests'))
     this.#waitingBytes += bytes
     this.#timer ??= this.#clock.schedule(checkIntervalMs, () => this.#check())
-    return new Promise((admit, refuse) => {
-      this.#waiting.push({ bytes, sinceMs: this.#clock.nowMs(), admit, refuse })
+    return new Promise((admit, reject) => {
+      this.#waiting.push({ bytes, sinceMs: this.#clock.nowMs(), admit, reject })
     })
   }
 
   /** Rejects all queued writes. Idempotent. */
   close(): void {
-    this.#refuse(this.#waiting.length, new MetastoreError('server-stopped'))
+    this.#reject(this.#waiting.length, new MetastoreError('server-stopped'))
     this.#timer?.cancel()
     this.#timer = undefined
   }
@@ -290,12 +290,12 @@ export class WriteThrottle {
   #check(): void {
     this.#timer = undefined
     const { failure } = this.#engine
-    if (failure !== undefined) this.#refuse(this.#waiting.length, failure)
+    if (failure !== undefined) this.#reject(this.#waiting.length, failure)
     if (!this.#engine.congested) this.#admit()
     const latestMs = this.#clock.nowMs() - maxWaitMs
     const late = this.#waiting.findIndex(({ sinceMs }) => sinceMs > latestMs)
     const count = late < 0 ? this.#waiting.length : late
-    this.#refuse(count, new MetastoreError('too-many-requests'))
+    this.#reject(count, new MetastoreError('too-many-requests'))
     if (this.#waiting.length > 0)
       this.#timer = this.#clock.schedule(checkIntervalMs, () => this.#check())
   }
@@ -311,8 +311,8 @@ export class WriteThrottle {
     for (const waiter of this.#take(count)) waiter.admit()
   }
 
-  #refuse(count: number, error: MetastoreError): void {
-    for (const waiter of this.#take(count)) waiter.refuse(error)
+  #reject(count: number, error: MetastoreError): void {
+    for (const waiter of this.#take(count)) waiter.reject(error)
   }
 
   #take(count: number): Waiter[] {

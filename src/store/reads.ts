@@ -95,10 +95,10 @@ function explainLackOfMemory(error: unknown): never {
 
 const defaultMaxReadBytes = 256 * 1024 * 1024
 /** Smaller responses do not count against the budget during encoding. */
-const smallAnswerBytes = 64 * 1024
+const smallResponseBytes = 64 * 1024
 
 /** After a response of this size is served from memory, reads pause to let other requests run. */
-const largeAnswerBytes = 1024 * 1024
+const largeResponseBytes = 1024 * 1024
 /** Approximate throughput of reading, encoding and sending. */
 const bytesPerMs = 1024 * 1024
 
@@ -148,15 +148,15 @@ export class ReadBudget {
   async run<T>(read: (share: ByteShare) => T | Promise<T>): Promise<T> {
     const share = this.#budget.share()
     try {
-      const answer = read(share)
-      if (isPromise(answer)) return await answer
-      if (share.sizeBytes >= largeAnswerBytes) this.#restAfter(share.sizeBytes)
-      return answer
+      const result = read(share)
+      if (isPromise(result)) return await result
+      if (share.sizeBytes >= largeResponseBytes) this.#restAfter(share.sizeBytes)
+      return result
     } catch (error) {
       share.release()
       throw error
     } finally {
-      if (share.sizeBytes <= smallAnswerBytes) share.release()
+      if (share.sizeBytes <= smallResponseBytes) share.release()
       else void this.#releaseEncoded(share)
     }
   }

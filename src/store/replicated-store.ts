@@ -7,9 +7,9 @@ import { isPromise } from '../base/realm.js'
 import type { Engine } from '../engine/index.js'
 import {
   type CommandResponse,
+  permissionsForRange,
   type RangeResult,
   recordedMember,
-  rightsForRange,
 } from '../mvcc/index.js'
 import type { RaftNode, RaftStatus } from '../node/index.js'
 import type { WatchHub, WatchSink, WatchStream } from '../watch/index.js'
@@ -147,11 +147,11 @@ export class ReplicatedStore implements Store {
     return this.#rangeResponse(isPromise(result) ? await result : result, revision)
   }
 
-  #rangeResponse(answer: RangeResult, revision: number): RangeResponse {
+  #rangeResponse(result: RangeResult, revision: number): RangeResponse {
     const header = this.#parts.headers.at(revision)
-    const { encoded, more, count } = answer
+    const { encoded, more, count } = result
     if (encoded !== undefined) return new EncodedRangeResponse(header, encoded, more, count)
-    return RangeResponse.create({ header, kvs: answer.keyValues, more, count })
+    return RangeResponse.create({ header, kvs: result.keyValues, more, count })
   }
 
   rangeStream(init: Partial<RangeRequest>, options?: CallOptions): AsyncIterable<RangeResponse> {
@@ -238,13 +238,13 @@ export class ReplicatedStore implements Store {
 
   watch(sink: WatchSink, { caller = program }: CallOptions = {}): WatchStream {
     const { hub, state } = this.#parts
-    if (caller.hasAllRights === true) return hub.open(sink)
+    if (caller.bypassesAuth === true) return hub.open(sink)
     // The stream may outlive the caller's token, so the token is checked for every new watch. A
     // running watch only requires that its user can still read the keys.
     return hub.open(sink, (keys, watch) => {
       const current =
         watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)
-      state.keyValues.auth.require(current, ...rightsForRange(keys))
+      state.keyValues.auth.require(current, ...permissionsForRange(keys))
     })
   }
 

@@ -1,7 +1,7 @@
 import type { Caller } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import type { RequestTiming } from '../base/request-timing.js'
-import type { Right } from '../mvcc/index.js'
+import type { RequiredPermission } from '../mvcc/index.js'
 import type { RaftStatus } from '../node/raft-node.js'
 import type { WatchSink, WatchStream } from '../watch/watch-stream.js'
 import type {
@@ -118,7 +118,7 @@ export interface Auth {
    * @throws MetastoreError unless the caller has the permission, such as being logged in or having
    * the root role
    */
-  require(right: Right, options: CallOptions | undefined): void
+  require(permission: RequiredPermission, options: CallOptions | undefined): void
 }
 
 /** Membership changes. Each method resolves with the resulting member list. */

@@ -1,5 +1,5 @@
 import { hasCode, MetastoreError } from '../base/errors.js'
-import { foundingMemberId } from '../base/ids.js'
+import { initialMemberId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
 import { monotonicMs, sleep } from '../base/timers.js'
 import { configurationFrom, Metastore, type MetastoreOptions } from '../server/metastore.js'
@@ -69,7 +69,7 @@ export class MetastoreCluster implements AsyncDisposable {
     const urls = ports.slice(size).map((port) => `http://${host}:${port}`)
     this.#slots = urls.map((url, at) => ({
       name: names.charAt(at),
-      id: foundingMemberId([url], token),
+      id: initialMemberId([url], token),
       ...{ port: ports[at] ?? 0, disk: new MemoryDisk(), member: undefined },
     }))
     this.#initialCluster = Object.fromEntries(urls.map((url, at) => [names.charAt(at), url]))

@@ -48,9 +48,9 @@ export function partitioned(transport: Transport, reaches: (from: MemberId) => b
     },
     async handleRequest(from, request, signal) {
       check(from)
-      const answer = await receiver.handleRequest(from, request, signal)
+      const response = await receiver.handleRequest(from, request, signal)
       check(from)
-      return answer
+      return response
     },
   })
   return {

@@ -148,7 +148,7 @@ export class Topics {
 
   /** Like a watch, a running request outlives its token but still requires read permission. */
   #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
-    if (caller.hasAllRights === true) return
+    if (caller.bypassesAuth === true) return
     this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })
   }
 

@@ -161,8 +161,8 @@ export class WatchHub {
   }
 
   /** Cancels watches whose clients have lost read permission. */
-  rightsChanged(): void {
-    for (const stream of this.streams) stream.rightsChanged()
+  permissionsChanged(): void {
+    for (const stream of this.streams) stream.permissionsChanged()
   }
 
   /** Closes all streams. Idempotent. */

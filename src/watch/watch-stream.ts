@@ -109,7 +109,7 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   /** Cancels watches for which the client has lost read permission. */
-  rightsChanged(): void {
+  permissionsChanged(): void {
     for (const watcher of this.watchers.values()) {
       const rejection = this.rejectionOf(watcher.keys, 'running')
       if (rejection === undefined) continue

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { clusterIdOf, foundingMemberId, toHexId } from '../../src/base/ids.js'
+import { clusterIdOf, initialMemberId, toHexId } from '../../src/base/ids.js'
 
 /** IDs reported by a single etcd 3.4.23 member started with these URLs and this token. */
 const known: readonly (readonly [readonly string[], string, bigint, bigint])[] = [
@@ -22,13 +22,13 @@ const known: readonly (readonly [readonly string[], string, bigint, bigint])[] =
 
 describe('IDs match those that etcd derives', () => {
   test.each(known)('%s with token %j', (urls, token, memberId, clusterId) => {
-    expect(foundingMemberId(urls, token)).toBe(memberId)
+    expect(initialMemberId(urls, token)).toBe(memberId)
     expect(clusterIdOf([memberId])).toBe(clusterId)
   })
 
   test('a three-member cluster', () => {
     const ports = [21981, 21982, 21983]
-    const ids = ports.map((port) => foundingMemberId([`http://127.0.0.1:${port}`], 'tok-3'))
+    const ids = ports.map((port) => initialMemberId([`http://127.0.0.1:${port}`], 'tok-3'))
     expect(ids.map(toHexId)).toEqual(['a45914b608741585', '2b0ef7d00cbd032b', '38d5d9133f5c764f'])
     expect(clusterIdOf(ids)).toBe(528226938419238973n)
   })

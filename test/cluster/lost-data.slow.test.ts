@@ -2,7 +2,7 @@ import { access, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ClusterService } from '../../src/api/generated/services.js'
-import { foundingMemberId, toHexId } from '../../src/base/ids.js'
+import { initialMemberId, toHexId } from '../../src/base/ids.js'
 import { ClusterProcesses, clusterFlags, type Seat } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -24,7 +24,7 @@ async function refusalOf(cluster: ClusterProcesses, seat: Seat): Promise<string>
 }
 
 function idOf({ peerUrl }: Seat): string {
-  return toHexId(foundingMemberId([peerUrl], 'etcd-cluster'))
+  return toHexId(initialMemberId([peerUrl], 'etcd-cluster'))
 }
 
 describe.each(engineNames)('a member with engine %s that has lost its data', (engine) => {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { foundingMemberId } from '../../src/base/ids.js'
+import { initialMemberId } from '../../src/base/ids.js'
 import { ClusterProcesses } from '../support/cluster-processes.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -35,7 +35,7 @@ describe('three members, with either engine', () => {
   })
 
   test('get the same IDs as in etcd, and keep them when restarted without cluster flags', async () => {
-    const idsOfEtcd = cluster.seats.map(({ peerUrl }) => foundingMemberId([peerUrl], 'the token'))
+    const idsOfEtcd = cluster.seats.map(({ peerUrl }) => initialMemberId([peerUrl], 'the token'))
     const ids = () => Promise.all(cluster.seats.map((seat) => clients.memberId(seat)))
     expect(await ids()).toEqual(idsOfEtcd)
     const [first] = cluster.seats

@@ -47,9 +47,9 @@ async function startChecked(everythingMs = 3_600_000) {
       ...{ store, memberId: idOf(store), clock: cluster.clock, logger: silentLogger },
       configuration: { beforeServing: false, compactionMs, everythingMs },
       peerIds: () => cluster.others(store),
-      hashOf: (id, revision, anew) => {
+      hashOf: (id, revision, bypassCache) => {
         askedRevisions.push(revision)
-        return cluster.store(id).comparableHash(revision, { anew })
+        return cluster.store(id).comparableHash(revision, { bypassCache })
       },
     })
   const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { identity } from '../../src/api/rights.js'
+import { identity } from '../../src/api/permissions.js'
 import { turnOnAuth } from '../support/users.js'
 import { idOf, type Store, StoreCluster } from './store-cluster.js'
 

@@ -22,7 +22,7 @@ import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
-import { type Right, rightsForCommand } from './required-permissions.js'
+import { permissionsForCommand, type RequiredPermission } from './required-permissions.js'
 
 /** Name of the administrative user and role. */
 const root = 'root'
@@ -31,7 +31,7 @@ const root = 'root'
 const anonymousHeader = CommandHeader.create()
 
 /** The combined permissions of a user's roles. */
-interface UserRights {
+interface UserPermissions {
   readonly isRoot: boolean
   readonly readable: KeySet
   readonly writable: KeySet
@@ -56,7 +56,7 @@ export interface AuthListener {
   allChanged(): void
   tokenGranted(token: string, user: string): void
   /** Any user's permissions may have changed. */
-  rightsChanged(): void
+  permissionsChanged(): void
 }
 
 /**
@@ -66,7 +66,7 @@ export class AuthTable {
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
   /** Computed lazily and cleared on every change. */
-  readonly #rights = new Map<string, UserRights>()
+  readonly #permissionCache = new Map<string, UserPermissions>()
   #enabled = false
   #revision = 1
   #listener: AuthListener | undefined
@@ -113,18 +113,18 @@ export class AuthTable {
   listen(listener: AuthListener): void {
     this.#listener = listener
     listener.allChanged()
-    listener.rightsChanged()
+    listener.permissionsChanged()
   }
 
   /** Replaces all users and roles. */
   replace({ isEnabled, revision, users, roles }: AuthContents): void {
-    for (const map of [this.#users, this.#roles, this.#rights]) map.clear()
+    for (const map of [this.#users, this.#roles, this.#permissionCache]) map.clear()
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
     this.#enabled = isEnabled
     this.#revision = revision
     this.#listener?.allChanged()
-    this.#listener?.rightsChanged()
+    this.#listener?.permissionsChanged()
   }
 
   /** Fills an empty table and writes its rows. Writes nothing if auth was never configured. */
@@ -148,13 +148,13 @@ export class AuthTable {
     if (authRevision !== 0 && authRevision < this.#revision)
       throw new Rejection('auth-revision-old')
     if (allRights) return
-    for (const right of rightsForCommand(command)) {
-      if (typeof right === 'string' || 'access' in right) {
-        this.#requireRight(user, right)
+    for (const required of permissionsForCommand(command)) {
+      if (typeof required === 'string' || 'access' in required) {
+        this.#requirePermission(user, required)
         continue
       }
-      for (const key of keysOfLease(right.lease)) {
-        this.#requireRight(user, { access: 'write', keys: singleKey(toByteString(key)) })
+      for (const key of keysOfLease(required.lease)) {
+        this.#requirePermission(user, { access: 'write', keys: singleKey(toByteString(key)) })
       }
     }
   }
@@ -163,12 +163,12 @@ export class AuthTable {
    * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
    * error, unless the caller has all of these permissions
    */
-  require(caller: Caller, ...rights: readonly Right[]): void {
-    if (!this.#enabled || caller.hasAllRights === true) return
+  require(caller: Caller, ...permissions: readonly RequiredPermission[]): void {
+    if (!this.#enabled || caller.bypassesAuth === true) return
     this.requireToken(caller)
-    for (const right of rights) {
-      this.#requireRight(caller.user, right)
-      if (this.#deniesReversed(caller.user, right)) throw new Rejection('permission-denied')
+    for (const required of permissions) {
+      this.#requirePermission(caller.user, required)
+      if (this.#deniesReversed(caller.user, required)) throw new Rejection('permission-denied')
     }
   }
 
@@ -178,28 +178,31 @@ export class AuthTable {
    */
   deniesReversedRange(user: string, command: Partial<Command>): boolean {
     if (command.txn === undefined && command.deleteRange === undefined) return false
-    if (this.#rightsOf(user)?.isRoot !== false) return false
-    return rightsForCommand(command).some(
-      (right) =>
-        typeof right !== 'string' && 'access' in right && this.#deniesReversed(user, right),
+    if (this.#userPermissions(user)?.isRoot !== false) return false
+    return permissionsForCommand(command).some(
+      (required) =>
+        typeof required !== 'string' &&
+        'access' in required &&
+        this.#deniesReversed(user, required),
     )
   }
 
-  #deniesReversed(user: string | undefined, right: Right): boolean {
-    if (typeof right === 'string' || !isReversed(right.keys) || user === undefined) return false
-    const rights = this.#rightsOf(user)
-    if (rights === undefined || rights.isRoot) return false
+  #deniesReversed(user: string | undefined, required: RequiredPermission): boolean {
+    if (typeof required === 'string' || !isReversed(required.keys) || user === undefined)
+      return false
+    const granted = this.#userPermissions(user)
+    if (granted === undefined || granted.isRoot) return false
     const tree =
-      rights.trees[right.access] ?? new PermissionTree(this.#rangesOf(user, right.access))
-    rights.trees[right.access] = tree
-    return !tree.permits(right.keys)
+      granted.trees[required.access] ?? new PermissionTree(this.#rangesOf(user, required.access))
+    granted.trees[required.access] = tree
+    return !tree.permits(required.keys)
   }
 
   /** Whether the caller may read these keys. It does not check the token: call {@link require} first. */
-  mayRead({ user, hasAllRights }: Caller, keys: KeyRange): boolean {
-    if (!this.#enabled || hasAllRights === true) return true
-    const rights = user ? this.#rightsOf(user) : undefined
-    return rights !== undefined && (rights.isRoot || rights.readable.covers(keys))
+  mayRead({ user, bypassesAuth }: Caller, keys: KeyRange): boolean {
+    if (!this.#enabled || bypassesAuth === true) return true
+    const granted = user ? this.#userPermissions(user) : undefined
+    return granted !== undefined && (granted.isRoot || granted.readable.covers(keys))
   }
 
   /** @throws MetastoreError if the caller presented an invalid or stale token */
@@ -210,14 +213,14 @@ export class AuthTable {
   }
 
   /** An empty name is treated as anonymous. */
-  #requireRight(user: string | undefined, right: Right): void {
+  #requirePermission(user: string | undefined, required: RequiredPermission): void {
     if (!user) throw new Rejection('user-name-empty')
-    if (right === 'user') return
-    const rights = this.#rightsOf(user)
-    if (rights?.isRoot === true) return
-    if (rights === undefined || right === 'root') throw new Rejection('permission-denied')
-    const allowed = right.access === 'read' ? rights.readable : rights.writable
-    if (!allowed.covers(right.keys)) throw new Rejection('permission-denied')
+    if (required === 'user') return
+    const granted = this.#userPermissions(user)
+    if (granted?.isRoot === true) return
+    if (granted === undefined || required === 'root') throw new Rejection('permission-denied')
+    const allowed = required.access === 'read' ? granted.readable : granted.writable
+    if (!allowed.covers(required.keys)) throw new Rejection('permission-denied')
   }
 
   hasRole(user: string | undefined, role: string): boolean {
@@ -264,19 +267,19 @@ export class AuthTable {
       .map(({ key, rangeEnd }) => keysOf(key, rangeEnd))
   }
 
-  #rightsOf(name: string): UserRights | undefined {
-    const known = this.#rights.get(name)
+  #userPermissions(name: string): UserPermissions | undefined {
+    const known = this.#permissionCache.get(name)
     if (known !== undefined) return known
     const user = this.#users.get(name)
     if (user === undefined) return undefined
-    const rights = {
+    const granted = {
       isRoot: user.roles.includes(root),
       readable: new KeySet(this.#rangesOf(name, 'read')),
       writable: new KeySet(this.#rangesOf(name, 'write')),
       trees: {},
     }
-    this.#rights.set(name, rights)
-    return rights
+    this.#permissionCache.set(name, granted)
+    return granted
   }
 
   #enable(stage: Stage): void {
@@ -421,8 +424,8 @@ export class AuthTable {
     settings.writeUInt8(this.#enabled ? 1 : 0, 0)
     settings.writeDoubleLE(this.#revision, 1)
     stage.set(authRow, settings)
-    this.#rights.clear()
-    this.#listener?.rightsChanged()
+    this.#permissionCache.clear()
+    this.#listener?.permissionsChanged()
   }
 }
 

@@ -11,10 +11,13 @@ import type {
 import { type KeyRange, keysOf } from '../key-set.js'
 
 /** A required permission: any authenticated user, the root role, or access to a key range. */
-export type Right = 'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
+export type RequiredPermission =
+  | 'user'
+  | 'root'
+  | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
 
 /** Write access to every key attached to the lease. */
-interface LeaseRight {
+interface LeasePermission {
   readonly lease: bigint
 }
 
@@ -22,11 +25,13 @@ interface LeaseRight {
  * The permissions that a command requires. Unlisted kinds throw, so a new command cannot bypass
  * authorization.
  */
-export function rightsForCommand(command: Partial<Command>): (Right | LeaseRight)[] {
+export function permissionsForCommand(
+  command: Partial<Command>,
+): (RequiredPermission | LeasePermission)[] {
   const { put, deleteRange, txn, leaseRevoke } = command
-  if (put !== undefined) return rightsForPut(put)
-  if (deleteRange !== undefined) return rightsForDeleteRange(deleteRange)
-  if (txn !== undefined) return rightsForTxn(txn)
+  if (put !== undefined) return permissionsForPut(put)
+  if (deleteRange !== undefined) return permissionsForDeleteRange(deleteRange)
+  if (txn !== undefined) return permissionsForTxn(txn)
   if (leaseRevoke !== undefined) return ['user', { lease: leaseRevoke.id }]
   if (command.leaseGrant !== undefined) return ['user']
   const { compaction, alarm, setDowngrade, changeAuth } = command
@@ -38,51 +43,64 @@ export function rightsForCommand(command: Partial<Command>): (Right | LeaseRight
   )
 }
 
-export function rightsForRange({ key, rangeEnd }: Pick<RangeRequest, 'key' | 'rangeEnd'>): Right[] {
+export function permissionsForRange({
+  key,
+  rangeEnd,
+}: Pick<RangeRequest, 'key' | 'rangeEnd'>): RequiredPermission[] {
   return [{ access: 'read', keys: keysOf(key, rangeEnd) }]
 }
 
 /** The permissions for a read-only transaction. */
-export function rightsForReads(txn: TxnRequest): Right[] {
-  return rightsForTxn(txn).filter((right) => typeof right === 'string' || 'access' in right)
+export function permissionsForReads(txn: TxnRequest): RequiredPermission[] {
+  return permissionsForTxn(txn).filter(
+    (permission) => typeof permission === 'string' || 'access' in permission,
+  )
 }
 
 /** Covers both branches and all nested transactions. */
-function rightsForTxn({ compare, success, failure }: TxnRequest): (Right | LeaseRight)[] {
+function permissionsForTxn({
+  compare,
+  success,
+  failure,
+}: TxnRequest): (RequiredPermission | LeasePermission)[] {
   return [
-    ...compare.flatMap((each: Compare) => rightsForRange(each)),
-    ...success.flatMap(rightsForOperation),
-    ...failure.flatMap(rightsForOperation),
+    ...compare.flatMap((each: Compare) => permissionsForRange(each)),
+    ...success.flatMap(permissionsForOperation),
+    ...failure.flatMap(permissionsForOperation),
   ]
 }
 
-function rightsForOperation(operation: RequestOp): (Right | LeaseRight)[] {
+function permissionsForOperation(operation: RequestOp): (RequiredPermission | LeasePermission)[] {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation
-  if (requestRange !== undefined) return rightsForRange(requestRange)
-  if (requestPut !== undefined) return rightsForPut(requestPut)
-  if (requestDeleteRange !== undefined) return rightsForDeleteRange(requestDeleteRange)
-  if (requestTxn !== undefined) return rightsForTxn(requestTxn)
+  if (requestRange !== undefined) return permissionsForRange(requestRange)
+  if (requestPut !== undefined) return permissionsForPut(requestPut)
+  if (requestDeleteRange !== undefined) return permissionsForDeleteRange(requestDeleteRange)
+  if (requestTxn !== undefined) return permissionsForTxn(requestTxn)
   throw new MetastoreError('invariant-violated', 'empty transaction operation')
 }
 
 /** Attaching a key to a lease requires write access to all keys already attached to it. */
-function rightsForPut({ key, lease, prevKv }: PutRequest): (Right | LeaseRight)[] {
+function permissionsForPut({
+  key,
+  lease,
+  prevKv,
+}: PutRequest): (RequiredPermission | LeasePermission)[] {
   const keys = keysOf(key, noRangeEnd)
-  const rights: (Right | LeaseRight)[] = [{ access: 'write', keys }]
-  if (lease !== 0n) rights.push({ lease })
-  if (prevKv) rights.push({ access: 'read', keys })
-  return rights
+  const permissions: (RequiredPermission | LeasePermission)[] = [{ access: 'write', keys }]
+  if (lease !== 0n) permissions.push({ lease })
+  if (prevKv) permissions.push({ access: 'read', keys })
+  return permissions
 }
 
-function rightsForDeleteRange({
+function permissionsForDeleteRange({
   key,
   rangeEnd,
   prevKv,
-}: DeleteRangeRequest): (Right | LeaseRight)[] {
+}: DeleteRangeRequest): (RequiredPermission | LeasePermission)[] {
   const keys = keysOf(key, rangeEnd)
-  const rights: (Right | LeaseRight)[] = [{ access: 'write', keys }]
-  if (prevKv) rights.push({ access: 'read', keys })
-  return rights
+  const permissions: (RequiredPermission | LeasePermission)[] = [{ access: 'write', keys }]
+  if (prevKv) permissions.push({ access: 'read', keys })
+  return permissions
 }
 
 const noRangeEnd = new Uint8Array()

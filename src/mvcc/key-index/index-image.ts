@@ -61,7 +61,7 @@ function* savedRecords(index: KeyIndex, revision: number): Generator<Uint8Array,
   for (let next: Buffer | undefined = emptyBuffer; next !== undefined; ) {
     const copies = new KeyRecords()
     next = index.visitAll(next, keysPerTurn, (record) => {
-      if (!copies.hasRoomFor(records.keyBytes(record))) return false
+      if (!copies.hasCapacityFor(records.keyBytes(record))) return false
       if (records.main(record) <= revision) copies.copy(records, record)
       else copyAsOf(revision, index, record, copies)
       return true
@@ -100,7 +100,7 @@ function* savedDeletions(index: KeyIndex, revision: number): Generator<Uint8Arra
   for (let next: number | undefined = tombstones.first; next !== undefined; ) {
     const copies = new KeyRecords()
     next = tombstones.visitFrom(next, revision, (record, main, sub) => {
-      if (!copies.hasRoomFor(records.keyBytes(record))) return false
+      if (!copies.hasCapacityFor(records.keyBytes(record))) return false
       copies.change(copies.copy(records, record), deletionAt(main, sub))
       return true
     })

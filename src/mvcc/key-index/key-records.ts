@@ -130,7 +130,7 @@ export class KeyRecords {
   }
 
   /** Whether another record fits in {@link memory}. The first one always fits. */
-  hasRoomFor(keyBytes: number): boolean {
+  hasCapacityFor(keyBytes: number): boolean {
     return this.isEmpty || this.#end + unitsFor(keyBytes) <= unitsPerSegment
   }
 

@@ -2,7 +2,7 @@ import { anonymous, type Caller, program } from '../../base/caller.js'
 import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import type { Random } from '../../base/random.js'
-import type { AuthListener, AuthTable, Right } from '../../mvcc/index.js'
+import type { AuthListener, AuthTable, RequiredPermission } from '../../mvcc/index.js'
 import type { RaftNode } from '../../node/index.js'
 import {
   AuthenticateRequest,
@@ -37,7 +37,7 @@ export interface AuthServiceParts {
   /** If set, used instead of simple tokens. */
   readonly jsonWebTokens: JsonWebTokens | undefined
   /** Called when permissions change. */
-  readonly onRightsChanged: () => void
+  readonly onPermissionsChanged: () => void
 }
 
 /**
@@ -104,8 +104,8 @@ export class AuthService implements Auth, AuthListener {
     return { ...anonymous, tokenError: new MetastoreError('invalid-auth-token') }
   }
 
-  require(right: Right, { caller = program }: CallOptions = {}): void {
-    this.#table.require(caller, right)
+  require(permission: RequiredPermission, { caller = program }: CallOptions = {}): void {
+    this.#table.require(caller, permission)
   }
 
   async change(init: Partial<ChangeAuth>, options?: CallOptions): Promise<ChangeAuthResponse> {
@@ -202,8 +202,8 @@ export class AuthService implements Auth, AuthListener {
     this.#tokens.clear()
   }
 
-  rightsChanged(): void {
-    this.#parts.onRightsChanged()
+  permissionsChanged(): void {
+    this.#parts.onPermissionsChanged()
   }
 
   /** Idempotent. */

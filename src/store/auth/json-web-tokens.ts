@@ -48,7 +48,7 @@ interface SignMethod {
 }
 
 /** Size of the cache of verified tokens. Verifying a signature costs more than a put. */
-const maxRemembered = 10_000
+const maxCacheEntries = 10_000
 
 const curves: Readonly<Record<string, string>> = {
   256: 'prime256v1',
@@ -132,7 +132,7 @@ export class JsonWebTokens {
 
   #remember(token: string, checked: Checked): void {
     this.#checked.set(token, checked)
-    if (this.#checked.size <= maxRemembered) return
+    if (this.#checked.size <= maxCacheEntries) return
     const [oldest = ''] = this.#checked.keys()
     this.#checked.delete(oldest)
   }

@@ -21,7 +21,7 @@ const maxPasswordBytes = 72
 /** Each hash takes 50 to 100 ms, so a longer queue would mean waits of several seconds. */
 const maxWaiting = 64
 /** Size of the cache of successful logins. */
-const maxRemembered = 10_000
+const maxCacheEntries = 10_000
 
 /** Worker source. Processes one task at a time. */
 const workerCode = `
@@ -57,7 +57,7 @@ export class BcryptPasswords implements Passwords {
    * Maps a hash to the keyed digest of the password that matched it, so that repeated logins skip
    * bcrypt.
    */
-  readonly #remembered = new Map<string, Buffer>()
+  readonly #cache = new Map<string, Buffer>()
   readonly #digestKey = randomBytes(32)
   #worker: Worker | undefined
   #isClosed = false
@@ -75,8 +75,8 @@ export class BcryptPasswords implements Passwords {
 
   async matches(password: string, hash: string): Promise<boolean> {
     const digest = createHmac('sha256', this.#digestKey).update(password).digest()
-    const remembered = this.#remembered.get(hash)
-    if (remembered !== undefined && timingSafeEqual(remembered, digest)) return true
+    const cache = this.#cache.get(hash)
+    if (cache !== undefined && timingSafeEqual(cache, digest)) return true
     const isMatch = (await this.#run({ password, hash })) as boolean
     if (isMatch) this.#remember(hash, digest)
     return isMatch
@@ -95,10 +95,10 @@ export class BcryptPasswords implements Passwords {
   }
 
   #remember(hash: string, digest: Buffer): void {
-    this.#remembered.set(hash, digest)
-    if (this.#remembered.size <= maxRemembered) return
-    const [oldest] = this.#remembered.keys()
-    if (oldest !== undefined) this.#remembered.delete(oldest)
+    this.#cache.set(hash, digest)
+    if (this.#cache.size <= maxCacheEntries) return
+    const [oldest] = this.#cache.keys()
+    if (oldest !== undefined) this.#cache.delete(oldest)
   }
 
   #run(task: Task): Promise<string | boolean> {

@@ -2,7 +2,7 @@ import { hasCode } from '../../base/errors.js'
 import { isOlder } from '../../base/version.js'
 import { type Lease, namedGrantsVersion } from '../../mvcc/index.js'
 import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
-import { allRights, type Proposer } from '../proposer.js'
+import { internalHeader, type Proposer } from '../proposer.js'
 import type { ReplicatedState } from '../replicated-state.js'
 
 export interface ExpiryParts {
@@ -11,7 +11,7 @@ export interface ExpiryParts {
 }
 
 const namedGrantsHeader = CommandHeader.create({
-  ...allRights,
+  ...internalHeader,
   requiredVersion: namedGrantsVersion,
 })
 
@@ -33,7 +33,7 @@ export async function expireLeases(
   const revoke = ({ id, grantIndex = 0 }: Lease) => {
     const header = namesGrants
       ? CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
-      : allRights
+      : internalHeader
     const leaseRevoke = LeaseRevokeRequest.create({ id })
     return proposer.propose({ header, leaseRevoke }, { onlyInTerm: term })
   }

@@ -76,8 +76,8 @@ export class LeaseService {
   }
 
   /** Handles a request forwarded to the leader by another member. */
-  answer(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
-    return this.#parts.leaderLeases.answer(request, signal)
+  handleForwarded(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
+    return this.#parts.leaderLeases.handleForwarded(request, signal)
   }
 
   /** Picks a random ID if the request has none. As in etcd, fails if the lease already exists. */
@@ -332,7 +332,7 @@ class LeaderLeases {
    * Handles a request forwarded by another member.
    * @throws MetastoreError `unimplemented`
    */
-  async answer(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
+  async handleForwarded(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
     const { leaseKeepAlive, leaseTimeToLive, leaseLeases } = request
     const options = { signal }
     if (leaseKeepAlive !== undefined) {

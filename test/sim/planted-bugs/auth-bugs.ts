@@ -62,6 +62,6 @@ export const authBugs: readonly PlantedBug[] = [
     effect: 'a watch continues after its user loses read permission',
     members: 1,
     scenario: { auth: true },
-    inject: () => patch(HubStream.prototype, 'rightsChanged', () => () => {}),
+    inject: () => patch(HubStream.prototype, 'permissionsChanged', () => () => {}),
   },
 ]

@@ -36,19 +36,19 @@ export class CorruptionChecks {
     const check = new CorruptionCheck({
       ...{ configuration, store, memberId, clock: process, logger },
       peerIds: () => membersOf(node.configuration).filter((id) => id !== memberId),
-      hashOf: (id, revision, anew, signal) =>
-        abortable(this.ask(id, revision, anew), signal).finally(process.nextTurn),
+      hashOf: (id, revision, bypassCache, signal) =>
+        abortable(this.ask(id, revision, bypassCache), signal).finally(process.nextTurn),
     })
     check.checkAfterStart()
   }
 
-  private async ask(id: bigint, revision: number, anew: boolean): Promise<HashKVResponse> {
+  private async ask(id: bigint, revision: number, bypassCache: boolean): Promise<HashKVResponse> {
     const { world } = this
     await world.wait(world.random.below(maxDelayMs))
     const member = world.members.find((each) => each.id === id)
     if (member?.serving === undefined) throw new MetastoreError('server-stopped')
     const { outcome, error } = await world.call(member, member.serving, (store) =>
-      store.comparableHash(revision, { anew }),
+      store.comparableHash(revision, { bypassCache }),
     )
     if (outcome === undefined) throw error ?? new MetastoreError('server-stopped')
     this.answered++

@@ -110,7 +110,7 @@ export const holes: Readonly<Record<string, () => () => void>> = {
   'a role': unchecked(AuthService.prototype, 'role'),
   'a new watch': unchecked(HubStream.prototype, 'create'),
   'a watch after a change of rules': () => {
-    return patch(HubStream.prototype, 'rightsChanged', () => () => {})
+    return patch(HubStream.prototype, 'permissionsChanged', () => () => {})
   },
   'the end of a range': () =>
     patch<(this: KeySet, range: KeyRange) => boolean>(KeySet.prototype, 'covers', (covers) => {

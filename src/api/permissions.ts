@@ -53,12 +53,12 @@ export function identity({ auth }: Store): Interceptor {
 }
 
 /** Enforces permissions for methods that do not access keys. */
-export function methodRights({ auth }: Store): Interceptor {
+export function methodPermissions({ auth }: Store): Interceptor {
   return ({ path }) => {
     const allowed = allowedCallers(path) ?? 'root'
     if (allowed === 'everyone' || allowed === 'by-keys') return undefined
-    const right = allowed === 'users' ? 'user' : 'root'
-    return { onCall: ({ caller }) => auth.require(right, { caller }) }
+    const required = allowed === 'users' ? 'user' : 'root'
+    return { onCall: ({ caller }) => auth.require(required, { caller }) }
   }
 }
 

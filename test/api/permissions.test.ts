@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import * as services from '../../src/api/generated/services.js'
-import { allowedCallers } from '../../src/api/rights.js'
+import { allowedCallers } from '../../src/api/permissions.js'
 
 test('every method has an access rule', () => {
   const paths = Object.values(services).flatMap((service) =>
