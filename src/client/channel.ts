@@ -85,8 +85,8 @@ export class Channel {
 
   /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
   needsLogin(error: unknown): boolean {
-    const isRefused = hasCode(error, 'invalid-auth-token', 'auth-revision-old', 'user-name-empty')
-    return isRefused && this.#login !== undefined
+    const isRejected = hasCode(error, 'invalid-auth-token', 'auth-revision-old', 'user-name-empty')
+    return isRejected && this.#login !== undefined
   }
 
   /**
@@ -243,7 +243,7 @@ export function errorOf({ code: status, message, refused }: CallEnd): MetastoreE
 }
 
 /** Parses a watch cancel reason such as `rpc error: code = … desc = …`. */
-export function errorOfRefusal(reason: string): MetastoreError {
+export function errorOfRejection(reason: string): MetastoreError {
   const message = reason.replace(/^rpc error: code = \w+ desc = /, '')
   return new MetastoreError(codesByText.get(message) ?? 'watch-canceled', message)
 }

@@ -34,7 +34,7 @@ import {
   type ChannelOptions,
   callUnary,
   errorOf,
-  errorOfRefusal,
+  errorOfRejection,
   hadNoEffect,
   isTemporary,
   type Link,
@@ -329,8 +329,9 @@ class RemoteWatch implements WatchControl {
       const error = await this.#watchAtNextServer(request)
       if (this.#closed.aborted) return
       // A server that is shutting down may cancel the watch; retry in that case.
-      const isRefused = !isTemporary(error) && !hasCode(error, 'watch-canceled', 'request-canceled')
-      const isOver = isRefused && !channel.needsLogin(error)
+      const isRejected =
+        !isTemporary(error) && !hasCode(error, 'watch-canceled', 'request-canceled')
+      const isOver = isRejected && !channel.needsLogin(error)
       if (isOver || channel.isHopeless(error, startMs)) {
         this.end(error instanceof MetastoreError ? error : new MetastoreError('server-failed'))
         return
@@ -362,11 +363,11 @@ class RemoteWatch implements WatchControl {
       const call = connection.call(path, metadata, {
         onMessage: (bytes) => {
           const response = WatchResponse.decode(bytes)
-          const refusal = response.canceled ? errorOfRefusal(response.cancelReason) : undefined
-          if (!this.#options.channel.needsLogin(refusal)) this.#onResponse(response)
+          const rejection = response.canceled ? errorOfRejection(response.cancelReason) : undefined
+          if (!this.#options.channel.needsLogin(rejection)) this.#onResponse(response)
           else {
             call?.cancel()
-            resolve(refusal as MetastoreError)
+            resolve(rejection as MetastoreError)
           }
         },
         onDrain: () => {},

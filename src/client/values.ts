@@ -20,12 +20,12 @@ export const textValues: ValueCodec<string> = {
 }
 
 export const byteValues: ValueCodec<Uint8Array> = {
-  /** A copy, because the caller may change its bytes later. */
+  /** Copies the bytes, because the caller may modify them later. */
   encode: (value) => {
     if (!isUint8Array(value)) throw new TypeError('the value must be a Uint8Array')
     return Buffer.from(value)
   },
-  /** A copy, because a view would keep the whole message in memory. */
+  /** Copies the bytes, because a view would keep the whole message in memory. */
   decode: (bytes) => Uint8Array.from(bytes),
 }
 

@@ -110,7 +110,7 @@ export async function proclaim(
   return header
 }
 
-/** Deletes a key from its queue, unless it was deleted before. */
+/** Deletes a key from its queue, if it still exists. */
 export async function dequeue(
   calls: StoreCalls,
   { key, createRevision }: Pick<QueueKey, 'key' | 'createRevision'>,

@@ -148,7 +148,10 @@ export class Ownership {
     return this.#session.lost
   }
 
-  /** Changes the value of the key. @throws MetastoreError `not-elected` when the ownership is lost */
+  /**
+   * Updates the key's value.
+   * @throws MetastoreError `not-elected` if ownership was lost
+   */
   proclaim(value: Buffer, options?: CallOptions): Promise<ResponseHeader | undefined> {
     return proclaim(this.#calls, this.#own, value, options)
   }
@@ -175,7 +178,7 @@ export class Ownership {
   }
 }
 
-/** Resolves when the first key of the queue is the session's. */
+/** Resolves when the session's key is first in the queue. */
 function untilFirst(session: Session, options: OwnershipOptions): Promise<QueueKey> {
   const { calls, name, value, signal } = options
   return withLinkedSource(signal, async (source) => {

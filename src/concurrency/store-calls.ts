@@ -34,7 +34,7 @@ export interface CallOptions {
 export interface WatchListener {
   /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
   send(response: WatchResponse): boolean
-  /** The watch cannot be continued. Nothing is sent after this. */
+  /** Called when the watch terminates. No responses follow. */
   ended(error: MetastoreError): void
 }
 

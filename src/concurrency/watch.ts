@@ -66,7 +66,7 @@ export class Watch implements WatchListener {
     return this.#waiting.length > 0
   }
 
-  /** Drops the events that were not read. Idempotent. */
+  /** Discards unread events. Idempotent. */
   close(): void {
     this.#waiting = []
     this.#failure = undefined

@@ -4,7 +4,7 @@ import { outOfOrder } from './producers.js'
 import type { AppendOrigin } from './record-batch.js'
 import type { Records } from './records.js'
 
-/** An append whose caller waits until it is committed. */
+/** An append that is waiting to be committed. */
 export class PendingAppend extends PendingRequest<number> {
   constructor(
     readonly origin: AppendOrigin,
@@ -14,7 +14,7 @@ export class PendingAppend extends PendingRequest<number> {
   }
 }
 
-/** The appends that a leader has put into its log, and that are not committed yet. */
+/** Uncommitted appends in the leader's log. */
 export class PendingAppends extends PendingRequests<PendingAppend> {
   /** The highest sequence number of each producer. */
   readonly #last = new Map<bigint, number>()
@@ -42,7 +42,7 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
     return sequence > next ? outOfOrder(producerId, sequence, next) : undefined
   }
 
-  /** `outcome`: see {@link Records.add}. */
+  /** See {@link Records.add} for `outcome`. */
   committed(append: PendingAppend, outcome: number | MetastoreError): void {
     const { producerId, sequence } = append.origin
     if (this.#last.get(producerId) === sequence) this.#last.delete(producerId)

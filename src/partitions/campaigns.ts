@@ -1,7 +1,7 @@
 import type { Random } from '../base/random.js'
 import { type MemberId, noMember, type Raft } from '../raft/index.js'
 
-/** How long the next replica in order waits for the one before it. */
+/** Delay between the campaigns of consecutive replicas. */
 const ticksPerRank = 4
 /** After this many attempts, Raft's election timeout takes over. */
 const maxAttempts = 5
@@ -11,7 +11,7 @@ interface CampaignsOptions {
   readonly raft: Raft
   readonly isPresent: (member: MemberId) => boolean
   readonly random: Random
-  /** Tells another replica of a new group that this one has started. */
+  /** Notifies another replica of a new group that this one has started. */
   readonly greet: (member: MemberId) => void
 }
 
@@ -31,8 +31,8 @@ export class Campaigns {
   }
 
   /**
-   * In a new group the first replica campaigns at once, and again whenever another one has started. In any other group
-   * there may be a leader to hear of.
+   * In a new group, the first replica campaigns immediately and again whenever another replica
+   * starts. An existing group may already have a leader, so its replicas wait.
    */
   start(isNewGroup: boolean): void {
     const { memberId, raft, greet } = this.#options

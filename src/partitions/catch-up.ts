@@ -12,7 +12,7 @@ const stallMs = 15_000
 /** Maximum concurrent transfers per process. */
 const maxTransfers = 4
 
-/** Lets only a few transfers of this process run at once. */
+/** Limits concurrent transfers in this process. */
 export class TransferQueue {
   #running = 0
   readonly #waiting: (() => void)[] = []
@@ -92,8 +92,8 @@ export class RecordSender {
       timer = clock.schedule(stallMs, stall)
     }
     try {
-      const answer = await transport.sendRequest(request.to, endOffsetQuestion, source)
-      const offset = Math.min(Math.max(readOffset(answer), all.offset), all.endOffset)
+      const response = await transport.sendRequest(request.to, endOffsetRequest, source)
+      const offset = Math.min(Math.max(readOffset(response), all.offset), all.endOffset)
       const pieces = piecesOf(records, { ...all, offset }, progress)
       await transport.sendSnapshot(request, pieces, source, progress)
     } finally {
@@ -103,11 +103,11 @@ export class RecordSender {
 }
 
 /** The only request between replicas: a query for the end offset. */
-const endOffsetQuestion = Buffer.from('end-offset')
+const endOffsetRequest = Buffer.from('end-offset')
 
 /** @throws MetastoreError `malformed-message` */
-export function answerRequest(request: Buffer, records: Records): Buffer {
-  if (!request.equals(endOffsetQuestion)) throw new MetastoreError('malformed-message')
+export function handleReplicaRequest(request: Buffer, records: Records): Buffer {
+  if (!request.equals(endOffsetRequest)) throw new MetastoreError('malformed-message')
   return offsetBytes(records.endOffset)
 }
 
@@ -160,7 +160,7 @@ async function* partsOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]>
 const lengthBytes = 4
 const offsetLength = 8
 
-/** Each part comes after its length. The first one is the header, the others are batches. */
+/** Yields length-prefixed parts: the header, then the batches. */
 async function* piecesOf(
   records: Records,
   transfer: RecordTransfer,

@@ -10,7 +10,7 @@ const roundTicks = 10
 interface IdlenessOptions {
   readonly memberId: MemberId
   readonly raft: Raft
-  /** Whether the process of a member runs. */
+  /** Whether a member's process is alive. */
   readonly isPresent: (member: MemberId) => boolean
   readonly send: (messages: readonly PeerMessage[]) => void
 }
@@ -19,7 +19,7 @@ interface IdlenessOptions {
 interface LastRound {
   readonly term: number
   readonly lastIndex: number
-  /** The number of Raft's ReadIndex round; 0 until its heartbeats have been sent. */
+  /** The ReadIndex round number, or 0 until its heartbeats are sent. */
   number: number
   /** Followers that have not responded. */
   readonly waiting: Set<MemberId>
@@ -35,7 +35,7 @@ export class Idleness {
   #isIdle = false
   #idleTicks = 0
   #round: LastRound | undefined
-  /** The end of the log at the last tick. */
+  /** The last log index as of the previous tick. */
   #lastIndex = 0
 
   constructor(options: IdlenessOptions) {
@@ -46,7 +46,7 @@ export class Idleness {
     return this.#isIdle
   }
 
-  /** Something may have changed. A follower asks its leader for a heartbeat. */
+  /** Leaves the idle state. A follower requests a heartbeat from its leader. */
   wake(): void {
     if (!this.#isIdle) return
     this.#isIdle = false
@@ -61,7 +61,7 @@ export class Idleness {
     if (!this.#hasQuorum) this.wake()
   }
 
-  /** Called with every tick of an idle replica. */
+  /** Called on each tick while the replica is idle. */
   idleTick(): void {
     this.#idleTicks += 1
     if (this.#idleTicks < checkTicks) return

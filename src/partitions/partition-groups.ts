@@ -25,24 +25,25 @@ export interface PartitionGroups {
    * Starts the local replica. Idempotent. If it has existing data, its log overrides `replicas`.
    */
   start(group: PartitionGroup): Promise<void>
-  /** Stops the replica and removes its data. Nothing of it is left. Does nothing when there is none. */
+  /** Stops the replica, if any, and deletes all its data. */
   remove(id: bigint): Promise<void>
   /**
    * Quarantines a stopped group: its data is kept, but it is unlisted and cannot start, even after
    * a restart.
    */
-  putAside(id: bigint): Promise<void>
+  quarantine(id: bigint): Promise<void>
   /** Running groups, plus those found on disk but not started. */
   list(): readonly bigint[]
-  /** Whether the group runs here. */
+  /** Whether the group is running on this member. */
   has(id: bigint): boolean
   /** Undefined if the group is not running here. */
   status(id: bigint): PartitionStatus | undefined
   /**
-   * Appends records on the leader, as one entry of its log. Resolves with the offset of the first record when a majority
-   * has stored them. Rejects with `not-leader`, `leader-changed`, `request-timed-out`, `too-many-requests`,
-   * `request-too-large` (more than 8 MiB), `partition-not-found` or `server-stopped`; with `origin` also with
-   * `sequence-out-of-order`. After `leader-changed` and `request-timed-out` the records may be appended all the same.
+   * Appends records as a single log entry (leader only). Resolves with the first record's offset
+   * once a majority has stored them. Rejects with `not-leader`, `leader-changed`,
+   * `request-timed-out`, `too-many-requests`, `request-too-large` (over 8 MiB),
+   * `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
+   * `leader-changed` or `request-timed-out`, the append may still commit.
    */
   append(
     id: bigint,
@@ -50,8 +51,8 @@ export interface PartitionGroups {
     options?: AppendOptions,
   ): Promise<{ baseOffset: number }>
   /**
-   * Reads committed records, on any replica; a follower may know of the newest ones a little later. With `waitMs` it waits
-   * for records when there are none at the offset yet.
+   * Reads committed records from any replica; followers may lag slightly. Waits up to `waitMs` if
+   * there are no records at the offset yet.
    * @throws MetastoreError `offset-out-of-range`, `partition-not-found`
    */
   read(id: bigint, offset: number, limits?: ReadLimits, options?: ReadOptions): Promise<ReadRecords>
@@ -65,7 +66,10 @@ export interface PartitionGroups {
    * `request-timed-out`.
    */
   confirmLeadership(id: bigint, options?: WaitOptions): Promise<void>
-  /** Resolves when `to` leads. Rejects with `not-leader`, `bad-leader-transferee`, `request-timed-out`. */
+  /**
+   * Resolves when `to` is the leader. Rejects with `not-leader`, `bad-leader-transferee` or
+   * `request-timed-out`.
+   */
   transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
   /**
    * Changes the replica set (leader only, within its term). New replicas must be started with
@@ -73,20 +77,24 @@ export interface PartitionGroups {
    * leader outside the set transfers leadership and rejects with `leader-changed`.
    */
   changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
-  /** Calls `listener` when a group has another leader, as seen here; 0n: none. Returns a function that removes it. */
+  /**
+   * Calls `listener` when this member observes a leader change (0n means no leader). Returns an
+   * unsubscribe function.
+   */
   onLeaderChange(listener: LeaderListener): () => void
   /** Stops all replicas and keeps their data. Idempotent. */
   close(): Promise<void>
 }
 
 export interface PartitionGroup {
-  /** Greater than 1. Never used again for another group. */
+  /** Greater than 1 and never reused. */
   readonly id: bigint
   /** The first is the preferred leader. */
   readonly replicas: readonly MemberId[]
   /**
-   * The group exists, and this member is added to it by {@link PartitionGroups.changeReplicas}, or has lost its data. It
-   * has no vote until its leader says so.
+   * Set if this member is being added to an existing group by
+   * {@link PartitionGroups.changeReplicas}, or has lost its data. It cannot vote until the leader
+   * promotes it.
    */
   readonly joins?: boolean | undefined
 }
@@ -98,16 +106,16 @@ export interface PartitionGroupsOptions {
   /** Provides a transport per group. */
   readonly network: { transport(groupId: bigint): Transport }
   readonly clock: Clock
-  /** The date, in milliseconds since 1970. */
+  /** Returns the Unix time in milliseconds. */
   readonly dateMs: () => number
   readonly random: Random
-  /** Without it nothing survives a restart. */
+  /** If undefined, data is kept in memory only. */
   readonly storage?: PartitionStorageOptions | undefined
   /** Called on a fatal error. */
   readonly onFatal: (error: unknown) => void
   /** Called when the disk is full. Local replicas leave Raft until restart, but remain readable. */
   readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
-  /** Runs a callback after all callbacks that the event loop has ready now. Default `setImmediate`. */
+  /** Defers a callback until the event loop has handled pending I/O. Defaults to `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
 
@@ -116,7 +124,7 @@ const tickMs = 100
 const maxNewBytes = 64 * 1024 * 1024
 
 /**
- * Opens what is stored. No group runs before it is started.
+ * Opens the storage. Groups must be started explicitly.
  * @throws MetastoreError `log-corrupt`, `data-directory-unusable`, `no-space`, `disk-failed`
  */
 export async function openPartitionGroups(
@@ -139,7 +147,7 @@ class Groups implements PartitionGroups {
   readonly #presence: Presence
   readonly #ticker: Ticker
   readonly #defer: (callback: () => void) => void
-  /** Replicas that have something to do. */
+  /** Replicas with pending work. */
   #scheduled = new Set<Replica>()
   /** Cached members that share a group with this one. */
   #peers: ReadonlySet<MemberId> | undefined
@@ -187,8 +195,8 @@ class Groups implements PartitionGroups {
     })
   }
 
-  putAside(id: bigint): Promise<void> {
-    return this.#change(id, () => this.#storage.putAside(id))
+  quarantine(id: bigint): Promise<void> {
+    return this.#change(id, () => this.#storage.quarantine(id))
   }
 
   list(): readonly bigint[] {

@@ -11,7 +11,7 @@ export const defaultTimeoutMs = 10_000
 interface PartitionLeaderOptions {
   readonly raft: Raft
   readonly clock: Clock
-  /** Called when Raft has something to do. */
+  /** Called when Raft has pending work. */
   readonly onWork: () => void
 }
 
@@ -91,7 +91,10 @@ export class PartitionLeader {
     return { term: raft.term, deadlineMs: clock.nowMs() + timeoutMs, signal }
   }
 
-  /** Resolves when the changes, or an empty entry if there are none, are applied, and joint consensus is over. */
+  /**
+   * Resolves once the changes (or an empty entry, if there are none) are applied and the group has
+   * left joint consensus.
+   */
   async #commit(changes: readonly MemberChange[], call: Call): Promise<void> {
     const { raft, onWork } = this.#options
     const index = indexOf(

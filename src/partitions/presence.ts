@@ -1,7 +1,7 @@
 import type { PeerMessage, Transport } from '../node/index.js'
 import type { MemberId } from '../raft/index.js'
 
-/** The group id under which heartbeats between processes travel. */
+/** Reserved group ID for process heartbeats. */
 export const heartbeatGroupId = 1n
 
 const heartbeatTicks = 2
@@ -11,7 +11,7 @@ const silentTicks = 10
 interface PresenceOptions {
   readonly memberId: MemberId
   readonly transport: Transport
-  /** A random number for this run of the process. */
+  /** A random number that identifies this process incarnation. */
   readonly run: number
   /** Called when a peer starts or restarts. */
   readonly onAppeared: (peer: MemberId) => void
@@ -27,7 +27,7 @@ interface Peer {
 /** Tracks peer liveness with one heartbeat per process, replacing per-group heartbeats. */
 export class Presence {
   readonly #options: PresenceOptions
-  /** The processes that run. */
+  /** Live peers. */
   readonly #peers = new Map<MemberId, Peer>()
   #ticks = 0
   #hasLeft = false
@@ -53,7 +53,7 @@ export class Presence {
     return peer === this.#options.memberId || this.#peers.has(peer)
   }
 
-  /** `peers`: the other members that have a replica of a group that has one here. */
+  /** `peers` are the members that share a group with this one. */
   tick(peers: ReadonlySet<MemberId>): void {
     this.#ticks += 1
     if (this.#ticks % heartbeatTicks === 0) this.#send(peers)

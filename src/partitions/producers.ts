@@ -13,7 +13,7 @@ interface Producer {
   nextSequence: number
   /** Time of the last append. */
   dateMs: number
-  /** Where the last appends begin, the newest one last. */
+  /** Base offsets of recent appends, oldest first. */
   offsets: number[]
 }
 
@@ -24,7 +24,7 @@ export class Producers {
   /** Least recently used first. */
   readonly #known = new Map<bigint, Producer>()
 
-  /** Reads what {@link encode} has written. */
+  /** The inverse of {@link encode}. */
   static decode(bytes: Buffer): Producers {
     const producers = new Producers()
     const reader = new ByteReader(bytes)

@@ -1,24 +1,24 @@
 import { MetastoreError } from '../base/errors.js'
 
 const lengthBytes = 4
-/** The number of records, the time, the producer, and its sequence number. */
+/** Record count, timestamp, producer ID and sequence number. */
 const headerBytes = 28
 
 /** Identifies an append for deduplication. */
 export interface AppendOrigin {
   /** 0n disables deduplication. */
   readonly producerId: bigint
-  /** Counts the appends of the producer to this partition, from 0 on. */
+  /** The producer's zero-based append counter for this partition. */
   readonly sequence: number
 }
 
 export interface BatchHeader extends AppendOrigin {
   readonly count: number
-  /** When the leader got the records, in milliseconds since 1970. */
+  /** When the leader received the records, in Unix milliseconds. */
   readonly dateMs: number
 }
 
-/** The records of one log entry: what they have in common, then the length and the bytes of each. */
+/** Encodes a log entry: the batch header, then the length-prefixed records. */
 export function encodeRecords(
   records: readonly Uint8Array[],
   { producerId, sequence }: AppendOrigin,
@@ -37,12 +37,12 @@ export function encodeRecords(
   return bytes
 }
 
-/** The oldest records of a partition, which are removed. Its entry of the log is a batch of no records. */
+/** Removes a partition's oldest records. Encoded in the log as an empty batch. */
 export interface Removal {
-  /** The offset where the partition begins before that, and afterwards. */
+  /** The partition's first offset before (`from`) and after (`to`) the removal. */
   readonly from: number
   readonly to: number
-  /** The size of the batches between the two. */
+  /** The total size of the removed batches. */
   readonly bytes: number
 }
 
@@ -84,8 +84,8 @@ export function headerOf(batch: Buffer): BatchHeader {
 }
 
 /**
- * Calls `take` with each record from the one at `first` on, until it returns false. The records are views into the
- * batch.
+ * Calls `take` for each record, starting at `first`, until it returns false. The records are views
+ * into the batch.
  * @throws MetastoreError `data-corrupt`
  */
 export function visitRecords(

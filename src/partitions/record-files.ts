@@ -16,35 +16,35 @@ const maxFileBytes = 64 * mebibyte
 /** Spacing of the sparse index entries. */
 const markEveryBytes = 64 * 1024
 const readBytes = 256 * 1024
-/** How much is written at once. */
+/** Write chunk size. */
 const pieceBytes = 512 * 1024
-/** The length of the data, its checksum, and the offset of the first record. */
+/** Data length, checksum and base offset. */
 const headerBytes = 16
 const stateBytes = 24
-/** Files whose marks are kept. */
+/** Maximum number of files with a cached sparse index. */
 const maxMarkedFiles = 16
 const namePattern = /^[0-9a-f]{16}\.records$/
 
-/** The place of a batch in its file. */
+/** A sparse index entry: a batch's position in its file. */
 interface Mark {
   readonly offset: number
   readonly position: number
 }
 
 /**
- * The records of a partition in files of its own, each named after the offset of its first record. No file is open between
- * calls. What may be in the files beyond {@link state}, after a crash, does not count, and is overwritten.
+ * Stores a partition's records in files named after their base offsets. Files are not kept open
+ * between calls. Data beyond {@link state}, left by a crash, is ignored and overwritten.
  */
 export class RecordFiles implements RecordStore {
   readonly #fileSystem: FileSystem
   readonly #directory: string
   #endOffset = 0
-  /** The file that grows: the offset of its first record, and its size. */
+  /** The active file's base offset and size. */
   #last = 0
   #lastBytes = 0
-  /** The first offsets of all files, in order; undefined until they are looked up. */
+  /** Sorted base offsets of all files, loaded lazily. */
   #files: number[] | undefined
-  /** The marks of the files that were read last. */
+  /** Sparse indexes of recently read files. */
   readonly #marks = new Map<number, Mark[]>()
   /** The files may have uncommitted trailing data. */
   #mayHaveRest = true
@@ -126,7 +126,7 @@ export class RecordFiles implements RecordStore {
     }
   }
 
-  /** Writes as many batches as one file may take, and returns their number. */
+  /** Writes as many batches as fit in one file, and returns the count. */
   async #appendToFile(batches: readonly RecordBatch[]): Promise<number> {
     const [first] = batches as [RecordBatch]
     const isNew = this.#lastBytes === 0 || this.#lastBytes >= maxFileBytes
@@ -181,7 +181,7 @@ export class RecordFiles implements RecordStore {
     }
   }
 
-  /** The file that has the record at this offset. */
+  /** Returns the file that contains `offset`. */
   async #fileOf(offset: number): Promise<number> {
     const file = (await this.#listFiles()).findLast((first) => first <= offset)
     if (file === undefined) throw this.#corrupt(0, offset)
@@ -197,7 +197,7 @@ export class RecordFiles implements RecordStore {
     return this.#files
   }
 
-  /** Reads from one file until the reader is full, or the file ends. */
+  /** Reads from one file until the reader is full or the file is exhausted. */
   async #readFile(
     file: number,
     handle: FileHandle,

@@ -1,6 +1,6 @@
 import { countRecords, headerOf, visitRecords } from './record-batch.js'
 
-/** The records of one log entry, and their place in the partition. */
+/** The records of one log entry and their offsets. */
 export interface RecordBatch {
   /** The offset of the first record. */
   readonly baseOffset: number
@@ -12,21 +12,21 @@ export interface RecordBatch {
 export interface RecordStore {
   /** The offset after the last record. */
   readonly endOffset: number
-  /** What {@link RecordStore.reset} needs to find the present records again, and no later ones. */
+  /** A token with which {@link RecordStore.reset} restores exactly the current records. */
   readonly state: Buffer
   /** Adds batches, and resolves when they are durable. */
   append(batches: readonly RecordBatch[]): Promise<void>
-  /** Goes back to an earlier state. What was appended since then is gone. */
+  /** Rolls back to an earlier state, discarding later appends. */
   reset(state: Buffer): void
-  /** The next record gets this offset. There are none between the last one and that. */
+  /** Sets the next record's offset, leaving a gap. */
   skipTo(offset: number): void
   /** Reclaims space before `offset` where possible. */
   removeBefore(offset: number): Promise<void>
-  /** Gives `reader` batch after batch until it is full, or has all up to `endOffset`. */
+  /** Feeds batches to `reader` until it is full or reaches `endOffset`. */
   read(reader: RecordReader, endOffset: number): Promise<void>
 }
 
-/** The records of a member without a data directory. */
+/** Record storage for a member without a data directory. */
 export class MemoryRecordStore implements RecordStore {
   readonly #batches: RecordBatch[] = []
   #endOffset = 0
@@ -69,7 +69,7 @@ export function endOffsetOf({ baseOffset, data }: RecordBatch): number {
   return baseOffset + countRecords(data)
 }
 
-/** Reads from batches in memory, up to the first record that is not there. */
+/** Reads from in-memory batches, stopping at the first missing record. */
 export function readBatches(
   batches: readonly RecordBatch[],
   reader: RecordReader,
@@ -83,7 +83,7 @@ export function readBatches(
   }
 }
 
-/** The position of the batch with `offset`, or the end. */
+/** Returns the index of the batch that contains `offset`, or the array length. */
 function findBatch(batches: readonly RecordBatch[], offset: number): number {
   let low = 0
   let high = batches.length
@@ -95,23 +95,23 @@ function findBatch(batches: readonly RecordBatch[], offset: number): number {
   return low
 }
 
-/** How much a read returns at most. The first record is returned however large it is. */
+/** Limits for a read. The first record is returned regardless of its size. */
 export interface ReadLimits {
-  /** Default 10,000. */
+  /** Defaults to 10,000. */
   readonly maxRecords?: number | undefined
-  /** Default 1 MiB. */
+  /** Defaults to 1 MiB. */
   readonly maxBytes?: number | undefined
 }
 
-/** Collects what a read returns, from batch after batch. */
+/** Accumulates the result of a read, one batch at a time. */
 export interface RecordReader {
   readonly nextOffset: number
   readonly isFull: boolean
-  /** The batch has the record at `nextOffset`. */
+  /** The batch must contain the record at `nextOffset`. */
   add(batch: RecordBatch): void
 }
 
-/** Collects records, up to limits. */
+/** Collects records until a limit is reached. */
 export class LimitedReader implements RecordReader {
   readonly records: Buffer[] = []
   nextOffset: number
@@ -138,15 +138,15 @@ export class LimitedReader implements RecordReader {
   }
 }
 
-/** How much of a partition is kept. Without a limit everything is. */
+/** Retention limits. If none is set, all records are kept. */
 export interface Retention {
   /** Older records are removed. */
   readonly maxAgeMs?: number | undefined
-  /** The oldest records are removed as long as there are more bytes. */
+  /** The oldest records are removed while the partition exceeds this size. */
   readonly maxBytes?: number | undefined
 }
 
-/** Finds the oldest batches that are to be removed. */
+/** Finds the batches that exceed the retention limits. */
 export class OldBatchReader implements RecordReader {
   nextOffset: number
   isFull = false
@@ -176,7 +176,7 @@ export class OldBatchReader implements RecordReader {
   }
 }
 
-/** Collects whole batches for another replica. The offset to begin at is the base of a batch on every replica. */
+/** Collects whole batches for another replica. Batch boundaries are the same on all replicas. */
 export class BatchReader implements RecordReader {
   readonly batches: Buffer[] = []
   nextOffset: number

@@ -16,44 +16,47 @@ import {
   readBatches,
 } from './record-store.js'
 
-/** Roughly the memory that an entry of Raft's log takes besides its data. */
+/** Approximate memory overhead of a Raft log entry. */
 const entryOverheadBytes = 256
 
 export interface ReadRecords {
   readonly records: readonly Buffer[]
   readonly nextOffset: number
-  /** The offset that the next record of the partition gets. */
+  /** The offset of the next record to be appended. */
   readonly endOffset: number
-  /** The offset of the oldest record that is there. */
+  /** The offset of the oldest retained record. */
   readonly firstOffset: number
 }
 
-/** The records that a leader sends because its log does not have them any more. */
+/** Records that a leader sends directly because they were compacted from its log. */
 export interface RecordTransfer {
-  /** The offset of the first one. */
+  /** The offset of the first record. */
   readonly offset: number
-  /** The offset after the last one. */
+  /** The offset after the last record. */
   readonly endOffset: number
   /** See {@link Records.summary}. */
   readonly summary: Buffer
 }
 
 /**
- * The committed records of a partition. Offsets count records from 0 on without gaps, whatever else is in Raft's log. New
- * records stay in memory until {@link flush} moves them to the store.
+ * A partition's committed records. Offsets are zero-based, contiguous and independent of Raft
+ * indexes. New records stay in memory until {@link flush} moves them to the store.
  */
 export class Records {
   readonly #store: RecordStore
   #producers = new Producers()
   #new: RecordBatch[] = []
   #newBytes = 0
-  /** Appends that were repeated or refused add no records, but stay in Raft's log until the next checkpoint. */
+  /**
+   * Duplicate and rejected appends add no records, but stay in the Raft log until the next
+   * checkpoint.
+   */
   #ignoredBytes = 0
   #firstOffset = 0
   #endOffset: number
   /** The size of all batches since the first offset. */
   #sizeBytes = 0
-  /** The size of those that were removed, and may still take space. */
+  /** The size of removed batches whose space may not have been reclaimed. */
   #removedBytes = 0
   /** Cached timestamp of the oldest batch. */
   #keptSinceMs: number | undefined
@@ -90,7 +93,7 @@ export class Records {
     return Buffer.from(writer.view())
   }
 
-  /** Older records were removed. */
+  /** The offset of the oldest retained record. */
   get firstOffset(): number {
     return this.#firstOffset
   }
@@ -99,17 +102,17 @@ export class Records {
     return this.#sizeBytes
   }
 
-  /** The offset that the next record gets. */
+  /** The offset of the next record to be appended. */
   get endOffset(): number {
     return this.#endOffset
   }
 
-  /** The size of removed records that {@link flush} and {@link giveBack} have not dealt with. */
+  /** The size of removed records not yet reclaimed by {@link flush} and {@link giveBack}. */
   get removedBytes(): number {
     return this.#removedBytes
   }
 
-  /** The memory taken by records that are not in the store. */
+  /** Memory used by unflushed records. */
   get newBytes(): number {
     return this.#newBytes + this.#ignoredBytes
   }
@@ -134,7 +137,7 @@ export class Records {
     return baseOffset
   }
 
-  /** The sequence number that the next append of a producer has. */
+  /** The producer's next expected sequence number. */
   nextSequence(producerId: bigint): number {
     return this.#producers.nextSequence(producerId)
   }
@@ -146,7 +149,7 @@ export class Records {
     try {
       await this.#read(reader, this.#endOffset)
     } finally {
-      // The records may have been removed meanwhile.
+      // The records may have been removed during the read.
       this.#checkOffset(offset)
     }
     const { records, nextOffset } = reader
@@ -169,7 +172,7 @@ export class Records {
     return to > from ? { from, to, bytes } : undefined
   }
 
-  /** The batches from `offset` to `endOffset`, some at a time. */
+  /** Yields the batches from `offset` to `endOffset` in chunks. */
   async *batches(offset: number, endOffset: number, maxBytes: number): AsyncGenerator<Buffer[]> {
     for (let next = offset; next < endOffset; ) {
       const reader = new BatchReader(next, maxBytes)
@@ -180,9 +183,9 @@ export class Records {
   }
 
   /**
-   * Moves all new records to the store. `capture` is called at the moment that counts: what is added later stays in memory.
-   * Resolves when they are durable, with its result, and with the state that has to be kept. After that,
-   * {@link giveBack} may be called with `firstOffset`.
+   * Moves all new records to the store. `capture` is called at the cutoff point; records added
+   * later stay in memory. Once the records are durable, resolves with its result and the state to
+   * persist. After that, {@link giveBack} may be called with `firstOffset`.
    */
   flush<T>(
     capture: () => T,
@@ -202,9 +205,9 @@ export class Records {
   }
 
   /**
-   * Prepares for records that the leader sends. They may begin after those that are here, if the ones between were
-   * removed. A transfer under way ends.
-   * @throws MetastoreError `leader-changed` when there are more here
+   * Prepares to receive records from the leader, aborting any active transfer. They may start
+   * beyond the local end offset if the records in between were removed.
+   * @throws MetastoreError `leader-changed` if this replica is ahead of the transfer
    */
   beginTransfer(transfer: RecordTransfer): Promise<void> {
     return this.#change(async () => {
@@ -218,12 +221,12 @@ export class Records {
   }
 
   /**
-   * The batches do not count before {@link completeTransfer}.
-   * @throws MetastoreError `leader-changed` when the transfer has ended
+   * Stages batches until {@link completeTransfer}.
+   * @throws MetastoreError `leader-changed` if the transfer is no longer active
    */
   addTransferred(transfer: RecordTransfer, batches: readonly Buffer[]): Promise<void> {
     return this.#change(async () => {
-      // Raft may have brought the same records meanwhile.
+      // The same records may have arrived through Raft in the meantime.
       if (this.#transfer !== transfer || this.#new.length > 0)
         throw new MetastoreError('leader-changed')
       let baseOffset = this.#store.endOffset
@@ -237,7 +240,7 @@ export class Records {
     })
   }
 
-  /** Whether all records of the transfer are there, and nothing has ended it. */
+  /** Whether the transfer is still active and all its records have arrived. */
   hasTransferred(transfer: RecordTransfer): boolean {
     const isUnderWay = this.#transfer === transfer && this.#new.length === 0
     return isUnderWay && this.#store.endOffset === transfer.endOffset
@@ -251,7 +254,7 @@ export class Records {
     return this.state
   }
 
-  /** Does nothing when the transfer has ended. */
+  /** No-op if the transfer is no longer active. */
   async abandonTransfer(transfer: RecordTransfer): Promise<void> {
     if (this.#closed) return
     await this.#change(async () => {
@@ -259,7 +262,7 @@ export class Records {
     })
   }
 
-  /** Waits for changes under way, and takes no more. Idempotent. */
+  /** Waits for pending mutations and rejects new ones. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true
     await this.#changes
@@ -290,7 +293,7 @@ export class Records {
     throw new MetastoreError('offset-out-of-range')
   }
 
-  /** Does nothing when another removal came first. */
+  /** No-op if another removal was applied first. */
   #remove({ from, to, bytes }: Removal): number {
     if (from === this.#firstOffset && to <= this.#endOffset) {
       this.#firstOffset = to

@@ -24,7 +24,12 @@ import {
 } from '../raft/index.js'
 import { PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
-import { answerRequest, RecordSender, receiveRecords, type TransferQueue } from './catch-up.js'
+import {
+  handleReplicaRequest,
+  RecordSender,
+  receiveRecords,
+  type TransferQueue,
+} from './catch-up.js'
 import { Idleness } from './idleness.js'
 import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
@@ -34,10 +39,10 @@ import type { ReadRecords, Records } from './records.js'
 const mebibyte = 1024 * 1024
 const heartbeatTicks = 5
 const electionTicks = 10
-/** The records of one append, so that it fits into one message between members. */
+/** Size limit that lets an append fit in one peer message. */
 const maxAppendBytes = 8 * mebibyte
 const maxWaitingReads = 10_000
-/** New records that are in memory only, besides the write-ahead log. */
+/** Unflushed record size that triggers a checkpoint. */
 const checkpointBytes = 8 * mebibyte
 /** Appends are rejected above this flush backlog. */
 const maxNewBytes = 8 * checkpointBytes
@@ -57,16 +62,16 @@ export interface ReplicaOptions {
   /** The log after the checkpoint. */
   readonly entries: readonly Entry[]
   readonly records: Records
-  /** Stores what Raft has to keep. Resolves when it is durable. */
+  /** Persists Raft state. Resolves when it is durable. */
   readonly store: (write: GroupWrite) => Promise<void>
   readonly transfers: TransferQueue
   readonly transport: Transport
   readonly isPresent: (member: MemberId) => boolean
   readonly clock: Clock
-  /** The date, in milliseconds since 1970. */
+  /** Returns the Unix time in milliseconds. */
   readonly dateMs: () => number
   readonly random: Random
-  /** Runs {@link Replica.run} after all callbacks that the event loop has ready now. */
+  /** Defers {@link Replica.run} until the event loop has handled pending I/O. */
   readonly schedule: (replica: Replica) => void
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void
   readonly onReplicasChange: () => void
@@ -76,22 +81,22 @@ export interface ReplicaOptions {
 
 export interface PartitionStatus {
   readonly role: Role
-  /** The disk is full: the replica can be read, but hears nothing of its group any more. */
+  /** The disk is full: the replica is readable but no longer participates in its group. */
   readonly isRetired: boolean
-  /** 0n: none is known. */
+  /** 0n if the leader is unknown. */
   readonly leaderId: MemberId
   readonly term: number
-  /** Indexes of Raft's log, which has other entries besides records. */
+  /** Raft log indexes, which are distinct from record offsets. */
   readonly commit: number
   readonly applied: number
-  /** The offset that the next record gets, as far as this replica knows. */
+  /** The offset of the next record, as seen by this replica. */
   readonly endOffset: number
-  /** The offset of the oldest record that is there. */
+  /** The offset of the oldest retained record. */
   readonly firstOffset: number
   readonly sizeBytes: number
   /** Voters, both old and new during a change. */
   readonly replicas: readonly MemberId[]
-  /** What a leader knows of the others: up to which index each has the log, and how many entries it lacks. */
+  /** On the leader, each follower's match index and lag in entries. */
   readonly followers: readonly {
     readonly id: MemberId
     readonly match: number
@@ -106,11 +111,11 @@ export interface AppendOptions extends WaitOptions {
 
 export interface ReadOptions {
   readonly signal?: CancelSignal | undefined
-  /** How long to wait when there is no record at the offset yet. Default 0. */
+  /** How long to wait if there is no record at the offset yet. Defaults to 0. */
   readonly waitMs?: number | undefined
 }
 
-/** One replica of a partition: it drives Raft, and keeps the committed records. */
+/** A partition replica, which drives Raft and stores the committed records. */
 export class Replica {
   readonly #options: ReplicaOptions
   readonly #raft: Raft
@@ -125,10 +130,10 @@ export class Replica {
   readonly #sender: RecordSender
   #leaderId = noMember
   #applied: LogPosition
-  /** The last index that the records in the store reach. */
+  /** The last log index covered by the record store. */
   #checkpointIndex: number
   #checkpointing: Promise<void> | undefined
-  /** The records that the leader has sent; `stored` resolves when they are durable. */
+  /** Records received from the leader. `stored` resolves when they are durable. */
   #installing: { readonly stored: Promise<void>; readonly firstOffset: number } | undefined
   /** Why this replica left Raft. */
   #retired: MetastoreError | undefined
@@ -158,7 +163,7 @@ export class Replica {
       receive: (message) => this.#guard(() => this.#receive(message)),
       connected: () => {},
       receiveSnapshot: (request, pieces) => this.#receiveRecords(request, pieces),
-      handleRequest: async (_from, request) => answerRequest(request, records),
+      handleRequest: async (_from, request) => handleReplicaRequest(request, records),
     })
     this.#sender = new RecordSender({
       ...{ records, transport, clock, queue },
@@ -183,17 +188,17 @@ export class Replica {
     return [...this.replicas, ...this.#raft.configuration.learners]
   }
 
-  /** The memory taken by records that are not in the store. */
+  /** Memory used by unflushed records. */
   get newBytes(): number {
     return this.#options.records.newBytes
   }
 
-  /** All entries after the checkpoint that was written last. */
+  /** Returns all entries after the latest checkpoint. */
   entriesAfter(checkpointIndex: number): readonly Entry[] {
     return this.#raft.entriesAfter(checkpointIndex)
   }
 
-  /** Moves the new records to the store, so that the log before them is needed no more. */
+  /** Flushes new records to the store so that the log can be compacted. */
   makeCheckpoint(): Promise<void> {
     this.#checkpointing ??= this.#makeCheckpoint()
       .catch((error: unknown) => this.#fail(error))
@@ -223,10 +228,10 @@ export class Replica {
   append(records: readonly Uint8Array[], options: AppendOptions): Promise<number> {
     const { origin = noOrigin } = options
     const sizeBytes = encodedBytes(records)
-    const refusal =
-      this.#refusalOf(records.length, sizeBytes, options) ??
+    const rejection =
+      this.#rejectionOf(records.length, sizeBytes, options) ??
       this.#appends.gapBefore(origin, this.#options.records)
-    if (refusal !== undefined) return Promise.reject(refusal)
+    if (rejection !== undefined) return Promise.reject(rejection)
     const deadlineMs = this.#deadlineMs(options)
     return new Promise((resolve, reject) => {
       const { signal } = options
@@ -274,7 +279,8 @@ export class Replica {
   async changeReplicas(replicas: readonly MemberId[], options: WaitOptions): Promise<void> {
     if (this.#retired !== undefined) throw this.#retired
     await this.#leadership.changeReplicas(replicas, options)
-    // After a crash the log alone would not say that the change was committed, and those who left could not be asked.
+    // After a crash, the log alone would not show that the change committed, and the removed
+    // replicas could not confirm it.
     await this.#checkpointing
     await this.makeCheckpoint()
   }
@@ -300,12 +306,12 @@ export class Replica {
     })
   }
 
-  /** The process of another member has appeared. */
+  /** Called when a peer process starts. */
   appeared(member: MemberId): void {
     if (this.members.includes(member)) this.#guard(() => this.#idleness.wake())
   }
 
-  /** The process of another member is gone. */
+  /** Called when a peer process goes down. */
   gone(member: MemberId): void {
     if (!this.members.includes(member)) return
     this.#sender.stop(member)
@@ -316,7 +322,7 @@ export class Replica {
     })
   }
 
-  /** Does all that Raft has ready. */
+  /** Processes all pending Raft output. */
   run(): void {
     this.#guard(() => this.#run())
   }
@@ -384,7 +390,8 @@ export class Replica {
     this.#store(ready)
     if (committedEntries.length > 0) this.#apply(committedEntries)
     if (ready.readStates.length > 0) this.#leadership.confirmed(ready.readStates)
-    // The request is in the next Ready, and leaves before more is applied: the records end where it says.
+    // The request is sent with the next Ready, before more entries are applied, so the records
+    // match its index.
     for (const to of snapshotTargets) this.#raft.sendSnapshot(to, this.#captureApplied())
   }
 
@@ -459,7 +466,7 @@ export class Replica {
     const { records, store } = this.#options
     const flushed = await records.flush(() => this.#captureApplied())
     const { captured: snapshot, state, firstOffset } = flushed
-    // The leader's records may have come meanwhile, and reach further.
+    // A transfer from the leader may have superseded this checkpoint.
     if (this.#stopped || snapshot.index <= this.#checkpointIndex) return
     const before = this.#checkpointIndex
     this.#checkpointIndex = snapshot.index
@@ -469,7 +476,7 @@ export class Replica {
     if (!this.#stopped && firstOffset > 0) await records.giveBack(firstOffset)
   }
 
-  /** A follower that is only a little behind still gets its entries from the log. */
+  /** Retains enough entries for slightly lagging followers to catch up from the log. */
   #compactIndex(before: number, checkpoint: number): number {
     const present = this.#raft.progress().filter(({ id }) => this.#options.isPresent(id))
     const slowest = Math.min(checkpoint, ...present.map(({ match }) => match))
@@ -480,7 +487,7 @@ export class Replica {
     return { ...this.#applied, configuration: this.#raft.configuration }
   }
 
-  /** The leader's log does not go back to where this replica's ends, so it sends the records themselves. */
+  /** Receives records directly, because the leader has compacted the entries this replica needs. */
   async #receiveRecords(request: SnapshotRequest, pieces: AsyncIterable<Buffer>): Promise<void> {
     if (this.#stopped) throw new MetastoreError('server-stopped')
     if (this.#raft.validate(request) !== undefined) throw new MetastoreError('malformed-message')
@@ -515,8 +522,8 @@ export class Replica {
   }
 
   #nextRecords(waitMs: number, signal: CancelSignal | undefined): Promise<void> {
-    const refusal = this.#reads.admissionError(0)
-    if (refusal !== undefined) return Promise.reject(refusal)
+    const rejection = this.#reads.admissionError(0)
+    if (rejection !== undefined) return Promise.reject(rejection)
     const deadlineMs = this.#options.clock.nowMs() + waitMs
     return new Promise((resolve, reject) => {
       this.#reads.add(new WaitingRead(this.#reads, 0, deadlineMs, signal, resolve, reject))
@@ -527,7 +534,7 @@ export class Replica {
     return this.#options.clock.nowMs() + timeoutMs
   }
 
-  #refusalOf(count: number, sizeBytes: number, { signal }: WaitOptions): Error | undefined {
+  #rejectionOf(count: number, sizeBytes: number, { signal }: WaitOptions): Error | undefined {
     if (count === 0) return new MetastoreError('no-records')
     if (sizeBytes > maxAppendBytes) return new MetastoreError('request-too-large')
     if (signal?.aborted) return new MetastoreError('request-canceled')
@@ -555,7 +562,7 @@ export class Replica {
   }
 }
 
-/** A read that waits for new records. When none come in time, it returns none. */
+/** A long-poll read. Returns no records on timeout. */
 class WaitingRead extends PendingRequest<void> {
   override expire(): void {
     this.respond(undefined)

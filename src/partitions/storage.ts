@@ -24,19 +24,19 @@ import { MemoryRecordStore, type RecordStore } from './record-store.js'
 import { Records } from './records.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
-const asideFolder = 'unknown'
+const quarantineFolder = 'unknown'
 
 export interface PartitionStorageOptions {
   readonly fileSystem: FileSystem
-  /** The log of all groups is in `<directory>/log`, the records of each in `<directory>/records/<id>`. */
+  /** Holds the shared log in `log` and each group's records in `records/<id>`. */
   readonly directory: string
-  /** The size of a log segment. Default 64 MiB. */
+  /** Log segment size. Defaults to 64 MiB. */
   readonly segmentBytes?: number | undefined
-  /** How much the log may take before space is reclaimed. Default 128 MiB. */
+  /** Log size above which space is reclaimed. Defaults to 128 MiB. */
   readonly maxSealedBytes?: number | undefined
 }
 
-/** What a replica starts with. */
+/** A replica's initial state. */
 export interface StoredReplica {
   readonly isNew: boolean
   readonly checkpoint: SnapshotMetadata
@@ -59,17 +59,17 @@ interface LogOwner {
 
 type FindOwner = (id: bigint) => LogOwner | undefined
 
-/** Keeps log and records of all groups of a process. */
+/** Stores the logs and records of all groups in a process. */
 export interface PartitionStorage {
-  /** The groups with data here. */
+  /** The groups that have local data. */
   readonly groupIds: readonly bigint[]
-  /** Called once, before anything else. */
+  /** Must be called once, before any other method. */
   attach(find: FindOwner): void
-  /** The data of a group, or what a new one begins with. */
+  /** Returns a group's stored state, or the initial state for a new group. */
   open(group: FoundingGroup): Promise<StoredReplica>
   append(id: bigint, write: GroupWrite): Promise<void>
   remove(id: bigint): Promise<void>
-  putAside(id: bigint): Promise<void>
+  quarantine(id: bigint): Promise<void>
   close(): Promise<void>
 }
 
@@ -87,7 +87,7 @@ export class MemoryStorage implements PartitionStorage {
 
   async remove(): Promise<void> {}
 
-  async putAside(): Promise<void> {}
+  async quarantine(): Promise<void> {}
 
   async close(): Promise<void> {}
 }
@@ -97,12 +97,12 @@ export class DiskStorage implements PartitionStorage {
   readonly #fileSystem: FileSystem
   readonly #directory: string
   readonly #log: SharedLog
-  /** Groups that were found at the start and have written nothing since. */
+  /** Groups recovered at startup that have not written since. */
   readonly #found: Map<bigint, RecoveredGroup>
   readonly #checkpoints = new Map<bigint, GroupCheckpoint>()
-  /** Groups whose removal has begun and not succeeded yet. */
+  /** Groups with an incomplete removal. */
   readonly #removing = new Set<bigint>()
-  readonly #aside = new Set<bigint>()
+  readonly #quarantined = new Set<bigint>()
 
   private constructor(
     { fileSystem, directory }: PartitionStorageOptions,
@@ -125,12 +125,14 @@ export class DiskStorage implements PartitionStorage {
     })
     const storage = new DiskStorage(options, log, groups)
     for (const id of removed) if (!groups.has(id)) await storage.#removeRecords(id)
-    await storage.#findAside()
+    await storage.#findQuarantined()
     return storage
   }
 
   get groupIds(): readonly bigint[] {
-    return [...this.#checkpoints.keys(), ...this.#removing].filter((id) => !this.#aside.has(id))
+    return [...this.#checkpoints.keys(), ...this.#removing].filter(
+      (id) => !this.#quarantined.has(id),
+    )
   }
 
   attach(find: FindOwner): void {
@@ -146,7 +148,7 @@ export class DiskStorage implements PartitionStorage {
   }
 
   async open(group: FoundingGroup): Promise<StoredReplica> {
-    if (this.#aside.has(group.id)) {
+    if (this.#quarantined.has(group.id)) {
       const message = `cannot start partition group ${toHexId(group.id)}: quarantined data with the same ID exists on this member`
       throw new MetastoreError('partition-failed', message)
     }
@@ -175,20 +177,23 @@ export class DiskStorage implements PartitionStorage {
     this.#removing.delete(id)
   }
 
-  async putAside(id: bigint): Promise<void> {
-    this.#aside.add(id)
-    await makeDurableDirectory(this.#fileSystem, join(this.#directory, asideFolder, toHexId(id)))
+  async quarantine(id: bigint): Promise<void> {
+    this.#quarantined.add(id)
+    await makeDurableDirectory(
+      this.#fileSystem,
+      join(this.#directory, quarantineFolder, toHexId(id)),
+    )
   }
 
   close(): Promise<void> {
     return this.#log.close()
   }
 
-  async #findAside(): Promise<void> {
-    const folder = join(this.#directory, asideFolder)
+  async #findQuarantined(): Promise<void> {
+    const folder = join(this.#directory, quarantineFolder)
     if (!(await this.#fileSystem.exists(folder))) return
     const names = new Set(await this.#fileSystem.list(folder))
-    for (const id of this.#found.keys()) if (names.has(toHexId(id))) this.#aside.add(id)
+    for (const id of this.#found.keys()) if (names.has(toHexId(id))) this.#quarantined.add(id)
   }
 
   async #create(group: FoundingGroup, store: RecordStore): Promise<StoredReplica> {
@@ -215,8 +220,9 @@ export class DiskStorage implements PartitionStorage {
 }
 
 /**
- * A new group begins after index 1, as if a snapshot had brought its replicas there. So one that joins later, and knows no
- * replicas yet, lacks what the leader's log holds: it is sent a snapshot, which names them.
+ * A new group starts after index 1, as if its configuration came from a snapshot. A replica that
+ * joins later therefore cannot catch up from the log, and receives a snapshot that includes the
+ * configuration.
  */
 function newReplica({ replicas, joins = false }: FoundingGroup): Omit<StoredReplica, 'records'> {
   if (joins) {

@@ -119,7 +119,7 @@ export class Brokers {
   }
 }
 
-/** Reads what {@link readBrokers} needs. */
+/** Returns the range requests for {@link readBrokers}. */
 export function brokerRanges(serializable: boolean) {
   return [range(folders.brokers, { serializable }), range(folders.online, { serializable })]
 }

@@ -76,7 +76,7 @@ export class Catalog {
     return DescribeTopicResponse.create({ header, topic })
   }
 
-  /** @throws MetastoreError `topic-not-found`, and what {@link require} throws */
+  /** @throws MetastoreError `topic-not-found`, or any error from {@link require} */
   async get(
     wanted: TopicName,
     access: 'read' | 'write',
@@ -91,7 +91,7 @@ export class Catalog {
     return found
   }
 
-  /** The partitions that are moving, of one topic or of all. */
+  /** Lists ongoing reassignments for one topic or all topics. */
   async reassignments(
     { name }: ListReassignmentsRequest,
     options: CallOptions,

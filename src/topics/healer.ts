@@ -28,7 +28,7 @@ export interface HealerOptions {
 interface LostBroker {
   /** It was never a member: the metadata was restored from another cluster's snapshot. */
   readonly isForeign: boolean
-  /** The member that has its name now. */
+  /** The current member with the same name, if any. */
   readonly successor: bigint | undefined
 }
 

@@ -78,7 +78,7 @@ export class LocalBroker {
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
     this.#cleaner = startCleaner({ metadata: this.metadata, groups, clock, onError })
     const callsOf = (id: bigint) =>
-      new BrokerCalls(network.transport(id), (request, signal) => this.#answer(request, signal))
+      new BrokerCalls(network.transport(id), (request, signal) => this.#handle(request, signal))
     this.#calls = callsOf(brokerCallsId)
     this.#waitingReads = callsOf(waitingReadsId)
   }
@@ -90,7 +90,7 @@ export class LocalBroker {
 
   /** Sends a request to a broker, possibly this member. See {@link BrokerCalls.ask}. */
   ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
-    if (memberId === this.memberId) return this.#answer(request, signal)
+    if (memberId === this.memberId) return this.#handle(request, signal)
     const calls = (request.read?.waitMs ?? 0) > 0 ? this.#waitingReads : this.#calls
     return calls.ask(memberId, request, signal)
   }
@@ -139,7 +139,7 @@ export class LocalBroker {
     return groups.read(groupId, offset, limits, { signal, waitMs })
   }
 
-  async #answer(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
+  async #handle(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     const { append, read, targetId, started, stopped, groupId = 0n } = request
     const { groups, reconciler } = this
     if (append !== undefined) {

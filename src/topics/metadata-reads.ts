@@ -43,7 +43,7 @@ async function ifReserved<Response>(
     const wasReserved = store.isPrefixReserved
     const response = await read()
     if (!store.isPrefixReserved) return emptied(response)
-    // If the prefix became reserved meanwhile, the response may predate that.
+    // If the prefix was reserved during the read, the response may be stale.
     if (wasReserved) return response
   }
 }

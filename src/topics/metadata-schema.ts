@@ -34,12 +34,12 @@ export function leaderKey(name: string, partition: number): Buffer {
   return Buffer.from(`${leadersOf(name)}${partition}`)
 }
 
-/** The last part of the name of a key. */
+/** Returns the last path segment of a key. */
 export function nameIn(key: Buffer): string {
   return key.toString('latin1', key.lastIndexOf('/') + 1)
 }
 
-/** The id in a key of {@link brokerKey} or {@link onlineKey}. */
+/** Parses the ID from a {@link brokerKey} or {@link onlineKey}. */
 export function idIn(key: Buffer): bigint {
   return BigInt(`0x${nameIn(key)}`)
 }
@@ -67,7 +67,7 @@ export interface TopicMetadata {
   readonly config: ReadonlyMap<string, number>
 }
 
-/** The brokers on which a partition runs, also while it moves. */
+/** Returns the brokers that host a partition, including those involved in a move. */
 export function hostsOf(
   { partitions, moves, leaving }: TopicMetadata,
   partition: number,
@@ -131,7 +131,7 @@ export function encodeBroker(name: string): Buffer {
   return encode({ name })
 }
 
-/** The name of a broker. */
+/** Returns the broker's name. */
 export function decodeBroker({ value }: KeyValue): string {
   return (JSON.parse(value.toString()) as { name: string }).name
 }
@@ -191,12 +191,12 @@ export function groupIdOf(topicId: number, partition: number): bigint {
   return (BigInt(topicId) << partitionBits) | BigInt(partition)
 }
 
-/** The topic of a Raft group. */
+/** Extracts the topic ID from a group ID. */
 export function topicIdOf(groupId: bigint): number {
   return Number(groupId >> partitionBits)
 }
 
-/** The number of a partition in its topic. */
+/** Extracts the partition number from a group ID. */
 export function partitionOf(groupId: bigint): number {
   return Number(BigInt.asUintN(Number(partitionBits), groupId))
 }

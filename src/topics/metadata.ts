@@ -38,7 +38,7 @@ export class Metadata {
   readonly brokers = new Set<bigint>()
   /** Brokers with a live heartbeat. */
   readonly online = new Set<bigint>()
-  /** By name. */
+  /** Keyed by name. */
   readonly topics = new Map<string, TopicMetadata>()
   /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
@@ -46,7 +46,9 @@ export class Metadata {
   readonly #closing = new CancelSource()
   readonly #listeners = new Set<() => void>()
   #revision = 0
-  /** Whether the prefix was reserved before the last full read. If not, events are of user keys. */
+  /**
+   * Whether the prefix was reserved before the last full read. If not, events refer to user keys.
+   */
   #isReserved = false
 
   /** Starts loading. The cache is empty until {@link until} first resolves. */

@@ -21,7 +21,10 @@ export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): 
   }
 }
 
-/** The same names as in Kafka. @throws MetastoreError `invalid-topic` */
+/**
+ * Applies Kafka's naming rules.
+ * @throws MetastoreError `invalid-topic`
+ */
 function checkName(name: string): void {
   if (name === '') throw invalid('a topic name is required')
   if (name.length > maxNameLength) {

@@ -23,8 +23,8 @@ export async function describeQuorum(
     if (!broker.reaches(id)) return fail('unreachable')
     const quorum = { topicId: topic.id, revision: topic.modRevision }
     return within(clock, timeoutMs, options.signal, async (signal) => {
-      const answer = await broker.ask(id, { quorum }, signal)
-      replicas.push(...DescribeQuorumResponse.decode(answer).replicas)
+      const response = await broker.ask(id, { quorum }, signal)
+      replicas.push(...DescribeQuorumResponse.decode(response).replicas)
     }).then(
       (isDone) => isDone || fail('request timed out'),
       (error: unknown) => fail(messageOf(error)),

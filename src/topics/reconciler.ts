@@ -84,7 +84,7 @@ export class Reconciler {
     }, signal)
   }
 
-  /** Resolves when nothing of the topic is left here. */
+  /** Resolves when all local replicas of the topic have been removed. */
   stopped(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
     const { metadata, groups } = this.#options
     return this.#until(() => {
@@ -167,7 +167,7 @@ export class Reconciler {
     this.#mover.compare()
   }
 
-  /** By group. */
+  /** Keyed by group ID. */
   #assignments(): Map<bigint, Assignment> {
     const { metadata, memberId } = this.#options
     const assignments = new Map<bigint, Assignment>()
@@ -223,7 +223,7 @@ export class Reconciler {
           .warn('quarantined the data of a partition that belongs to no known topic', {
             group: toHexId(id),
           })
-        await groups.putAside(id)
+        await groups.quarantine(id)
         return
       }
       await groups.remove(id)

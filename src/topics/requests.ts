@@ -50,7 +50,7 @@ export function modifiedAt(key: Buffer, modRevision: number): Compare {
   return Compare.create({ key, target, modRevision, result: CompareResult.EQUAL })
 }
 
-/** No key that starts with `prefix` has changed after the revision. */
+/** Checks that no key with `prefix` was modified after `revision`. */
 export function allModifiedUpTo(prefix: string, revision: number): Compare {
   return Compare.create({
     ...{ ...prefixRange(prefix), target: CompareTarget.MOD },

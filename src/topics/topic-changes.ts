@@ -359,7 +359,7 @@ export class TopicChanges {
         await broker.ask(leader, { targetId, groupId }, signal)
         await metadata.until(() => metadata.leaderOf(name, partition)?.leaderId !== leader, signal)
       } catch {
-        // There is another leader already, or the preferred one has not started yet.
+        // The leader has already changed, or the preferred leader has not started yet.
         await pause(clock, moveRetryMs, signal)
       }
     }

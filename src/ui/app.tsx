@@ -26,7 +26,7 @@ export function App() {
   const [said, setSaid] = useState<Said>()
   const { status, problem, needsLogIn, refresh } = useStatus(server)
   const route = useRoute()
-  // The history of a key belongs to the keys.
+  // Key history is part of the Keys tab.
   const current = route.page === 'history' ? 'keys' : route.page
   useKeptFocus()
   useEffect(() => {

@@ -14,7 +14,7 @@ import { InMemoryNetwork } from '../support/in-memory-network.js'
 const clusterId = 5n
 const electionTimeoutMs = 1000
 
-/** A member that runs: its store, its topics, and the partitions on it. */
+/** A running member's store, topics and partitions. */
 export interface RunningBroker {
   readonly id: bigint
   readonly process: SimulatedProcess
@@ -28,7 +28,7 @@ export interface RunningBroker {
 /** Injects a bug into a member's partitions. */
 export type AlterGroups = (groups: PartitionGroups, memberId: bigint) => PartitionGroups
 
-/** Whole members with topics, over simulated time, network and disks. */
+/** Complete members with topics, using simulated time, network and disks. */
 export class SimulatedBrokers {
   readonly clock = new SimulatedClock()
   readonly random: Random
@@ -58,7 +58,7 @@ export class SimulatedBrokers {
     return this.#processes.has(id)
   }
 
-  /** What members still have of Raft groups: those whose messages they take, and those with files. */
+  /** Lists leftovers of the given groups: message receivers and files. */
   async remainsOf(groupIds: readonly bigint[]): Promise<string[]> {
     const remains: string[] = []
     for (const [id, disk] of this.#disks) {
@@ -71,7 +71,7 @@ export class SimulatedBrokers {
     return remains
   }
 
-  /** Starts a member with its disk. It serves some time later. */
+  /** Starts a member from its disk, without waiting until it is ready. */
   start(id: bigint): void {
     const process = new SimulatedProcess(this.clock, ++this.#lives)
     this.#processes.set(id, process)
@@ -98,7 +98,7 @@ export class SimulatedBrokers {
     else this.#disks.get(id)?.endProcess()
   }
 
-  /** The ways between the replicas of one group; by default those of the store. */
+  /** Returns a group's network. Defaults to the store's group. */
   network(groupId = clusterId): InMemoryNetwork {
     const network = this.#networks.get(groupId) ?? new InMemoryNetwork(this.clock.defer)
     this.#networks.set(groupId, network)
@@ -201,12 +201,12 @@ export class SimulatedBrokers {
   }
 }
 
-/** With its methods as its own properties, so that some can be replaced. */
+/** Copies the methods to a plain object so that they can be overridden. */
 function asObject(groups: PartitionGroups): PartitionGroups {
   return {
     start: (...args) => groups.start(...args),
     remove: (...args) => groups.remove(...args),
-    putAside: (...args) => groups.putAside(...args),
+    quarantine: (...args) => groups.quarantine(...args),
     list: () => groups.list(),
     has: (...args) => groups.has(...args),
     status: (...args) => groups.status(...args),

@@ -40,7 +40,7 @@ export function fromBase64(text = ''): Bytes {
   return atob(text)
 }
 
-/** All keys that begin with `prefix`, in the fields of a request. */
+/** Returns the request fields that select all keys with `prefix`. */
 export function prefixRange(prefix: Bytes): { key: string; range_end: string } {
   const kept = prefix.replace(/\xff+$/, '')
   const end =

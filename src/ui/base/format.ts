@@ -19,12 +19,12 @@ export function formatMs(value: number): string {
   return value < 1 ? `${short.format(value * 1000)} µs` : `${short.format(value)} ms`
 }
 
-/** As etcdctl writes the ids of members and leases. */
+/** Formats a member or lease ID like etcdctl. */
 export function formatId(id: string): string {
   return BigInt.asUintN(64, BigInt(id)).toString(16)
 }
 
-/** Such as `1 h 5 min`: the two largest units. */
+/** Formats a duration with its two largest units, such as `1 h 5 min`. */
 export function formatSeconds(seconds: number): string {
   const parts = [
     [Math.floor(seconds / 86400), 'd'],

@@ -1,4 +1,4 @@
-/** Drawn on 20 × 20, with lines alone. */
+/** Stroke-only paths on a 20 × 20 grid. */
 const paths = {
   overview: 'M3 11.5h3.2l2-6 3.4 9.5 2.2-5.5H17',
   keys: 'M3 5.5h5M3 10h14M3 14.5h9M11 5.5h6',

@@ -48,7 +48,7 @@ export interface Member {
 
 export interface CertificateStatus {
   readonly shown_to: string
-  /** In seconds since 1970. */
+  /** Unix time in seconds. */
   readonly valid_until: string
 }
 

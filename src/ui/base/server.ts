@@ -28,7 +28,10 @@ export class Server {
     return sessionStorage.getItem(userName) ?? undefined
   }
 
-  /** `path`: what follows `/v3/`. @throws CallError */
+  /**
+   * `path` is relative to `/v3/`.
+   * @throws CallError
+   */
   async call<Response>(
     path: string,
     request: object = {},
@@ -39,11 +42,11 @@ export class Server {
       body: JSON.stringify(request),
       signal: signal ?? null,
     })
-    const answer = await response.json().catch(() => {
+    const result = await response.json().catch(() => {
       throw new CallError(0, `the server returned a non-JSON response (HTTP ${response.status})`)
     })
-    if (response.ok) return answer
-    throw new CallError(answer.code ?? 2, answer.message ?? '')
+    if (response.ok) return result
+    throw new CallError(result.code ?? 2, result.message ?? '')
   }
 
   async metrics(): Promise<string> {

@@ -6,7 +6,7 @@ import { describeChange } from '../keys/key-history.js'
 import { useChanges } from '../keys/use-changes.js'
 import { readVisibleChanges } from './visible-changes.js'
 
-/** What changed lately, over all keys. */
+/** Recent changes across all keys. */
 export function RecentChanges() {
   const [isDeleted, setIsDeleted] = useState(false)
   const { changes, nextBefore, isLoaded, error, loadMore } = useChanges(

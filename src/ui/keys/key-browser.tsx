@@ -31,7 +31,7 @@ export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout })
   const { error } = useLoaded(() => listing.refresh(), [listing, revision])
   const { rows } = listing
   if (error !== undefined && rows.length === 0) {
-    return <Refused error={error} onChoose={onChoose} />
+    return <LoadError error={error} onChoose={onChoose} />
   }
   if (listing.isLoaded && rows.length === 0) {
     return <p class="hint">{text === '' ? 'No keys yet.' : 'No keys match this prefix.'}</p>
@@ -68,7 +68,7 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   }, [search])
   const { rows, isRunning, position } = search
   if (error !== undefined && rows.length === 0) {
-    return <Refused error={error} onChoose={onChoose} />
+    return <LoadError error={error} onChoose={onChoose} />
   }
   return (
     <>
@@ -104,7 +104,7 @@ function describeSearch({ rows, isRunning, position }: KeySearch, error: Error |
   return rows.length === 0 ? 'No keys or values match this search.' : `${count}.`
 }
 
-function Refused({ error, onChoose }: Pick<KeyBrowserProps, 'onChoose'> & { error: Error }) {
+function LoadError({ error, onChoose }: Pick<KeyBrowserProps, 'onChoose'> & { error: Error }) {
   const isForbidden = error instanceof CallError && error.isForbidden
   return isForbidden ? <ReadableKeys onChoose={onChoose} /> : <p class="hint">{error.message}</p>
 }

@@ -14,7 +14,7 @@ export interface KeyPanelProps {
   readonly showsHistory: boolean
 }
 
-/** One key, whether it is there or not. */
+/** The detail panel for a key, which may not exist. */
 export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
   const { server, revision } = useSurroundings()
   const {

@@ -2,14 +2,14 @@ import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 
-/** A key as it is now, or as it was. */
+/** A current or past version of a key. */
 export interface Version {
   readonly value: Bytes
-  /** 0: the key is not there. */
+  /** 0 if the key does not exist. */
   readonly modRevision: string
   readonly createRevision: string
   readonly version: string
-  /** 0: none. */
+  /** 0 if the key has no lease. */
   readonly lease: string
 }
 
@@ -35,7 +35,7 @@ function versionOf(kv: KeyValue | undefined): Version {
 export interface Change {
   readonly key: Bytes
   readonly revision: string
-  /** Undefined: the key was deleted. */
+  /** Undefined if the key was deleted. */
   readonly put: Version | undefined
   /** This is the last listed change of a revision that has too many to list. */
   readonly endsTruncatedRevision: boolean

@@ -5,7 +5,7 @@ import type { Server } from '../base/server.js'
 /** A key, or a folder of keys. */
 export interface Entry {
   readonly name: Bytes
-  /** How many keys a folder has; 0: this is a key. */
+  /** The number of keys in a folder, or 0 for a key. */
   readonly count: number
   readonly modRevision: number
   readonly hasLease: boolean
@@ -168,7 +168,7 @@ export class KeyTree {
   }
 }
 
-/** A key in a list. */
+/** Creates a row for the flat list. */
 export function keyRow(kv: KeyValue, index: number): Row {
   const entry = entryOf({ name: kv.key, kv })
   return { entry, parent: '', depth: 0, position: index + 1, isOpen: false }

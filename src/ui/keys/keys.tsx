@@ -16,7 +16,7 @@ const views: readonly (readonly [View, string, string])[] = [
 
 export interface KeysProps {
   readonly selected: Bytes | undefined
-  /** Whether the key's history is shown, and not its value. */
+  /** Whether to show the key's history instead of its value. */
   readonly showsHistory: boolean
 }
 

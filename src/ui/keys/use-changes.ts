@@ -6,13 +6,13 @@ import type { Change, Changes } from './key-store.js'
 export interface LoadedChanges extends Changes {
   readonly isLoaded: boolean
   readonly error: Error | undefined
-  /** Reads further back. */
+  /** Loads older changes. */
   readonly loadMore: () => void
 }
 
 const nothing: Changes = { changes: [], nextBefore: undefined }
 
-/** Reads changes, the newest first: those before a revision, or the last ones. */
+/** Reads the latest changes, or those before a revision, newest first. */
 export type ReadChanges = (server: Server, before: string | undefined) => Promise<Changes>
 
 /** Loads changes with `read` and prepends new ones. `name` identifies the query. */

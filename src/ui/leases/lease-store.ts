@@ -5,9 +5,9 @@ import { CallError, type Server } from '../base/server.js'
 export interface Lease {
   readonly id: string
   readonly grantedSeconds: number
-  /** By the browser's clock. */
+  /** Expiry time according to the browser's clock. */
   readonly endsAtMs: number
-  /** The first few. */
+  /** The first few attached keys. */
   readonly keys: readonly Bytes[]
   readonly keyCount: number
 }
@@ -22,7 +22,7 @@ export interface Queue {
 
 export interface Place {
   readonly key: Bytes
-  /** What a candidate proclaims; empty for a lock. */
+  /** The candidate's value, or empty for a lock. */
   readonly value: Bytes
   readonly lease: string
 }
@@ -35,7 +35,7 @@ export interface Leases {
   readonly leases: readonly Lease[]
   readonly queues: readonly Queue[]
   readonly hasMoreQueues: boolean
-  /** How many leases there are in all. */
+  /** The total number of leases. */
   readonly count: number
 }
 
@@ -93,14 +93,14 @@ function isBrokerQueue(name: Bytes): boolean {
 /** Returns undefined if the lease has expired. */
 async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | undefined> {
   const { lease: id, keys = [], count = '0' } = listed
-  const answer = await server.call<{ TTL?: string; grantedTTL?: string }>('lease/timetolive', {
+  const response = await server.call<{ TTL?: string; grantedTTL?: string }>('lease/timetolive', {
     ID: id,
   })
-  const seconds = Number(answer.TTL ?? 0)
+  const seconds = Number(response.TTL ?? 0)
   if (seconds < 0) return undefined
   return {
     id,
-    grantedSeconds: Number(answer.grantedTTL ?? 0),
+    grantedSeconds: Number(response.grantedTTL ?? 0),
     endsAtMs: Date.now() + seconds * 1000,
     keys: keys.map(fromBase64),
     keyCount: Number(count),

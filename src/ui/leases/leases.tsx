@@ -75,7 +75,7 @@ function Queues({ queues, hasMoreQueues }: Leases) {
   )
 }
 
-/** A candidate of an election is shown by its value. The key of a lock has no value, so its lease is shown. */
+/** Shows an election candidate's value, or the lease for a lock key, which has no value. */
 function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst: boolean }) {
   const { key, value, lease } = place
   const role = value === '' ? 'holder' : 'leader'
@@ -140,7 +140,7 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
   )
 }
 
-/** Counts down, second by second. */
+/** Returns the remaining seconds, updated every second. */
 function useSecondsTo(endMs: number): number {
   const [nowMs, setNowMs] = useState(() => Date.now())
   useEffect(() => {

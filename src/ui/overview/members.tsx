@@ -11,28 +11,28 @@ const certificateWarningSeconds = 14 * 24 * 60 * 60
 /** A member and its reported status. */
 export interface KnownMember extends Member {
   /** Undefined until the first poll. */
-  readonly answer: MemberStatus | undefined
+  readonly response: MemberStatus | undefined
 }
 
-/** The members by their names. */
+/** Returns the members sorted by name. */
 export function useMembers(): readonly KnownMember[] {
   const { server, status } = useSurroundings()
   const { value: members = [] } = useLoaded(async () => {
-    const answer = await server.call<{ members?: Member[] }>('cluster/member/list')
-    return (answer.members ?? []).toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
+    const response = await server.call<{ members?: Member[] }>('cluster/member/list')
+    return (response.members ?? []).toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
   }, [server, status?.leader, status === undefined])
-  const [answers, setAnswers] = useState<readonly MemberStatus[]>([])
+  const [responses, setResponses] = useState<readonly MemberStatus[]>([])
   useRepeated(async () => {
     try {
       const path = 'metastore/cluster/status'
-      setAnswers((await server.call<{ members?: MemberStatus[] }>(path)).members ?? [])
+      setResponses((await server.call<{ members?: MemberStatus[] }>(path)).members ?? [])
     } catch {
       // The banner already reports connection errors.
     }
   }, askIntervalMs)
   return members.map((member) => ({
     ...member,
-    answer: answers.find(({ member_id }) => member_id === member.ID),
+    response: responses.find(({ member_id }) => member_id === member.ID),
   }))
 }
 
@@ -43,7 +43,7 @@ export interface MembersProps {
 
 export function Members({ status, members }: MembersProps) {
   const leader = members.find(({ ID }) => ID === status.leader)
-  const lastIndex = Number(leader?.answer?.status?.raftIndex ?? 0)
+  const lastIndex = Number(leader?.response?.status?.raftIndex ?? 0)
   return (
     <section class="card">
       <h2>Members</h2>
@@ -86,12 +86,12 @@ export function nameOf({ name, ID }: Member): string {
   return name || formatId(ID)
 }
 
-function isSilent({ answer }: KnownMember): boolean {
-  return answer !== undefined && answer.status === undefined
+function isSilent({ response }: KnownMember): boolean {
+  return response !== undefined && response.status === undefined
 }
 
 function factsOf(member: KnownMember, lastIndex: number): string[] {
-  const status = member.answer?.status
+  const status = member.response?.status
   if (status === undefined) return []
   const lag = lastIndex - Number(status.raftAppliedIndex ?? 0)
   return [
@@ -101,8 +101,8 @@ function factsOf(member: KnownMember, lastIndex: number): string[] {
   ]
 }
 
-function certificatesOf({ answer }: KnownMember): readonly CertificateStatus[] {
-  return answer?.certificates ?? []
+function certificatesOf({ response }: KnownMember): readonly CertificateStatus[] {
+  return response?.certificates ?? []
 }
 
 function secondsLeft({ valid_until }: CertificateStatus): number {

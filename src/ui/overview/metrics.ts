@@ -23,7 +23,7 @@ export class Samples {
     return this.#samples
   }
 
-  /** A member times its calls only with `--metrics extensive`. */
+  /** Request durations are only reported with `--metrics extensive`. */
   get timesRequests(): boolean {
     return this.#last?.sums.has(`${request}_count`) ?? false
   }

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 
 export interface PlotProps {
   readonly title: string
-  /** From old to new; undefined: nothing was measured then. */
+  /** Oldest first. Undefined marks a missing sample. */
   readonly values: readonly (number | undefined)[]
   readonly format: (value: number) => string
   /** Shown next to the title. */
@@ -13,7 +13,7 @@ export interface PlotProps {
 const places = 60
 const height = 40
 
-/** A number with its last two minutes. Pointing at the line shows the value there. */
+/** A metric with a two-minute sparkline. Hovering shows the value at that point. */
 export function Plot({ title, values, format, note }: PlotProps) {
   const [pointedAt, setPointedAt] = useState<number>()
   const measured = values.filter((value) => value !== undefined)

@@ -20,7 +20,7 @@ export interface Partition {
   readonly replicas?: readonly Broker[]
   /** The record count, if the leader reported it. */
   readonly records: number | undefined
-  /** How many entries of the leader's log a broker lacks, by its id. */
+  /** Replication lag in log entries, keyed by broker ID. */
   readonly lags: ReadonlyMap<string, number>
 }
 

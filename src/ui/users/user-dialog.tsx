@@ -5,7 +5,7 @@ import { useSurroundings } from '../base/hooks.js'
 import type { User } from './user-store.js'
 
 export interface ChangingProps {
-  /** Something has changed on the server. */
+  /** Called after a change on the server. */
   readonly onChanged: () => void
   readonly onClose: () => void
 }
@@ -94,7 +94,7 @@ export function UserDialog({
 
 interface DialogEndProps {
   readonly title: string
-  /** Deletes what the dialog is about. */
+  /** Deletes the user or role. */
   readonly run: () => Promise<boolean>
 }
 

@@ -11,7 +11,7 @@ export const accessNames = { READ: 'read', WRITE: 'write', READWRITE: 'read/writ
 export interface Permission {
   readonly access: keyof typeof accessNames
   readonly key: Bytes
-  /** Empty: the key alone. */
+  /** Empty for a single key. */
   readonly end: Bytes
 }
 
@@ -22,7 +22,7 @@ export interface Role {
 
 /** The users and roles visible to the current user. */
 export interface Access {
-  /** Whether users have to log in. */
+  /** Whether authentication is enabled. */
   readonly isEnabled: boolean
   /** Whether the current user can manage users and roles. */
   readonly isManager: boolean
