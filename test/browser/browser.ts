@@ -50,8 +50,8 @@ export async function visit(
   const complaints: string[] = []
   page.on('console', (message) => {
     // Failed requests are not web UI bugs.
-    const isAnswer = message.text().startsWith('Failed to load resource')
-    if (message.type() === 'error' && !isAnswer) complaints.push(message.text())
+    const isFailedRequest = message.text().startsWith('Failed to load resource')
+    if (message.type() === 'error' && !isFailedRequest) complaints.push(message.text())
   })
   page.on('pageerror', (error) => complaints.push(error.message))
   page.on('dialog', (dialog) => {
@@ -69,7 +69,7 @@ export async function visit(
   }
 }
 
-/** Somebody whose clock {@link passTimeUntil} can move. */
+/** Opens a session whose clock {@link passTimeUntil} can advance. */
 export async function visitWithClock(browser: Browser, url: string): Promise<Visitor> {
   const visitor = await visit(browser, 'about:blank')
   await visitor.page.clock.install()
@@ -86,7 +86,7 @@ export async function passTimeUntil(shown: Locator): Promise<void> {
   await expect.poll(look, { timeout: 20_000, message: String(shown) }).toBe(true)
 }
 
-/** A member with some keys. */
+/** Starts a member with the given keys. */
 export async function serveKeys(
   keys: Readonly<Record<string, string>>,
   ...more: readonly string[]

@@ -294,10 +294,10 @@ test('a topic shows partition leaders, record counts and lag', async () => {
   await page.getByRole('row', { name: '0 north north 0' }).waitFor()
   await page.getByRole('row', { name: '1 north north 2' }).waitFor()
   await page.route('**/partitions/quorum', async (route) => {
-    const answer = await (await route.fetch()).json()
-    const [leader] = answer.replicas
+    const body = await (await route.fetch()).json()
+    const [leader] = body.replicas
     leader.followers = [{ broker_id: leader.broker_id, lag: '1234' }]
-    await route.fulfill({ json: answer })
+    await route.fulfill({ json: body })
   })
   await page.getByText('north (1,234 entries behind)').waitFor()
 })

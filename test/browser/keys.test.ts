@@ -31,7 +31,7 @@ async function stored(key: string): Promise<string | undefined> {
   return kvs[0] && String(kvs[0].value)
 }
 
-/** The editor with the value of a key. */
+/** Locates a key's value editor. */
 function valueBox(page: Page, key: string) {
   return page.getByRole('textbox', { name: `Value of ${key}` })
 }
@@ -41,7 +41,7 @@ async function hear(page: Page, text: string): Promise<void> {
   await page.getByRole('status').getByText(text).waitFor()
 }
 
-/** Red, green and blue, each up to 255. */
+/** Returns the RGB components, from 0 to 255. */
 async function colourOf(shown: Locator, property = 'color'): Promise<number[]> {
   const colour: string = await shown.evaluate(
     (element, name) => element.ownerDocument.defaultView.getComputedStyle(element)[name],
@@ -59,7 +59,7 @@ describe('colours', () => {
     const value = valueBox(visitor.page, key)
     const parts = [value, ...words.map((word) => value.getByText(word, { exact: true }))]
     const colours = () => Promise.all(parts.map(async (part) => String(await colourOf(part))))
-    // The editor shows a text first, and colours it when it has time.
+    // The editor applies highlighting asynchronously.
     await expect
       .poll(async () => new Set(await colours()).size, { timeout: 20_000 })
       .toBe(parts.length)
@@ -80,7 +80,7 @@ describe('colours', () => {
 })
 
 describe('keys', () => {
-  test('a value is found in the tree, changed and saved', async () => {
+  test('edits and saves a value selected in the tree', async () => {
     await using visitor = await visit(browser, served.url)
     const { page } = visitor
     await page.getByRole('link', { name: 'Keys' }).click()
@@ -93,7 +93,7 @@ describe('keys', () => {
     expect(await stored('config/web/port')).toBe('9090')
   })
 
-  test('markup in a key and in a value is text', async () => {
+  test('renders markup in keys and values as text', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     await page.getByRole('treeitem', { name: 'markup/ 1' }).click()
@@ -133,9 +133,9 @@ describe('keys', () => {
       await save.continue()
     })
     await valueBox(page, 'raced').fill('mine')
-    const answered = page.waitForResponse('**/kv/txn')
+    const responded = page.waitForResponse('**/kv/txn')
     await page.getByRole('button', { name: 'Save' }).click()
-    await answered
+    await responded
     expect(await stored('raced')).toBe('theirs')
     const difference = page.getByRole('textbox', { name: 'Diff between' })
     expect(await difference.innerText()).toMatch(/theirs\s+mine/)
@@ -156,7 +156,7 @@ describe('keys', () => {
     await page.getByText('No keys match this prefix.').waitFor()
   })
 
-  test('a new key is made, deleted, and brought back', async () => {
+  test('creates and deletes a key, then undoes the deletion', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     await page.getByRole('button', { name: 'New key' }).click()
@@ -176,7 +176,7 @@ describe('keys', () => {
     expect(await stored('größe/neu')).toBe('{"a": [1]}')
   })
 
-  test('a search looks into names and values', async () => {
+  test('searches keys and values', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     await page.getByRole('button', { name: 'Search' }).click()
@@ -187,7 +187,7 @@ describe('keys', () => {
     await page.getByText('No keys or values match').waitFor()
   })
 
-  test('a search says that it runs, and can be stopped', async () => {
+  test('shows search progress and can stop the search', async () => {
     await using visitor = await visit(browser, `${served.url}/#/keys`)
     const { page } = visitor
     const parts: Route[] = []
@@ -243,7 +243,7 @@ test('any key in a large list is reachable and reports its position', async () =
 })
 
 describe('history', () => {
-  test('an earlier value of a key comes back', async () => {
+  test('restores an earlier value', async () => {
     for (const value of ['first', 'second', 'third']) {
       await served.member.store.put({ key: Buffer.from('past'), value: Buffer.from(value) })
     }
@@ -257,7 +257,7 @@ describe('history', () => {
     expect(await stored('past')).toBe('first')
   })
 
-  test('each version shows what is different from the one before', async () => {
+  test('shows a diff against the previous version', async () => {
     for (const line of ['one', 'two', 'three']) {
       await served.member.store.put({
         key: Buffer.from('lines'),
@@ -274,7 +274,7 @@ describe('history', () => {
     expect(await marked('insertion')).toEqual(['two'])
   })
 
-  test('a deleted key is found among the changes, and comes back', async () => {
+  test('restores a deleted key from the recent changes', async () => {
     await served.member.store.put({ key: Buffer.from('lost'), value: Buffer.from('dear') })
     await served.member.store.deleteRange({ key: Buffer.from('lost') })
     await using visitor = await visit(browser, served.url)
@@ -287,7 +287,7 @@ describe('history', () => {
     expect(await stored('lost')).toBe('dear')
   })
 
-  test('a large deletion is listed in part, and the page says so', async () => {
+  test('truncates a large deletion and shows a notice', async () => {
     const { store } = served.member
     const keys = Array.from({ length: 1100 }, (_, at) => Buffer.from(`gone/${at}`))
     await Promise.all(keys.map((key) => store.put({ key })))

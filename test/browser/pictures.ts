@@ -52,7 +52,7 @@ try {
   await cluster.close()
 }
 
-/** Without an argument: one view, in a small file. */
+/** Captures the README screenshot. Used when no argument is given. */
 async function drawForReadme(browser: Browser, cluster: MetastoreCluster): Promise<void> {
   await addWork(cluster)
   const options = { viewport: { width: 1120, height: 460 } }
@@ -66,7 +66,7 @@ async function drawForReadme(browser: Browser, cluster: MetastoreCluster): Promi
   await writeFile(readmePicture, Buffer.from(data, 'base64'))
 }
 
-/** With a folder: every view there, at three widths, in the light and in the dark. */
+/** Captures every view into `folder`, at three widths, in light and dark mode. */
 async function drawAll(browser: Browser, cluster: MetastoreCluster, folder: string): Promise<void> {
   await mkdir(folder, { recursive: true })
   await using visitor = await visit(browser, 'about:blank')
@@ -92,7 +92,7 @@ async function show(page: Page, cluster: MetastoreCluster, { link, text }: View)
   await page.getByText(text).first().waitFor()
 }
 
-/** Minutes of reads and writes, for the plots. The page's clock does not wait for them. */
+/** Generates minutes of load for the plots by fast-forwarding the page's clock. */
 async function addLoad(page: Page, { members }: MetastoreCluster): Promise<void> {
   const client = members[0]?.client
   for (let round = 0; round < 60; round++) {

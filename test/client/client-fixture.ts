@@ -4,7 +4,7 @@ import { createMetastore } from '../support/embedded-server.js'
 export const ways = ['embedded', 'network'] as const
 export type Way = (typeof ways)[number]
 
-/** A server of its own, and a client of it. */
+/** A dedicated server and its client. */
 export class ServedClient implements AsyncDisposable {
   private constructor(
     readonly server: Metastore,
@@ -22,7 +22,7 @@ export class ServedClient implements AsyncDisposable {
   }
 }
 
-/** The first `count` of what an iterator gives. */
+/** Collects the first `count` items. */
 export async function take<T>(items: AsyncIterable<T>, count: number): Promise<T[]> {
   const taken: T[] = []
   if (count > 0) for await (const item of items) if (taken.push(item) === count) break

@@ -15,7 +15,7 @@ async function compact(server: Metastore): Promise<void> {
 }
 
 describe.each(ways)('a client (%s)', (way) => {
-  test('gets what was put, and nothing after it is deleted', async () => {
+  test('puts, gets and deletes a key', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     expect(await client.get('greeting')).toBeUndefined()
@@ -26,7 +26,7 @@ describe.each(ways)('a client (%s)', (way) => {
     expect(await client.get('greeting')).toBeUndefined()
   })
 
-  test('lists the keys of a prefix with their revisions, and all keys for an empty one', async () => {
+  test('lists keys and revisions by prefix, and all keys for an empty prefix', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     for (const key of ['b/2', 'a', 'b/1', 'c', 'b']) await client.put(key, key.toUpperCase())
@@ -92,8 +92,8 @@ describe.each(ways)('a client (%s)', (way) => {
   test('expires keys with a TTL, and leaks no lease on a rejected put', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
-    const refused = client.put('k', 'v', { ttlSeconds: 60, ifRevision: 7 })
-    expect(await codeOf(refused)).toBe('revision-mismatch')
+    const rejected = client.put('k', 'v', { ttlSeconds: 60, ifRevision: 7 })
+    expect(await codeOf(rejected)).toBe('revision-mismatch')
     expect((await served.server.store.leaseLeases()).leases).toEqual([])
     const changes = client.watchKey('k')
     await client.put('k', 'v', { ttlSeconds: 1 })

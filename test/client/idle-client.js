@@ -1,6 +1,6 @@
 import { connect } from 'metastore-server'
 
-/** A process that uses a client on the network and forgets to close it. */
+/** A process that uses a network client and never closes it. */
 const [endpoint = ''] = process.argv.slice(2)
 const client = connect(endpoint)
 await client.put('key', 'value')

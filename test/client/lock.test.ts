@@ -12,7 +12,7 @@ async function queueLength(client: Client, name: string, length: number): Promis
 }
 
 describe.each(ways)('a lock (%s)', (way) => {
-  test('is held by one at a time, in order, until the end of its block', async () => {
+  test('is exclusive, granted in order and released at the end of its block', async () => {
     await using served = await ServedClient.create(way)
     const { client } = served
     const order: string[] = []

@@ -16,7 +16,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { take } from './client-fixture.js'
 
-/** Puts one number after the other, and remembers those that were acknowledged. */
+/** Writes consecutive numbers and records the acknowledged ones. */
 class Writer {
   readonly acknowledged: string[] = []
   readonly #client: Client
@@ -33,7 +33,7 @@ class Writer {
     await this.#ended
   }
 
-  /** Resolves when `count` more have been acknowledged. */
+  /** Resolves after `count` more writes are acknowledged. */
   async more(count: number): Promise<void> {
     const enough = this.acknowledged.length + count
     await waitFor(`${count} more puts`, () => this.acknowledged.length >= enough)
@@ -52,7 +52,7 @@ class Writer {
   }
 }
 
-/** Every change up to the one that puts `end`. */
+/** Collects changes up to the put of `end`. */
 async function readUntil(changes: AsyncIterable<Change<string>>, end: string): Promise<string[]> {
   const read: string[] = []
   for await (const { value, revision } of changes) {
@@ -62,7 +62,7 @@ async function readUntil(changes: AsyncIterable<Change<string>>, end: string): P
   return read
 }
 
-describe('a client on the network', () => {
+describe('a network client', () => {
   test('resumes after a server restart', async () => {
     await using folder = await temporaryFolder('client')
     const options = { port: await freePort(), dataDirectory: folder.path }
@@ -91,7 +91,7 @@ describe('a client on the network', () => {
     await cluster.kill('a')
     await writer.more(20)
     await cluster.restart('a')
-    // Which closes it first.
+    // Restarting stops the member first.
     await cluster.restart('b')
     await writer.more(20)
     await writer.stop()
@@ -102,7 +102,7 @@ describe('a client on the network', () => {
     expect(writer.acknowledged.filter((value) => !values.has(value))).toEqual([])
   })
 
-  test('waits for a server that comes late, and names one that never comes', async () => {
+  test('waits for a late server and reports an unreachable one', async () => {
     const port = await freePort()
     await using client = connect([`http://127.0.0.1:${port}`, '127.0.0.1:1'], { timeoutMs: 60_000 })
     const changes = client.watch('key')
@@ -174,7 +174,7 @@ describe('a client on the network', () => {
       expect(() => connect(empty)).toThrow('endpoints is empty')
   })
 
-  test('says what is wrong with an endpoint', () => {
+  test('explains why an endpoint is invalid', () => {
     for (const wrong of ['host:port', 'host:0', 'host:70000', 'unix:/tmp/x', 'a:1 b:2']) {
       expect(() => connect(wrong)).toThrow(`invalid endpoint "${wrong}": expected host:port`)
     }

@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.js'
 const name = bytes('jobs')
 const queue = { key: bytes('jobs/'), rangeEnd: bytes('jobs0'), sortTarget: SortTarget.CREATE }
 
-test('a queue of more keys than are kept in memory is served in order', async () => {
+test('serves a queue in order when it exceeds the key cache', async () => {
   const store = await openMemberStore({ onBackgroundError: () => {} })
   const queues = new LocalQueues(store, 2)
   const keys = async () => (await store.range(queue)).kvs.map(({ key }) => key.toString())

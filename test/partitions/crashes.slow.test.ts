@@ -11,7 +11,7 @@ const groupIds = [101n, 102n, 103n]
 /** Small enough to recycle segments constantly. */
 const smallLog = { segmentBytes: 16 * 1024, maxSealedBytes: 32 * 1024 }
 
-/** Members that append to a few partitions, exchange replicas, and crash all the time. */
+/** Simulates appends and replica changes under frequent crashes. */
 class CrashRun {
   readonly #random
   readonly #members: PartitionMembers
@@ -77,7 +77,7 @@ class CrashRun {
     return running.find((groups) => groups.status(id)?.role === 'leader')
   }
 
-  /** By size, or by age: then often everything. */
+  /** Applies retention by size or by age. The latter often removes all records. */
   #removeOld(): void {
     const id = this.#any(groupIds)
     const limit = this.#random.below(20_000)
@@ -103,12 +103,15 @@ class CrashRun {
     leader.append(id, recordsOf(...texts)).then(acknowledge, () => {})
   }
 
-  /** Every acknowledged record is at its offset, no record is there twice, and all replicas are the same. */
+  /**
+   * Checks that acknowledged records are at their offsets, there are no duplicates, and all
+   * replicas match.
+   */
   async #check(): Promise<void> {
     const members = this.#members
     for (const member of memberIds) if (!members.ids.includes(member)) await this.#restart(member)
     for (const id of groupIds) {
-      // A removal under way ends before the replicas are compared.
+      // Let pending removals finish before comparing replicas.
       await members.clock.advance(1_000)
       const leader = await this.#appendLast(id)
       const { endOffset = -1, firstOffset = 0, replicas: present = [] } = leader.status(id) ?? {}
@@ -127,7 +130,7 @@ class CrashRun {
     }
   }
 
-  /** Tries until some leader has taken the record; another one may still believe that it leads. */
+  /** Retries until a leader accepts the record, since a stale leader may remain. */
   async #appendLast(id: bigint): Promise<PartitionGroups> {
     for (;;) {
       await this.#members.clock.until(() => this.#leaderOf(id) !== undefined)
@@ -151,7 +154,7 @@ class CrashRun {
   }
 }
 
-test('every acknowledged record is at its offset after any crashes', async () => {
+test('acknowledged records keep their offsets across random crashes', async () => {
   const play = fc.asyncProperty(fc.nat(), (seed) => CrashRun.play(seed))
   await fc.assert(play, { numRuns: cases(30) })
 })

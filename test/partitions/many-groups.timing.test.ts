@@ -22,7 +22,10 @@ async function close({ groups, peer }: Member): Promise<void> {
   await peer.close()
 }
 
-/** Three members in this process, connected by sockets, with as many groups. Each member leads a third of them. */
+/**
+ * Starts three in-process members, connected by sockets, with `count` groups. Each member leads a
+ * third of them.
+ */
 async function start(count: number): Promise<void> {
   const ids = [1n, 2n, 3n]
   const peers = await Promise.all(ids.map((id) => TestPeer.start({ id })))
@@ -53,7 +56,7 @@ async function allLed(count: number): Promise<void> {
   }
 }
 
-test('a thousand idle groups take less than 5 % of a core for each member', async () => {
+test('1,000 idle groups use less than 5% of a core per member', async () => {
   await start(1000)
   const coreShare = async () => {
     const before = process.cpuUsage()
@@ -67,7 +70,7 @@ test('a thousand idle groups take less than 5 % of a core for each member', asyn
   expect(share).toBeLessThan(0.15)
 })
 
-test('a hundred partitions of a lost member have new leaders within 3 seconds', async () => {
+test('100 partitions elect new leaders within 3 seconds of a member failure', async () => {
   await start(300)
   const [lost] = members.splice(0, 1)
   if (lost === undefined) throw new Error('nobody runs')

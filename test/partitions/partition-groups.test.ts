@@ -10,7 +10,7 @@ afterEach(async () => {
 })
 
 describe('a partition', () => {
-  test('is led by its first replica, at once', async () => {
+  test('immediately elects its first replica', async () => {
     members = await PartitionMembers.start()
     for (const first of members.ids) {
       const others = members.ids.filter((id) => id !== first)
@@ -20,7 +20,7 @@ describe('a partition', () => {
     }
   })
 
-  test('counts its records from 0, whatever else is in the log', async () => {
+  test('numbers records from 0, ignoring other log entries', async () => {
     members = await PartitionMembers.start()
     const leader = members.at(await members.create(topic))
     const { clock } = members
@@ -43,7 +43,7 @@ describe('a partition', () => {
     }
   })
 
-  test('lets a reader wait for more', async () => {
+  test('lets a reader wait for new records', async () => {
     members = await PartitionMembers.start()
     const leader = members.at(await members.create(topic))
     const waiting = leader.read(topic, 0, {}, { waitMs: 5_000 })
@@ -98,14 +98,14 @@ describe('a partition', () => {
     const leader = members.at(await members.create(topic))
     const append = (sequence: number) =>
       leader.append(topic, recordsOf('a'), { origin: { producerId: 5n, sequence } })
-    const answers = await members.clock.complete(Promise.all([0, 1, 0, 2].map(append)))
-    expect(answers.map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 0, 2])
+    const results = await members.clock.complete(Promise.all([0, 1, 0, 2].map(append)))
+    expect(results.map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 0, 2])
     const commit = leader.status(topic)?.commit
     await expect(members.clock.complete(append(-1))).rejects.toThrow('must be 0 or greater')
     expect(leader.status(topic)?.commit).toBe(commit)
   })
 
-  test('moves its leadership', async () => {
+  test('transfers leadership', async () => {
     members = await PartitionMembers.start()
     await members.create(topic, [1n, 2n, 3n])
     const seen: bigint[] = []
@@ -117,7 +117,7 @@ describe('a partition', () => {
 })
 
 describe('idle groups', () => {
-  test('send nothing but one heartbeat for each pair of members', async () => {
+  test('send only one heartbeat per pair of members', async () => {
     members = await PartitionMembers.start()
     for (let id = 101n; id <= 120n; id++) await members.create(id)
     await members.clock.advance(1_000)
@@ -127,7 +127,7 @@ describe('idle groups', () => {
     expect(members.sent.length).toBe(6 * 50)
   })
 
-  test('have new leaders within 3 seconds of the death of a member', async () => {
+  test('elect new leaders within 3 seconds of a member failure', async () => {
     members = await PartitionMembers.start()
     for (let id = 101n; id <= 120n; id++) await members.create(id, [1n, 2n, 3n])
     await members.clock.advance(5_000)
@@ -151,7 +151,7 @@ describe('idle groups', () => {
   })
 })
 
-test('a removed group is gone, and its members find out', async () => {
+test('members detect that a group was removed', async () => {
   members = await PartitionMembers.start()
   await members.create(topic, [1n, 2n, 3n])
   await members.clock.advance(1_000)

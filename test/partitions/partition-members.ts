@@ -8,11 +8,11 @@ import { SimulatedDisk } from '../sim/simulated-disk.js'
 import { SimulatedProcess } from '../sim/world/process.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
 
-/** Several members with replicas of partitions, over simulated time and an in-memory network. */
+/** Members that host partitions, with simulated time and an in-memory network. */
 export class PartitionMembers {
   readonly clock = new SimulatedClock()
   readonly fatal: unknown[] = []
-  /** All messages that were sent since a test last emptied it. */
+  /** Messages sent since the test last cleared this list. */
   readonly sent: PeerMessage[] = []
   readonly #random
   /** A network for each group. */
@@ -28,7 +28,7 @@ export class PartitionMembers {
     this.#storage = storage
   }
 
-  /** With `storage` each member has a disk, which it keeps when it is started again. */
+  /** With `storage`, each member has a disk that survives restarts. */
   static async start(
     ids: readonly bigint[] = [1n, 2n, 3n],
     storage?: Partial<PartitionStorageOptions>,
@@ -76,7 +76,7 @@ export class PartitionMembers {
     return groups
   }
 
-  /** Starts a new group on all its replicas, and waits until they agree on a leader, which is returned. */
+  /** Starts a new group on all its replicas and returns the elected leader. */
   async create(id: bigint, replicas: readonly bigint[] = this.ids): Promise<bigint> {
     for (const member of replicas) {
       await this.clock.complete(this.at(member).start({ id, replicas }))
@@ -84,7 +84,7 @@ export class PartitionMembers {
     return this.leaderOf(id)
   }
 
-  /** Waits until all replicas that run agree on the leader. */
+  /** Waits until all running replicas agree on the leader. */
   async leaderOf(id: bigint, limitMs = 10_000): Promise<bigint> {
     const leader = () => {
       const statuses = this.ids.flatMap((member) => this.at(member).status(id) ?? [])

@@ -16,16 +16,19 @@ class CountingStore extends MemoryRecordStore {
   }
 }
 
-test.each([2, 3])('a transfer fails when %i of its 3 batches are removed under it', async (to) => {
-  const records = new Records(new CountingStore())
-  for (const sequence of [0, 1, 2]) records.add(batch(sequence))
-  const transfer = records.batches(0, 3, 1)
-  await transfer.next()
-  records.add(encodeRemoval({ from: 0, to, bytes: 0 }))
-  await records.flush(() => {})
-  await records.giveBack(to)
-  await expect(transfer.next()).rejects.toMatchObject({ code: 'offset-out-of-range' })
-})
+test.each([2, 3])(
+  'a transfer fails when %i of its 3 batches are removed concurrently',
+  async (to) => {
+    const records = new Records(new CountingStore())
+    for (const sequence of [0, 1, 2]) records.add(batch(sequence))
+    const transfer = records.batches(0, 3, 1)
+    await transfer.next()
+    records.add(encodeRemoval({ from: 0, to, bytes: 0 }))
+    await records.flush(() => {})
+    await records.giveBack(to)
+    await expect(transfer.next()).rejects.toMatchObject({ code: 'offset-out-of-range' })
+  },
+)
 
 test('duplicate and rejected appends count towards a checkpoint', async () => {
   const records = new Records(new MemoryRecordStore())

@@ -70,7 +70,7 @@ test('the log reclaims space despite idle groups', async () => {
   }
 })
 
-test('a replica that was down gets what it lacks, from records that left the log long ago', async () => {
+test('a restarted replica catches up on records compacted from the log', async () => {
   members = await PartitionMembers.start(replicas, smallLog)
   await members.create(topic)
   await appendNumbers(0, 100)
@@ -106,7 +106,7 @@ test('deduplication survives a record transfer and a restart', async () => {
 })
 
 for (const storage of [undefined, smallLog]) {
-  test(`replicas are exchanged, ${storage === undefined ? 'in memory' : 'on disks'}`, async () => {
+  test(`replicas can be replaced, ${storage === undefined ? 'in memory' : 'on disk'}`, async () => {
     members = await PartitionMembers.start([1n, 2n, 3n, 4n], storage)
     await members.create(topic, replicas)
     await appendNumbers(0, 100)
@@ -126,7 +126,7 @@ for (const storage of [undefined, smallLog]) {
   })
 }
 
-test('old records are removed everywhere, and a replica that was down does without them', async () => {
+test('retention applies to all replicas, including one that was down', async () => {
   members = await PartitionMembers.start(replicas, smallLog)
   await members.create(topic, replicas)
   await appendNumbers(0, 500)
@@ -154,7 +154,7 @@ test('old records are removed everywhere, and a replica that was down does witho
   }
 })
 
-test('nothing of a removed group is left on the disk', async () => {
+test('a removed group leaves no data on disk', async () => {
   members = await PartitionMembers.start([1n], smallLog)
   await members.create(topic)
   await appendNumbers(0, 2000)
@@ -186,7 +186,7 @@ test('a member with a full disk gives up leadership but stays readable', async (
   expect((await readNumbers(full)).slice(0, 100)).toEqual(upTo(100))
 })
 
-test('a crash while a group is removed leaves all of it or nothing', async () => {
+test('group removal is atomic across a crash', async () => {
   members = await PartitionMembers.start([1n], smallLog)
   const kept: boolean[] = []
   for (let id = 101n; id <= 120n; id++) {

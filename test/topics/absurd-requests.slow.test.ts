@@ -13,7 +13,7 @@ const types = new Map(
     .flatMap(({ methodsArray }) => methodsArray)
     .map(({ name, resolvedRequestType }) => [name, resolvedRequestType]),
 )
-// A number drawn at random may well be the id of the topic, which would then be deleted.
+// A random number could match the topic's ID and delete it.
 const calls = Object.values(TopicsService)
   .filter(({ kind, path }) => kind === 'unary' && path !== TopicsService.deleteTopic.path)
   .map((method) => {
@@ -31,8 +31,8 @@ test('rejects malformed topic requests without side effects', async () => {
     fc.asyncProperty(fc.oneof(...calls), async ({ method, message }) => {
       const encoded = { name: '', encode: () => message, decode: (bytes: Buffer) => bytes }
       const raw = { ...method, request: encoded } as MethodDescriptor<unknown, unknown>
-      const answer = await a.raw.unary(raw, undefined)
-      if ('failure' in answer) expect(answer.failure.code).not.toBe('UNKNOWN')
+      const result = await a.raw.unary(raw, undefined)
+      if ('failure' in result) expect(result.failure.code).not.toBe('UNKNOWN')
     }),
     { numRuns: cases(1000) },
   )

@@ -10,7 +10,7 @@ async function seen(cluster: TopicsCluster, name: string, brokers: Record<string
   })
 }
 
-test('a broker is online as long as it lives, whoever leads', async () => {
+test('a running broker stays online across leader changes', async () => {
   await using cluster = await TopicsCluster.create()
   const { members } = cluster
   const leader = await members.leader()
@@ -30,7 +30,7 @@ test('a broker is online as long as it lives, whoever leads', async () => {
   await seen(cluster, leader.name, Object.fromEntries(names.map((name) => [name, true])))
 })
 
-test('a member that is no broker any more is not listed', async () => {
+test('an unregistered broker is not listed', async () => {
   await using cluster = await TopicsCluster.create(1)
   const [member] = cluster.members.members
   if (member === undefined) throw new Error('there is one')

@@ -5,7 +5,7 @@ import { cases } from '../support/effort.js'
 import type { AlterGroups } from './simulated-brokers.js'
 import { TopicsRun } from './topics-run.js'
 
-test('after any crashes, what runs is what is assigned, and every acknowledged record is there once', async () => {
+test('after random crashes, replicas match assignments and acknowledged records appear exactly once', async () => {
   const play = fc.asyncProperty(fc.nat(), (seed) => new TopicsRun(seed).play())
   await fc.assert(play, { numRuns: cases(5) })
 })
@@ -31,7 +31,7 @@ test.each(Object.entries(plantedBugs))('detects when %s', async (_bug, alter) =>
   expect(report.failed).toBe(true)
 })
 
-/** As if the id of a group came from the name of its topic, of which there is only one. All else goes on working. */
+/** Simulates deriving group IDs from the name of the only topic. Everything else works normally. */
 const reusingIds: AlterGroups = (groups) => {
   const reused = (id: bigint): bigint => BigInt.asUintN(16, id) + 0x10000n
   const running = new Set<bigint>()

@@ -6,7 +6,7 @@ import { AppendRequest, CreateTopicRequest, DeleteTopicRequest } from '../../src
 import { SimulatedBrokers } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
-test('nothing is left of a deleted topic', async () => {
+test('a deleted topic leaves no data behind', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   for (const id of brokers.ids) brokers.start(id)
@@ -33,7 +33,7 @@ test('nothing is left of a deleted topic', async () => {
   expect(await createAndDelete('second', 20)).toBe(timers)
 })
 
-test('a group whose files cannot be removed does not count as stopped, and goes later', async () => {
+test('a group whose files cannot be deleted is not reported as stopped, and is removed later', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const disk = topic.disk(1n)
   await topic.clock.complete(disk.makeDirectory(`/partitions/records/${toHexId(topic.groupId)}`))
@@ -45,7 +45,7 @@ test('a group whose files cannot be removed does not count as stopped, and goes 
   expect(topic.at(1n).counts).toMatchObject({ groupsRunning: 0, groupsStopped: 1 })
 })
 
-test('the data of a group that no topic can have had is put aside', async () => {
+test('a group newer than the known metadata is quarantined', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const { clock, random } = topic
   const id = groupIdOf(topic.at(1n).store.header().revision + 8, 0)
@@ -68,7 +68,7 @@ test('the data of a group that no topic can have had is put aside', async () => 
   await topic.read()
   await topic.delete()
   await topic.create(1, 8)
-  // By now the id could be that of a deleted topic.
+  // The ID could now belong to a deleted topic.
   topic.crash(1n, true)
   await topic.startAll()
   await topic.read()

@@ -7,7 +7,7 @@ import {
 } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 
-test('a partition that cannot start fails the creation, and nothing is left of the topic', async () => {
+test('topic creation rolls back if a partition cannot start', async () => {
   let isFull = true
   const brokers = new SimulatedBrokers(1, (groups, memberId) => ({
     ...groups,

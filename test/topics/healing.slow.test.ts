@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.js'
 import { SimulatedTopic } from './simulated-topic.js'
 import { TopicsClient, TopicsCluster } from './topics-cluster.js'
 
-test('a member that takes the place of a broker gets its partitions', async () => {
+test('a member that replaces a broker inherits its partitions', async () => {
   await using folder = await temporaryFolder('healing')
   await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
   const [kept, lost, third] = cluster.seats
@@ -57,7 +57,7 @@ test.each([
   },
 )
 
-test('a lost broker without a successor is replaced by those that are online, in turn', () => {
+test('a lost broker without a successor is replaced by online brokers, round-robin', () => {
   const lost = new Map([[2n, { isForeign: false, successor: undefined }]])
   const online = new Set([1n, 4n, 5n])
   const chosen = [0, 1, 2].map(
@@ -95,7 +95,7 @@ test('leaders of restored partitions are recorded regardless of term', async () 
   const transfer = topic.at(1n).groups?.transferLeadership(topic.groupId, 2n)
   await topic.clock.complete(Promise.resolve(transfer))
   await topic.clock.advance(1_000)
-  // As after a restore, the store is there and the partitions are not.
+  // Simulate a restore: keep the store and drop the partitions.
   for (const id of topic.ids) topic.crash(id, false)
   for (const id of topic.ids) {
     topic.disk(id).handTo(topic.clock)

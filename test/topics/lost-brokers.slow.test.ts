@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { waitFor } from '../support/wait-for.js'
 import { TopicsCluster } from './topics-cluster.js'
 
-test('without one broker its partitions are led by others, and it catches up when it is back', async () => {
+test('partitions fail over from a lost broker, which catches up when it returns', async () => {
   await using cluster = await TopicsCluster.create()
   const { topic } = await cluster.at('a').create('orders', 3, 3)
   const idOf = new Map(topic?.partitions[0]?.replicas.map(({ name, brokerId }) => [name, brokerId]))
@@ -24,7 +24,7 @@ test('without one broker its partitions are led by others, and it catches up whe
   }
 })
 
-test('a broker that is down does not hold up a deletion, and removes its partitions when it is back', async () => {
+test('an offline broker does not block a deletion, and removes its partitions when it returns', async () => {
   await using cluster = await TopicsCluster.create()
   await cluster.at('a').create('orders', 3, 3)
   await cluster.members.kill('c')

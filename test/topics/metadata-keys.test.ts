@@ -45,7 +45,7 @@ describe('topic metadata keys', () => {
     )
   })
 
-  test('leave the keys around them alone', async () => {
+  test('do not affect adjacent keys', async () => {
     await store.put({ key: bytes('__metastore'), value: bytes('') })
     await store.put({ key: bytes('__metastore0'), value: bytes('') })
     expect(

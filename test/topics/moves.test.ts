@@ -4,7 +4,7 @@ import { SimulatedTopic } from './simulated-topic.js'
 test.each([
   ['taken back', [], [1n]],
   ['given another target', [3n], [3n]],
-])('a move that is %s when its target votes already loses nothing', async (_, to, hosts) => {
+])('a move that is %s after its target became a voter loses no records', async (_, to, hosts) => {
   const topic = await SimulatedTopic.withReplicas(1)
   await topic.append('one')
   await topic.move([2n])
@@ -19,7 +19,7 @@ test.each([
   expect(await topic.read()).toEqual(['one', 'two'])
 })
 
-test('a new replica has no vote, and the old one stays, until it has the records', async () => {
+test('a new replica is promoted, and the old one removed, only after it catches up', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   topic.network(topic.groupId).isolate(3n)
   await topic.move([1n, 3n])
@@ -31,7 +31,7 @@ test('a new replica has no vote, and the old one stays, until it has the records
   expect([topic.status(3n)?.endOffset, await topic.moves()]).toEqual([1, []])
 })
 
-test('a replica stays as long as the others would have no majority without it', async () => {
+test('a replica is kept while it is needed for quorum', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   await topic.move([2n, 3n])
   await topic.clock.until(() => topic.status(3n)?.replicas.includes(3n) === true)
@@ -41,7 +41,7 @@ test('a replica stays as long as the others would have no majority without it', 
   expect(await topic.append('one')).toBe(0)
 })
 
-test('a move to a broker that is down can be taken back', async () => {
+test('a move to an offline broker can be canceled', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   topic.crash(3n, false)
   await topic.move([3n])
@@ -64,7 +64,7 @@ test('a broker regains a partition only after learning that it lost it', async (
   expect(await topic.append('one')).toBe(0)
 })
 
-test('the target of a move stays a broker, and a deletion waits for it', async () => {
+test('the target of a move cannot be unregistered, and topic deletion waits for it', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   topic.crash(3n, false)
   await topic.move([3n])
@@ -77,13 +77,13 @@ test('the target of a move stays a broker, and a deletion waits for it', async (
 })
 
 test.each([1, 2, 3, 4, 5, 6])(
-  'the only replica leads again if it crashes just when the old one learns of its removal (seed %i)',
+  'the only replica is re-elected if it crashes just as the old one learns of its removal (seed %i)',
   async (seed) => {
     const topic = new SimulatedTopic(seed)
     await topic.startAll()
     await topic.create(1)
     await topic.move([2n])
-    // The appends make the old replica's log longer than what the new one has stored.
+    // The appends make the old replica's log longer than the new replica's durable log.
     while (topic.status(1n)?.replicas.includes(1n) === true) {
       if (topic.status(2n)?.role === 'leader') topic.beginAppend('one', 2n).catch(() => {})
       await topic.clock.advance(1)
@@ -96,7 +96,7 @@ test.each([1, 2, 3, 4, 5, 6])(
   },
 )
 
-test('the only replica of a new partition moves while records are appended all the time', async () => {
+test('the only replica of a new partition moves under continuous appends', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   await topic.move([2n])
   for (let elapsedMs = 0; elapsedMs < 2_000 && topic.hosts.includes(1n); elapsedMs++) {
@@ -106,7 +106,7 @@ test('the only replica of a new partition moves while records are appended all t
   expect(topic.hosts).toEqual([2n])
 })
 
-test('a move ends soon if the leaving replica is elected once more', async () => {
+test('a move completes promptly if the leaving replica is re-elected', async () => {
   const topic = await SimulatedTopic.withReplicas(2)
   await topic.move([3n, 2n])
   await topic.clock.until(() => {

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { CreateTopicRequest, ListTopicsRequest } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 
-/** The longest that the creation of a topic may wait for leaders, and a last write after that. */
+/** The maximum wait for leaders during topic creation, plus one final write. */
 const limitMs = 45_000
 
-test('a leader that is cut off answers in time, and starts nothing that is not committed', async () => {
+test('an isolated leader responds in time and starts no uncommitted partitions', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   for (const id of brokers.ids) brokers.start(id)

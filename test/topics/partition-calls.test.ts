@@ -3,7 +3,7 @@ import { anonymous } from '../../src/base/caller.js'
 import { AuthUserAddRequest, type ChangeAuth, ReadRequest } from '../../src/wire/index.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
-test('a read has limits, whatever it asks for', async () => {
+test('reads are capped regardless of the requested limits', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const all = { maxRecords: 2 ** 31 - 1, maxBytes: 2 ** 31 - 1 }
   await topic.append('', 1n, { records: Array(4).fill(Buffer.alloc(1024 * 1024)) })
@@ -12,7 +12,7 @@ test('a read has limits, whatever it asks for', async () => {
   expect((await topic.read(1n, { ...all, offset: 4 })).length).toBe(100_000)
 })
 
-test('a new leader is read only when it knows all that was acknowledged', async () => {
+test('a new leader serves reads only once it has all acknowledged records', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
   await topic.append('one')
   for (const id of topic.ids) topic.crash(id, true)
@@ -93,7 +93,7 @@ test('an append that times out on the disk has an unknown outcome', async () => 
   await expect(topic.append('one')).rejects.toThrow('may or may not have been appended')
 })
 
-/** Leaves the partitions of member 1 without space, and lets them find out. */
+/** Fills member 1's disk and waits for its partitions to detect it. */
 async function fillDisk(topic: SimulatedTopic): Promise<void> {
   const full = Object.assign(new Error('full'), { code: 'ENOSPC' })
   topic.disk(1n).failure = (operation, path) =>

@@ -20,7 +20,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-test('a topic gets more partitions, and keeps those that it has', async () => {
+test('adding partitions preserves the existing ones', async () => {
   const a = cluster.at('a')
   await a.create('growing', 1, 3)
   await a.append('growing', 0, 'kept')

@@ -8,7 +8,7 @@ import {
 } from '../../src/wire/index.js'
 import { SimulatedBrokers } from './simulated-brokers.js'
 
-test('records are removed when they are older than the topic keeps them', async () => {
+test('records older than the retention period are removed', async () => {
   const brokers = new SimulatedBrokers(1)
   const { clock } = brokers
   for (const id of brokers.ids) brokers.start(id)

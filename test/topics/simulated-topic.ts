@@ -13,12 +13,15 @@ import { type AlterGroups, type RunningBroker, SimulatedBrokers } from './simula
 
 const name = 'orders'
 
-/** Three simulated brokers with the topic `orders`. Its first partition is on the first ones, and member 1 leads it. */
+/**
+ * Three simulated brokers with the topic `orders`. Its first partition is on the lowest-numbered
+ * brokers, led by member 1.
+ */
 export class SimulatedTopic extends SimulatedBrokers {
-  /** Of the first partition. */
+  /** The first partition's group ID. */
   groupId = 0n
 
-  /** There is no topic yet. */
+  /** Starts the brokers without creating the topic. */
   static async start(alter?: AlterGroups): Promise<SimulatedTopic> {
     const topic = new SimulatedTopic(1, alter)
     await topic.startAll()
@@ -46,7 +49,7 @@ export class SimulatedTopic extends SimulatedBrokers {
     return this.at(id).groups?.status(this.groupId)
   }
 
-  /** The members on which the first partition runs. */
+  /** The members that host the first partition. */
   get hosts(): bigint[] {
     return this.ids.filter((id) => this.isUp(id) && this.status(id) !== undefined)
   }
@@ -67,7 +70,7 @@ export class SimulatedTopic extends SimulatedBrokers {
     return (await this.clock.complete(finding))?.topic
   }
 
-  /** Lets no time pass. */
+  /** Does not advance the clock. */
   beginAppend(text: string, via = 1n, more: Partial<AppendRequest> = {}) {
     const request = AppendRequest.create({ topic: name, records: [Buffer.from(text)], ...more })
     return this.at(via).topics.append(request, {})
@@ -82,7 +85,7 @@ export class SimulatedTopic extends SimulatedBrokers {
     return (await this.clock.complete(reading)).records.map(String)
   }
 
-  /** Without brokers: takes the move back. */
+  /** An empty `to` cancels the move. */
   async move(to: readonly bigint[], via = 1n): Promise<void> {
     const replicas = to.map((brokerId) => Broker.create({ brokerId }))
     const reassignments = [Reassignment.create({ replicas })]
@@ -90,7 +93,7 @@ export class SimulatedTopic extends SimulatedBrokers {
     await this.clock.complete(this.at(via).topics.reassign(request, {}))
   }
 
-  /** Where each partition that moves is moving to. */
+  /** Returns the target brokers of each moving partition. */
   async moves(): Promise<bigint[][]> {
     const listing = this.at(1n).topics.catalog.reassignments(ListReassignmentsRequest.create(), {})
     const partitions = (await this.clock.complete(listing)).topics.flatMap(

@@ -3,7 +3,7 @@ import { MetastoreError } from '../../src/base/errors.js'
 import { partitionOf, topicIdOf } from '../../src/topics/metadata-schema.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
-test('a creation takes 30 seconds in all, and a late leader is named and recorded when it comes', async () => {
+test('creation waits at most 30 seconds, reports a missing leader and records it once elected', async () => {
   let release = () => {}
   const released = new Promise<void>((resolve) => {
     release = resolve
@@ -22,7 +22,7 @@ test('a creation takes 30 seconds in all, and a late leader is named and recorde
   expect((await topic.describe())?.partitions[0]?.leaderId).toBe(1n)
 })
 
-test('an added partition that cannot start is named in the answer, and starts later', async () => {
+test('an added partition that cannot start is reported in the response and starts later', async () => {
   let isFull = true
   const topic = await SimulatedTopic.withReplicas(1, (groups) => ({
     ...groups,
@@ -40,7 +40,7 @@ test('an added partition that cannot start is named in the answer, and starts la
   expect(await topic.append('one', 1n, { partition: 1 })).toBe(0)
 })
 
-test('preferred leaders get their partitions back, some at a time', async () => {
+test('preferred leaders are restored in batches', async () => {
   let transfers = 0
   let mostTransfers = 0
   const topic = await SimulatedTopic.start((groups) => ({
@@ -62,7 +62,7 @@ test('preferred leaders get their partitions back, some at a time', async () => 
   expect([await leaders(), mostTransfers]).toEqual([preferred, 32])
 })
 
-test('a topic is deleted by its id, and its successor is not', async () => {
+test('deleting by ID does not affect a re-created topic', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const topicId = topicIdOf(topic.groupId)
   expect(await topic.delete({ topicId })).toMatchObject({ name: 'orders', raftGroupsStopped: 1 })

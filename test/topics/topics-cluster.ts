@@ -16,7 +16,7 @@ import {
 } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 
-/** The topics of a cluster in this process, as clients of one of its members use them. */
+/** A topics client for one member of an in-process cluster. */
 export class TopicsClient {
   readonly raw: RawClient
 
@@ -32,7 +32,7 @@ export class TopicsClient {
     await this.raw.call(TopicsService.registerBroker, RegisterBrokerRequest.create())
   }
 
-  /** Whether each broker is online, as the member sees it by itself. */
+  /** Whether each broker is online, according to this member. */
   async brokers(request?: Partial<ListBrokersRequest>): Promise<Record<string, boolean>> {
     const { brokers } = await this.raw.call(
       TopicsService.listBrokers,
@@ -57,7 +57,7 @@ export class TopicsClient {
   async describe(name: string): Promise<Topic> {
     const request = DescribeTopicRequest.create({ name })
     const { topic } = await this.raw.call(TopicsService.describeTopic, request)
-    if (topic === undefined) throw new Error('a topic is answered')
+    if (topic === undefined) throw new Error('the response has no topic')
     return topic
   }
 
@@ -72,7 +72,7 @@ export class TopicsClient {
     return (await this.raw.call(TopicsService.read, request)).records.map(String)
   }
 
-  /** What goes wrong with a call that has to fail: its status and text. */
+  /** Returns the status and message of a request that is expected to fail. */
   async failure(call: Promise<unknown>): Promise<string> {
     return call.then(
       () => 'nothing',
@@ -81,7 +81,7 @@ export class TopicsClient {
   }
 }
 
-/** Members in this process, each with a client. */
+/** In-process members, each with a client. */
 export class TopicsCluster implements AsyncDisposable {
   readonly members: MetastoreCluster
   readonly #clients: ReadonlyMap<string, TopicsClient>
@@ -98,7 +98,7 @@ export class TopicsCluster implements AsyncDisposable {
     return new TopicsCluster(await MetastoreCluster.create(size, options))
   }
 
-  /** A client of the member of that name, also after it was restarted. */
+  /** Returns a client for the named member, even after a restart. */
   at(name: string): TopicsClient {
     const client = this.#clients.get(name)
     if (client === undefined) throw new Error(`there is no member ${name}`)

@@ -16,7 +16,7 @@ import { type AlterGroups, type RunningBroker, SimulatedBrokers } from './simula
 /** Works outside of Vitest too. */
 const expectEqual: (actual: unknown, expected: unknown) => void = deepStrictEqual
 
-/** What clients choose from when they create a topic. */
+/** The settings that clients pick from when creating a topic. */
 interface TopicChoices {
   readonly names: readonly string[]
   readonly replicas: readonly number[]
@@ -28,7 +28,7 @@ const allChoices: TopicChoices = { names: ['a', 'b', 'c', 'd'], replicas: [1, 2,
 interface KnownTopic {
   readonly id: number
   readonly partitions: number
-  /** Of its first partition, when it was created. */
+  /** The first partition's initial replicas. */
   readonly replicas: readonly unknown[]
   /** Acknowledged records, by partition and offset such as `0/7`. */
   readonly acknowledged: Map<string, string>
@@ -38,7 +38,7 @@ interface KnownTopic {
 
 const maxAttempts = 100
 
-/** Clients that create, fill, move and delete topics while members crash and are cut off. */
+/** Clients that create, fill, move and delete topics during crashes and network partitions. */
 export class TopicsRun {
   readonly #brokers: SimulatedBrokers
   readonly #known = new Map<string, KnownTopic>()
@@ -111,7 +111,7 @@ export class TopicsRun {
     }
   }
 
-  /** Moves a partition, and often takes that back or names other brokers while it is under way. */
+  /** Moves a partition, often canceling or redirecting the move midway. */
   async #move(topics: RunningBroker['topics'], name: string, known: KnownTopic): Promise<void> {
     const { random } = this.#brokers
     const partition = random.below(known.partitions)
@@ -131,7 +131,7 @@ export class TopicsRun {
     }
   }
 
-  /** Asks any member, and repeats what fails until it is done. */
+  /** Appends through a random member, retrying until it succeeds. */
   async #append(topic: string, known: KnownTopic, partition: number): Promise<void> {
     const text = `${++this.#texts}`
     const sequence = known.appended[partition] ?? 0
@@ -142,7 +142,7 @@ export class TopicsRun {
       const { running } = this.#brokers
       const topics = running.length === 0 ? undefined : this.#any(running).topics
       const appending = topics?.append(AppendRequest.create(request), {}).catch(ignore)
-      // A member that crashes does not answer.
+      // A crashed member never responds.
       const response = await Promise.race([appending, this.#pause(5_000)])
       if (response !== undefined) {
         known.acknowledged.set(`${partition}/${response.baseOffset}`, text)
@@ -157,14 +157,14 @@ export class TopicsRun {
     return new Promise((resolve) => void clock.schedule(durationMs, () => resolve(undefined)))
   }
 
-  /** Names whose deletion may still take place at any time, once for each such call. */
+  /** Topics whose deletion may still take effect, with one entry per request. */
   readonly #deleting: string[] = []
 
   async #check(): Promise<void> {
     const { clock, running } = this.#brokers
     const [first] = running
     if (first === undefined) throw new Error('all run')
-    // What is under way ends within its time limits.
+    // Let pending requests complete or time out.
     await clock.advance(60_000)
     const list = ListTopicsRequest.create({ linearizable: true })
     const { topics } = await clock.complete(first.topics.catalog.list(list, {}))
@@ -198,7 +198,7 @@ export class TopicsRun {
       const request = ReadRequest.create({ topic: name, partition })
       const { records } = await this.#brokers.clock.complete(topics.read(request, {}))
       const texts = records.map(String)
-      // A client numbers its records, and each of its appends is done, in order and once.
+      // Each client's numbered records must appear exactly once and in order.
       expectEqual({ name, records: texts.length }, { name, records: known.appended[partition] })
       expectEqual(
         texts,

@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-test('a new topic can be written to at once, everywhere, and each partition has its preferred leader', async () => {
+test('a new topic is immediately writable through every member and has its preferred leaders', async () => {
   const { topic, warnings } = await cluster.at('a').create('orders', 3, 3)
   expect(warnings).toEqual([])
   const partitions = topic?.partitions ?? []
@@ -37,18 +37,18 @@ test('a new topic can be written to at once, everywhere, and each partition has 
 test('rejects invalid topics before writing anything', async () => {
   const a = cluster.at('a')
   const { header } = await a.create('checked', 1, 1)
-  const refused = (name: string, partitions: number, replicas: number) =>
+  const rejected = (name: string, partitions: number, replicas: number) =>
     a.failure(a.create(name, partitions, replicas))
-  expect(await refused('x', 0, 1)).toContain('must be between 1 and 10000, got 0')
-  expect(await refused('x', -3, 1)).toContain('got -3')
-  expect(await refused('x', 1, 0)).toContain('replication factor must be at least 1, got 0')
-  expect(await refused('x', 1, 4)).toMatch(
+  expect(await rejected('x', 0, 1)).toContain('must be between 1 and 10000, got 0')
+  expect(await rejected('x', -3, 1)).toContain('got -3')
+  expect(await rejected('x', 1, 0)).toContain('replication factor must be at least 1, got 0')
+  expect(await rejected('x', 1, 4)).toMatch(
     /^FAILED_PRECONDITION: replication factor 4 exceeds .* online brokers \(3\)$/,
   )
-  expect(await refused('', 1, 1)).toContain('a topic name is required')
-  expect(await refused('x'.repeat(250), 1, 1)).toContain('limit is 249 characters')
+  expect(await rejected('', 1, 1)).toContain('a topic name is required')
+  expect(await rejected('x'.repeat(250), 1, 1)).toContain('limit is 249 characters')
   for (const name of ['a/b', 'a b', '..', 'ü']) {
-    expect(await refused(name, 1, 1)).toMatch(/^INVALID_ARGUMENT: invalid topic name/)
+    expect(await rejected(name, 1, 1)).toMatch(/^INVALID_ARGUMENT: invalid topic name/)
   }
   const planned = await a.create('planned', 2, 2, true)
   expect(planned.topic?.partitions.map(({ replicas }) => replicas.length)).toEqual([2, 2])
@@ -74,7 +74,7 @@ test('an unknown topic cannot be deleted', async () => {
   expect(cluster.members.member('a').store.header().revision).toBe(revision)
 })
 
-test('a deleted topic is gone everywhere, and its successor starts empty', async () => {
+test('a deleted topic is removed from all members, and starts empty when re-created', async () => {
   const first = await cluster.at('a').create('again', 3, 3)
   await cluster.at('a').append('again', 1, 'old')
   expect(await cluster.at('b').delete('again')).toMatchObject({
@@ -91,7 +91,7 @@ test('a deleted topic is gone everywhere, and its successor starts empty', async
   expect(await c.append('again', 1, 'new')).toBe(0)
 })
 
-test('a watch brings the changes of a topic in order, and can be resumed on another member', async () => {
+test('a watch delivers topic changes in order and can resume on another member', async () => {
   const watch = (member: string, startRevision: number) => {
     const stream = cluster.at(member).raw.open(WatchService.watch)
     const createRequest = WatchCreateRequest.create({
