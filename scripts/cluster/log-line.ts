@@ -10,7 +10,7 @@ export interface LogLine {
 const quietLevels = ['debug', 'info']
 
 /** Warnings caused by a member starting or stopping, which the script already reports. */
-const expectedMessages = ['cannot reach peer', 'dropped messages for an unknown group']
+const expectedMessages = ['cannot reach peer']
 
 /** Condenses a JSON log entry so that the interleaved output of several members stays readable. */
 export function readLogLine(line: string): LogLine {

@@ -21,14 +21,14 @@ test('a follower writes the backups, another member takes over when it is killed
   const nextWriter = async (candidates: readonly Seat[]) => {
     const before = candidates.map(savedBy)
     const writer = () => candidates.find((seat, at) => savedBy(seat) !== before[at])
-    await waitFor('one of them saves a backup', () => writer() !== undefined)
+    await waitFor('a member saves a backup', () => writer() !== undefined)
     return writer() as Seat
   }
   await cluster.kill(await nextWriter(cluster.running.filter((seat) => seat !== leader)))
   // On a busy machine, the two remaining members may have swapped roles.
   await nextWriter(cluster.running)
   expect((await readdir(directory)).length).toBeGreaterThan(1)
-  await waitFor('both members that run know an age', async () => {
+  await waitFor('both running members report the backup age', async () => {
     const { members } = await clients.of(leader).call(AdminService.getClusterStatus, {})
     return members.filter(({ backups }) => backups && backups.ageSeconds >= 0).length === 2
   })

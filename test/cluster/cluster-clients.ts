@@ -27,7 +27,7 @@ export class ClusterClients implements Disposable {
 
   of(seat: Seat): RawClient {
     const client = this.#clients.get(seat)
-    if (client === undefined) throw new Error(`no client of ${seat.name}`)
+    if (client === undefined) throw new Error(`no client for ${seat.name}`)
     return client
   }
 
@@ -66,7 +66,7 @@ export class ClusterClients implements Disposable {
   async agreedLeader(seats: readonly Seat[], timeoutMs?: number): Promise<Seat> {
     let leader: Seat | undefined
     await waitFor(
-      'one leader, and everybody knows it',
+      'all members agree on one leader',
       async () => {
         const all = await Promise.all(seats.map((seat) => this.leadership(seat)))
         const leaders = seats.filter((_, index) => all[index]?.state === 'leader')

@@ -30,7 +30,7 @@ test('a member of another cluster is rejected without disrupting the cluster', {
       ...['--wait-cluster-ready-timeout', '500ms'],
     ],
   })
-  await waitFor('the refusal in the log', () =>
+  await waitFor('the rejection is logged', () =>
     member.process.output.includes('cluster ID mismatch'),
   )
   expect(await clients.read(stranger, 'key', { serializable: true })).toBeUndefined()

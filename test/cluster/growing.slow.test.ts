@@ -38,7 +38,7 @@ test('a cluster grows from one member to three, and survives removal of the firs
       const promoted = await first.unary(ClusterService.memberPromote, { id: learner?.id ?? 0n })
       return 'response' in promoted
     })
-    await waitFor('the learner knows that it has a vote', async () => {
+    await waitFor('the learner has applied its promotion', async () => {
       return !(await second.call(MaintenanceService.status, {})).isLearner
     })
     await add(second, three, false)

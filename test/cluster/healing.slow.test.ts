@@ -33,7 +33,7 @@ async function changeStoredValue({ dataDirectory }: Seat): Promise<void> {
   const rows = await view.scan(changeRows(0, 1_000_000)).next(1000)
   view.close()
   const row = rows.find(({ value }) => value.includes(wanted))
-  if (row === undefined) throw new Error('the key is not there')
+  if (row === undefined) throw new Error('key not found')
   const value = Buffer.from(row.value)
   value.write(other, value.indexOf(wanted))
   engine.commit(new Map([[row.key, value]]), engine.durablePosition)
@@ -54,7 +54,7 @@ async function flipBit({ dataDirectory }: Seat): Promise<void> {
     await writeFile(join(folder, name), bytes)
     return
   }
-  throw new Error('no table has the value')
+  throw new Error('no table contains the value')
 }
 
 async function membersInAlarm(clients: ClusterClients, seat: Seat): Promise<readonly bigint[]> {
@@ -87,7 +87,7 @@ test('a member with diverged data is detected at startup, reported and stopped, 
 })
 
 const harm: readonly (readonly [string, (seat: Seat) => Promise<void>])[] = [
-  ['has other data than the rest', changeStoredValue],
+  ['has diverged from its peers', changeStoredValue],
   ['has a flipped bit in its tables', flipBit],
   ['has an empty disk', ({ dataDirectory }) => rm(dataDirectory, { recursive: true })],
 ]
@@ -107,11 +107,11 @@ test.each(harm)(
     const idBefore = await memberIdOf(clients, leader, stopped)
     await harmData(stopped)
     await cluster.start(stopped)
-    await waitFor('it has a new id and a vote', async () => {
+    await waitFor('the member is a voter with a new ID', async () => {
       const id = await memberIdOf(clients, leader, stopped)
       return id !== undefined && id !== idBefore
     })
-    await waitFor('it knows that it has a vote', async () => {
+    await waitFor('the member has applied its promotion', async () => {
       const answer = await clients.of(stopped).unary(MaintenanceService.status, {})
       return 'response' in answer && !answer.response.isLearner
     })

@@ -75,7 +75,7 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     await waitFor('enough writes', () => load.acknowledged.length >= 100)
     expect(await cluster.stop(leader)).toBe(0)
     const stopped = load.acknowledged.length
-    await waitFor('writes after the hand-over', () => load.acknowledged.length >= stopped + 100)
+    await waitFor('writes after the leadership transfer', () => load.acknowledged.length >= stopped + 100)
     const successor = await clients.agreedLeader(others)
     await load.stop()
 

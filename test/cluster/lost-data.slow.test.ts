@@ -67,7 +67,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     using clients = new ClusterClients(cluster.seats)
     const [lost, informed, absent] = cluster.seats
     if (lost === undefined || informed === undefined || absent === undefined) throw new Error()
-    await waitFor('the informed member knows of all', async () => {
+    await waitFor('the informed member has the client URLs of all members', async () => {
       const { members } = await clients.of(informed).call(ClusterService.memberList, {
         linearizable: false,
       })

@@ -20,7 +20,7 @@ test('a member with a wiped disk rejoins as its own replacement', { timeout: 90_
   await cluster.start(leader, { flags })
   const client = new RawClient(leader.endpoint)
   try {
-    await waitFor('it votes, and its old id is gone', async () => {
+    await waitFor('the member is a voter and its old ID is removed', async () => {
       // A learner does not serve this request.
       const answer = await client.unary(ClusterService.memberList, { linearizable: false })
       return 'response' in answer && answer.response.members.length === 3

@@ -120,7 +120,7 @@ test('members and their data do not outlive a killed script', { timeout: 60_000 
   const { folder, endpoints } = describe(started.output)
   await access(folder)
   await started.kill()
-  await waitFor('no member and no data', async () => {
+  await waitFor('all members have exited and their data is deleted', async () => {
     const answers = await Promise.all(endpoints.map(isServed))
     return !answers.includes(true) && !existsSync(folder)
   })

@@ -21,7 +21,7 @@ export function setup(): void {
         env: { ...process.env, ETCDCTL_API: '3' },
       })
     } catch (error) {
-      const message = `${program} ${args.join(' ')} cannot be run; on Debian: apt-get install ${packages}`
+      const message = `cannot run ${program} ${args.join(' ')}; on Debian: apt-get install ${packages}`
       throw new Error(message, { cause: error })
     }
   }

@@ -42,7 +42,7 @@ class Member {
   }
 
   call<Response>(make: (store: Store) => Promise<Response>): Promise<Response> {
-    if (this.current === undefined) throw new Error('the member does not run')
+    if (this.current === undefined) throw new Error('the member is not running')
     return this.clock.complete(make(this.current), 10 * minuteMs)
   }
 

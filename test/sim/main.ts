@@ -91,7 +91,7 @@ function wantedSeeds(): { readonly first: number; readonly count: number } {
 async function findPlantedBugs(): Promise<void> {
   const count = wholeNumber('seeds', values.seeds ?? '200')
   const seeds = Array.from({ length: count }, (_, at) => 1 + at)
-  process.stdout.write('| planted | members | seeds | what was seen |\n| --- | --- | --- | --- |\n')
+  process.stdout.write('| bug | members | seeds | failure |\n| --- | --- | --- | --- |\n')
   for (const bug of plantedBugs.filter(({ name }) => name.includes(values.plant ?? ''))) {
     const { seed, failure } = await findPlantedBug(bug, seeds)
     const { name, members } = bug

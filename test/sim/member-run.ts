@@ -108,7 +108,7 @@ export class MemberRun {
     const texts = new Map<number, string>()
     let before = 0
     for (const { index, text } of machine.rows) {
-      if (index <= before) throw this.wrong(`index ${index} was applied behind ${before}`)
+      if (index <= before) throw this.wrong(`index ${index} was applied after ${before}`)
       before = index
       texts.set(index, text)
       const earlier = this.applied.get(index)
@@ -116,9 +116,9 @@ export class MemberRun {
       this.applied.set(index, text)
     }
     if (new Set(texts.values()).size !== machine.rows.length)
-      throw this.wrong('a payload came twice')
+      throw this.wrong('a payload was applied twice')
     for (const { index, text } of this.acknowledged) {
-      if (texts.get(index) !== text) throw this.wrong(`index ${index} was acknowledged and is lost`)
+      if (texts.get(index) !== text) throw this.wrong(`acknowledged index ${index} was lost`)
     }
   }
 

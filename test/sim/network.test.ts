@@ -27,7 +27,7 @@ test('a member that is not listening yet rejects requests and snapshots, as on a
   const [one, other] = [1n, 2n].map((id) => {
     return network.transport(id, new SimulatedProcess(clock, Number(id)))
   })
-  if (one === undefined || other === undefined) throw new Error('there are two members')
+  if (one === undefined || other === undefined) throw new Error('expected two members')
   one.start(receiver)
   const never = new CancelSource()
   const ask = () => clock.complete(one.sendRequest(2n, Buffer.from('request'), never))

@@ -158,10 +158,10 @@ export class StoreRun {
     stream.close()
     const events = responses.flatMap((response) => response.events)
     const seen = new Map(events.map((event) => [event.kv.modRevision, event]))
-    if (seen.size !== events.length) throw this.wrong('an event came twice')
+    if (seen.size !== events.length) throw this.wrong('an event was delivered twice')
     const revisions = events.map(({ kv }) => kv.modRevision)
     if (revisions.some((each, index) => index > 0 && each <= (revisions[index - 1] ?? 0))) {
-      throw this.wrong('events came out of order')
+      throw this.wrong('events were delivered out of order')
     }
     for (const each of this.acknowledged) {
       if (each.revision <= (compactRevision ?? 0)) continue
@@ -169,7 +169,7 @@ export class StoreRun {
       const isDelete = event?.type === EventType.DELETE
       const value = isDelete ? undefined : event?.kv.value.toString()
       if (event === undefined || value !== each.value) {
-        throw this.wrong(`the event of revision ${each.revision} is not what was answered`)
+        throw this.wrong(`the event at revision ${each.revision} does not match the acknowledged write`)
       }
     }
   }

@@ -92,7 +92,7 @@ export class ClusterProcesses implements StartedCluster {
 
   member(seat: Seat): ServerProcess {
     const member = this.#running.get(seat)
-    if (member === undefined) throw new Error(`${seat.name} does not run`)
+    if (member === undefined) throw new Error(`${seat.name} is not running`)
     return member
   }
 

@@ -22,5 +22,5 @@ export function places(length: number): readonly number[] {
 function readEffort(text: string): number {
   const number = Number(text)
   if (number > 0) return number
-  throw new Error(`METASTORE_TEST_EFFORT: must be a number above zero, not "${text}"`)
+  throw new Error(`METASTORE_TEST_EFFORT must be a positive number, not "${text}"`)
 }

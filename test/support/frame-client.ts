@@ -101,7 +101,7 @@ export class FrameClient {
     this.send(ping(text))
     const isAnswer = ({ type, payload }: ReceivedFrame) =>
       type === frameTypes.ping && payload.toString() === text
-    await this.#first(isAnswer, 'the answer to a ping')
+    await this.#first(isAnswer, 'a PING acknowledgement')
   }
 
   async response(streamId: number): Promise<Response> {

@@ -9,7 +9,7 @@ interface HostDifference<Met> extends Readonly<Record<HostKind, Met>> {
 /** The outcome of a request: the gRPC status, message and responses, or just the HTTP status. */
 type End = Readonly<Record<string, unknown>>
 
-const lenient = 'grpc-js does not look at this'
+const lenient = 'grpc-js does not check this'
 
 function difference<Met>(why: string, own: Met, grpcJs: Met): HostDifference<Met> {
   return { why, own, 'grpc-js': grpcJs }
@@ -21,30 +21,30 @@ function difference<Met>(why: string, own: Met, grpcJs: Met): HostDifference<Met
  */
 export const hostDifferences = {
   urlAsAuthority: difference<string | undefined>(
-    'nghttp2 inside Node takes no "/" or "#" in :authority, and Node has no option for it',
+    'nghttp2 rejects "/" and "#" in :authority, and Node has no option to allow them',
     undefined,
     'stream terminated by RST_STREAM with error code: PROTOCOL_ERROR',
   ),
   manyFields: difference<'served' | 'reset'>(
-    'Node takes 128 fields of a request by default, and grpc-js does not hand its option on',
+    'Node accepts 128 request headers by default, and grpc-js does not expose the option',
     'served',
     'reset',
   ),
   unreadAnswersMiB: difference(
-    'Node has such a limit, but not a dependable one, which is why grpc-js leaves it off',
+    "Node's limit is unreliable, so grpc-js disables it",
     64,
     Number.POSITIVE_INFINITY,
   ),
-  noCallAtAll: difference('beside gRPC, only our own server speaks HTTP', 404, 415),
-  webOverHttp2: difference('grpc-js answers such requests by itself', 200, 415),
+  noCallAtAll: difference('only the built-in server serves plain HTTP alongside gRPC', 404, 415),
+  webOverHttp2: difference('grpc-js handles these requests itself', 200, 415),
   methodButPost: difference<End>(lenient, { httpStatus: '405' }, { httpStatus: '200', code: 0 }),
   almostGrpc: difference<End>(
-    'grpc-js takes every content type that begins with "application/grpc"',
+    'grpc-js accepts any content type that starts with "application/grpc"',
     { httpStatus: '415' },
     { httpStatus: '200', code: 0 },
   ),
   malformedTimeout: difference<End>(
-    'grpc-js takes what it finds of digits and a unit anywhere in it',
+    'grpc-js accepts digits followed by a unit anywhere in the value',
     { code: 13 },
     { code: 0 },
   ),
@@ -60,7 +60,7 @@ export const hostDifferences = {
     ],
   ),
   messageCutShort: difference<readonly [End, End]>(
-    'grpc-js drops what is left at the end of the requests',
+    'grpc-js discards trailing bytes at the end of the request stream',
     [
       { code: 13, message: 'unexpected EOF', messages: [] },
       { code: 13, messages: ['heard whole'] },
@@ -71,12 +71,12 @@ export const hostDifferences = {
     ],
   ),
   damagedGzip: difference<End>(
-    'grpc-js has words of its own',
+    'grpc-js uses a different message',
     { code: 13, message: 'grpc: failed to decompress the message: incorrect header check' },
     { code: 13, message: 'Failed to decompress message' },
   ),
   compressedByNothing: difference<End>(
-    'grpc-js hands the bytes on as they are, to be refused when they do not parse',
+    'grpc-js passes the bytes through, and they are rejected if they do not parse',
     { code: 13 },
     { code: 0 },
   ),
@@ -86,17 +86,17 @@ export const hostDifferences = {
     { code: 8, messages: [] },
   ),
   encodingsRead: difference<Readonly<Record<'answered' | 'refused', string | undefined>>>(
-    'grpc-js says it with every answer, and not when it refuses one that it does not read',
+    'grpc-js sends this header with every response, except when rejecting an unsupported encoding',
     { answered: undefined, refused: 'identity,gzip,deflate' },
     { answered: 'identity,deflate,gzip', refused: undefined },
   ),
   statusText: difference(
-    'grpc-js encodes with encodeURI, and some spaces not at all',
+    'grpc-js uses encodeURI and leaves some spaces unencoded',
     /^(?! )[ -~]*(?<! )$/,
     /^[ -~]*$/,
   ),
   afterEarlyAnswer: difference<'told' | 'not told'>(
-    'Node waits for the end of the requests without a word',
+    'Node silently waits for the request stream to end',
     'told',
     'not told',
   ),

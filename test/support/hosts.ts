@@ -23,6 +23,6 @@ export function newHost(
 
 function readHost(text: string | undefined): HostKind {
   const kind = hostKinds.find((known) => known === (text ?? 'own'))
-  if (kind === undefined) throw new Error(`METASTORE_TEST_HOST: no host is called ${text}`)
+  if (kind === undefined) throw new Error(`METASTORE_TEST_HOST: unknown host ${text}`)
   return kind
 }

@@ -34,7 +34,7 @@ function startTwo(receiver: Partial<PeerReceiver> = {}) {
     return transport
   })
   const [one, two] = transports
-  if (one === undefined || two === undefined) throw new Error('there are two')
+  if (one === undefined || two === undefined) throw new Error('expected two transports')
   return { clock, network, one, two, received, connections }
 }
 

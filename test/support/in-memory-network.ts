@@ -150,7 +150,7 @@ class InMemoryTransport implements Transport {
   ) {}
 
   start(receiver: PeerReceiver): void {
-    invariant(this.receiver === undefined, 'a transport is started once')
+    invariant(this.receiver === undefined, 'the transport is already started')
     if (this.#closed) return
     this.receiver = receiver
     this.network.opened(this.memberId)

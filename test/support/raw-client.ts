@@ -154,7 +154,7 @@ export class RawStream<Request, Response> {
     await this.until(() => this.received.length > index)
     const response = this.received[index]
     if (response === undefined) {
-      throw new Error(`no response ${index}: ${this.#failure?.message ?? 'time is up'}`)
+      throw new Error(`no response ${index}: ${this.#failure?.message ?? 'timed out'}`)
     }
     return response
   }

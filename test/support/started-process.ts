@@ -103,7 +103,7 @@ export class StartedProcess implements AsyncDisposable {
 
   /** Writes to stdin, which must be a pipe. */
   write(text: string): void {
-    if (this.#child.stdin === null) throw new Error('it was started without an input')
+    if (this.#child.stdin === null) throw new Error('the process was started without stdin')
     this.#child.stdin.write(text)
   }
 

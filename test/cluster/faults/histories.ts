@@ -122,7 +122,7 @@ export class Watcher {
       const next = end < 0 ? events.length : end
       assert(
         revision === this.revision + 1,
-        `after revision ${this.revision} a watcher sees revision ${revision}`,
+        `a watcher received revision ${revision} after revision ${this.revision}`,
       )
       this.histories.saw(revision, events.slice(at, next))
       this.revision = revision

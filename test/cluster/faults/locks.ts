@@ -71,6 +71,6 @@ export class Locks {
     this.#calls.delete(key)
     if (isLinearizable(lock, calls)) return
     const lines = calls.map((call) => JSON.stringify(call))
-    throw new Violation(`${key} was held by two at once:\n${lines.join('\n')}`)
+    throw new Violation(`${key} had two holders at once:\n${lines.join('\n')}`)
   }
 }

@@ -49,7 +49,7 @@ async function run(minutes: number): Promise<void> {
     kills += result.kills
     const faults = [...result.faults].map(([name, count]) => `${name} ${count}`).join(', ')
     process.stdout.write(
-      `${result.operations} calls answered, ${result.revisions} revisions; ${faults}\n`,
+      `${result.operations} requests completed, ${result.revisions} revisions; ${faults}\n`,
     )
   }
   failoversMs.sort((left, right) => left - right)

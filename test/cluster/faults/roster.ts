@@ -211,7 +211,7 @@ export class Roster implements AsyncDisposable {
       }
       return id !== undefined
     }
-    await waitFor('the cluster takes a new member', isAdded, readyTimeoutMs)
+    await waitFor('the cluster accepts a new member', isAdded, readyTimeoutMs)
     return id ?? 0n
   }
 

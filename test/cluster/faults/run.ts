@@ -117,7 +117,7 @@ class FaultRun {
         if ('failure' in answer) failure = answer.failure.message
         return 'response' in answer
       }
-      await waitFor(`${name} takes writes`, isTaken, recoveryMs).catch((cause: unknown) => {
+      await waitFor(`${name} accepts writes`, isTaken, recoveryMs).catch((cause: unknown) => {
         throw new Error(`${name} does not accept writes: ${failure}`, { cause })
       })
     }

@@ -24,7 +24,7 @@ export function comparable(value: unknown): Comparable {
   if (value instanceof Event) return event(value)
   if (value instanceof KeyValue) return keyValue(value)
   if (typeof value === 'object' && value !== null) return tree(value)
-  throw new Error(`no message holds ${String(value)}`)
+  throw new Error(`unsupported value in a message: ${String(value)}`)
 }
 
 export function printable(bytes: Buffer): string {

@@ -44,7 +44,7 @@ export const cornerCases: readonly CornerCase[] = [
     ],
   },
   {
-    name: 'a write may have 1.5 MiB, a message 512 KiB more',
+    name: 'a write is limited to 1.5 MiB, and a message to 512 KiB more',
     operations: [1_572_834, 1_572_864, 2_097_000, 2_097_152, 3_000_000].flatMap((size) => [
       put('large', 'v'.repeat(size)),
       txn([{ requestPut: putRequest('large', 'v'.repeat(size)) }]),
@@ -70,7 +70,7 @@ export const cornerCases: readonly CornerCase[] = [
     ],
   },
   {
-    name: 'a transaction has 128 operations at most in each of its lists',
+    name: 'each list in a transaction is limited to 128 operations',
     operations: [128, 129].flatMap((count) => [
       txn(repeat(count, { requestRange: RangeRequest.create({ key: Buffer.from('k') }) })),
       call('txn', KvService.txn, {
@@ -82,7 +82,7 @@ export const cornerCases: readonly CornerCase[] = [
     ]),
   },
   {
-    name: 'a nested put may be followed by a nested delete, and not the other way round',
+    name: 'a nested delete may follow a nested put, but not the reverse',
     operations: [
       txn([nested(putOperation('n')), nested(deleteOperation('n'))]),
       txn([nested(deleteOperation('n')), nested(putOperation('n'))]),
@@ -143,7 +143,7 @@ export const cornerCases: readonly CornerCase[] = [
     ],
   },
   {
-    name: 'methods and services that do not exist',
+    name: 'unknown methods and services',
     operations: ['/etcdserverpb.KV/Nothing', '/etcdserverpb.Nothing/Range', '/Range'].map((path) =>
       call('unknown method', { ...KvService.range, path }, RangeRequest.create()),
     ),

@@ -23,20 +23,20 @@ const none = alter(range, (response) => response)
 
 /** Subtle changes that the comparison must detect. */
 const alterations: readonly [name: string, alteration: Alteration<unknown>][] = [
-  ['a pair is missing', alter(range, (r) => ({ ...r, kvs: r.kvs.slice(1) }))],
+  ['a key-value is missing', alter(range, (r) => ({ ...r, kvs: r.kvs.slice(1) }))],
   ['the count is one too high', alter(range, (r) => ({ ...r, count: r.count + 1 }))],
   ['more is always false', alter(range, (r) => ({ ...r, more: false }))],
   ['a modification revision is off by one', alter(range, (r) => ({ ...r, kvs: r.kvs.map(later) }))],
-  ['the error has another text', { ...none, failure: 'etcdserver: key is missing' }],
+  ['the error message differs', { ...none, failure: 'etcdserver: key is missing' }],
   ['the header lags behind', alter(put, (r) => ({ ...r, header: earlier(r.header) }))],
-  ['the previous pair is missing', alter(put, (r) => ({ ...r, prevKv: undefined }))],
-  ['one more was deleted', alter(deleteRange, (r) => ({ ...r, deleted: r.deleted + 1 }))],
+  ['the previous key-value is missing', alter(put, (r) => ({ ...r, prevKv: undefined }))],
+  ['the deleted count is one too high', alter(deleteRange, (r) => ({ ...r, deleted: r.deleted + 1 }))],
   ['the other branch was taken', alter(txn, (r) => ({ ...r, succeeded: !r.succeeded }))],
   ['a lease lives two seconds longer', alter(leaseTimeToLive, (r) => ({ ...r, ttl: r.ttl + 2 }))],
-  ['a hash has a bit wrong', alter(hashKv, (r) => ({ ...r, hash: (r.hash ^ 4) >>> 0 }))],
+  ['a hash has a flipped bit', alter(hashKv, (r) => ({ ...r, hash: (r.hash ^ 4) >>> 0 }))],
   ['a watch loses an event', alter(watch, (r) => ofOneWatch(r, r.events.slice(1)))],
   ['a watch repeats an event', alter(watch, (r) => ofOneWatch(r, [...r.events, ...r.events]))],
-  ['events lack the previous pair', alter(watch, (r) => ({ ...r, events: r.events.map(bare) }))],
+  ['events lack the previous key-value', alter(watch, (r) => ({ ...r, events: r.events.map(bare) }))],
   ['a watch is created too late', alter(watch, (r) => (r.created ? lateHeader(r) : r))],
 ]
 

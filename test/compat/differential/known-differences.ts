@@ -48,7 +48,7 @@ const malformedPrefix = 'grpc: error unmarshalling request: '
 export const knownDifferences: readonly KnownDifference[] = [
   {
     name: 'keys-only-drops-lease',
-    reason: '3.4 leaves the lease in the pairs of a keys_only range; 3.7 drops it with the value',
+    reason: '3.4 includes the lease in a keys_only range; 3.7 omits it along with the value',
     corrected: (call, answer) =>
       call.name === 'range' || call.name === 'txn'
         ? withResponse(answer, (response) => withoutLeases(call.request, response))
@@ -56,7 +56,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     name: 'unknown-sort-order',
-    reason: '3.4 ignores a sort order it does not know; 3.7 refuses it',
+    reason: '3.4 ignores an unknown sort order; 3.7 rejects it',
     corrected: (call, answer) =>
       call.name === 'range' && (call.request as RangeRequest).sortOrder > 2 && !emptyKey(call)
         ? failure('INVALID_ARGUMENT', 'etcdserver: invalid sort option')
@@ -65,8 +65,8 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     name: 'first-of-two-refusals',
     reason:
-      'a transaction with two things wrong: 3.4 checks all puts, then all ranges, and the previous ' +
-      'key before the lease; 3.7 checks one operation after the other, and the lease first',
+      'a transaction with two errors: 3.4 checks all puts, then all ranges, and the previous ' +
+      'key before the lease; 3.7 checks operations in order, and the lease first',
     accepts: (call, oracle, subject) =>
       call.name === 'txn' &&
       refusalsInOrderOfChecking.includes(refusal(oracle)) &&
@@ -74,7 +74,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     name: 'first-of-two-refusals-of-a-put',
-    reason: 'a put with unknown lease and missing previous key: 3.4 looks for the key first',
+    reason: 'a put with an unknown lease and a missing previous key: 3.4 checks the key first',
     accepts: (call, oracle, subject) =>
       call.name === 'put' &&
       refusal(oracle) === 'etcdserver: key not found' &&
@@ -82,13 +82,13 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     name: 'hash-revision',
-    reason: '3.4 does not say of which revision a hash is',
+    reason: '3.4 does not report the revision of a hash',
     corrected: (call, answer) =>
       call.name === 'hash kv' ? withResponse(answer, (of) => withHashRevision(call, of)) : answer,
   },
   {
     name: 'hash-of-a-compacted-revision',
-    reason: '3.4 refuses it; 3.7 knows those of its last compactions, and reads the last one again',
+    reason: '3.4 rejects the request; 3.7 caches the hashes of recent compactions and recomputes the latest',
     accepts: (call, oracle, subject) =>
       call.name === 'hash kv' &&
       refusal(oracle) === 'etcdserver: mvcc: required revision has been compacted' &&
@@ -96,14 +96,14 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     name: 'text-of-the-decoder',
-    reason: 'why bytes are no message is told in the words of the protobuf library in use',
+    reason: 'the text of a decoding error depends on the protobuf library',
     accepts: (call, oracle, subject) =>
       call.name === 'malformed' &&
       [oracle, subject].every((answer) => refusal(answer).startsWith(malformedPrefix)),
   },
   {
     name: 'malformed-method-name',
-    reason: 'a path without a service is ResourceExhausted in the gRPC library of 3.4',
+    reason: "3.4's gRPC library returns ResourceExhausted for a path without a service",
     corrected: (call, answer) =>
       call.name === 'unknown method' && refusal(answer).startsWith('malformed method name')
         ? failure('UNIMPLEMENTED', refusal(answer))
@@ -115,8 +115,8 @@ export const knownDifferences: readonly KnownDifference[] = [
 export const hashBeforeRemoval = {
   name: 'hash-before-removal',
   reason:
-    'etcd removes what was compacted behind its answer, and where nothing lives at a revision its ' +
-    'hash counts what is left; ours counts what will be left',
+    'etcd removes compacted rows after responding, and if no key is live at a revision it ' +
+    'hashes the rows that remain so far; metastore hashes those that will remain',
   concerns: (call: Call): boolean => call.name === 'hash kv',
 }
 
@@ -124,8 +124,8 @@ export const hashBeforeRemoval = {
 export const lostAtCompaction = {
   name: 'lost-at-compaction',
   reason:
-    '3.4 drops a deletion at the compacted revision (sooner or later: its compaction works in the ' +
-    'background), 3.7 keeps it; and both keep only the last of what one transaction did to one key',
+    '3.4 eventually drops a deletion at the compacted revision (compaction runs in the ' +
+    "background) while 3.7 keeps it; both keep only a transaction's last change to a key",
   concerns(events: readonly Event[], index: number, watch: KnownWatch, oldRules: boolean): boolean {
     const event = events[index]
     if (event === undefined || event.kv.modRevision !== watch.compactedRevision) return false
@@ -141,8 +141,8 @@ export const lostAtCompaction = {
 export const progressAnswered = {
   name: 'progress-always-answered',
   reason:
-    '3.4 always answers; 3.7 only when the stream has watches and each is up to date, which one ' +
-    'that was cancelled by compaction or begins in the future is not',
+    '3.4 always responds; 3.7 only if the stream has watches and all are synced, which excludes ' +
+    'a watch that was cancelled by compaction or starts at a future revision',
   concerns(stream: number, known: KnownState, oldRules: boolean): boolean {
     if (oldRules) return true
     const watches = [...known.watches].filter((watch) => watch.stream === stream)
@@ -156,7 +156,7 @@ export const progressAnswered = {
 export const negativeStart = {
   name: 'negative-start',
   reason:
-    '3.4 creates the watch: from -1 with all history, from less only to cancel it as compacted; ' +
+    '3.4 creates the watch: -1 replays all history, and lower revisions are cancelled as compacted; ' +
     '3.7 refuses both',
   answer: {
     watchId: '-1',

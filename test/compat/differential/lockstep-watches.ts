@@ -146,7 +146,7 @@ export class LockstepWatches {
   ): Promise<WatchResponse | undefined> {
     const controls = await Promise.all(sides.map((side) => side.stream(stream).takeControl()))
     const trees = controls.map((control) =>
-      control === undefined ? 'no answer within 5 s' : comparable(control),
+      control === undefined ? 'no response within 5 s' : comparable(control),
     )
     const [oracle, ...subjects] = trees
     if (oracle === undefined) return undefined

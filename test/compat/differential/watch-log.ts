@@ -47,7 +47,7 @@ export class WatchLog {
   /** Why the stream closed. Undefined while it is open. */
   get failure(): string | undefined {
     const ended = this.#stream.ended
-    return ended && `the stream ended: ${ended.code}: ${ended.message}`
+    return ended && `the stream closed: ${ended.code}: ${ended.message}`
   }
 
   events(watchId: bigint): readonly Event[] {

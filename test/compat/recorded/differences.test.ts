@@ -32,7 +32,7 @@ test('a listed difference that no longer occurs fails', () => {
 
 test('a feature listed as unimplemented fails once its first step matches etcd', () => {
   expect(exceptions.judge([expectedStep])).toBe(
-    'kv.jsonl:6 answers as etcd, though it is listed to lack Lock',
+    'kv.jsonl:6 matches etcd, but is listed as unimplemented: Lock',
   )
 })
 

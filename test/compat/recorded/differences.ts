@@ -22,18 +22,18 @@ export interface NotBuiltYet {
   readonly lacks: string
 }
 
-const noQuota = 'There is no limit to the size of the data, where that of etcd is 2 GiB.'
+const noQuota = "The storage quota is unlimited by default; etcd's is 2 GiB."
 const randomIds =
-  'The id of a new member is random. That of etcd derives from URL and time, so it is there twice within a second.'
-const lostMajority = 'The leader has stepped down meanwhile, and the error says so.'
-const noLeader = 'A write that finds no leader for 5 s is answered so. It has not taken place.'
+  'New member IDs are random. etcd derives them from the URL and time, so they collide within one second.'
+const lostMajority = 'The leader has stepped down by then, which the error reports.'
+const noLeader = 'A write fails with this error after 5 s without a leader. It was not applied.'
 const endedWatches =
-  'A watch ends when its user may no longer read the keys, where that of etcd goes on.'
-const sorts = 'RangeStream answers all sorts, where etcd refuses them.'
-const ownWords = 'What is wrong with a JSON message is said in words of our own.'
-const brokenStreams = 'A stream whose request is no JSON is refused, where etcd says nothing.'
-const snapshotSize = 'The file of a snapshot has more bytes, which come in several messages.'
-const otherSites = 'The scripts of another site may use the server only if --cors names it.'
+  'A watch is cancelled when its user loses read permission; etcd keeps it running.'
+const sorts = 'RangeStream supports every sort order; etcd rejects custom ones.'
+const ownWords = 'JSON decoding errors are worded differently.'
+const brokenStreams = 'A streaming request with invalid JSON is rejected; etcd does not respond.'
+const snapshotSize = 'The snapshot file is larger, so it is sent in several messages.'
+const otherSites = 'Cross-origin requests are allowed only from origins listed in --cors.'
 
 export const deliberateDifferences: readonly DeliberateDifference[] = [
   {
@@ -261,7 +261,7 @@ export class Exceptions {
     const built = this.#notBuilt
       .filter(({ from }) => !steps.some(({ line }) => line === from))
       .map(
-        ({ from, lacks }) => `${place(from)} answers as etcd, though it is listed to lack ${lacks}`,
+        ({ from, lacks }) => `${place(from)} matches etcd, but is listed as unimplemented: ${lacks}`,
       )
     return [...surprises, ...gone, ...built].join('\n')
   }

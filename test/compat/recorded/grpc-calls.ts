@@ -175,7 +175,7 @@ function methodNamed(name: string): Method {
   const packageName = { Lock: 'v3lockpb', Election: 'v3electionpb' }[service] ?? 'etcdserverpb'
   const methods = packages[`${packageName}.${service}`] as Readonly<Record<string, Method>>
   const found = methods?.[method]
-  if (found === undefined) throw new Error(`etcd has no method ${name}`)
+  if (found === undefined) throw new Error(`unknown etcd method: ${name}`)
   return found
 }
 

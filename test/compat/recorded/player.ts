@@ -72,7 +72,7 @@ export class Player {
       this.#opened.get(step.cancel)?.call.cancel()
       this.#opened.delete(step.cancel)
     } else if (step.waitMs === undefined) {
-      throw new Error(`no such kind of step: ${JSON.stringify(step)}`)
+      throw new Error(`unknown step type: ${JSON.stringify(step)}`)
     }
     return {}
   }
@@ -101,7 +101,7 @@ export class Player {
 
   async #run(words: readonly string[], step: Step): Promise<JsonObject> {
     const { programs, placeholders } = this.#stage
-    if (programs === undefined) throw new Error('there is no etcdctl to run')
+    if (programs === undefined) throw new Error('etcdctl not found')
     const filled = words.map((word) => placeholders.filledWord(word))
     const { code, stdout, stderr } = await programs.run(filled, step)
     for (const [name, pattern] of Object.entries(step.find ?? {})) {

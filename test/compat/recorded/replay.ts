@@ -90,7 +90,7 @@ async function startRecorded(
     environment: {},
     readFile: () => '',
   })
-  if (invocation.kind !== 'serve') throw new Error(`${flags.join(' ')} starts no member`)
+  if (invocation.kind !== 'serve') throw new Error(`cannot start a member with ${flags.join(' ')}`)
   const failures: Error[] = []
   const member = await Member.start({
     configuration: { ...invocation.configuration, dataDirectory: undefined },

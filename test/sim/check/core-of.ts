@@ -8,7 +8,7 @@ export function coreOf(raft: Raft): RaftState {
   const known = cores.get(raft)
   if (known !== undefined) return known
   const property = Object.getOwnPropertyDescriptor(RaftState.prototype, 'reportedRole')
-  if (property?.get === undefined) throw new Error('a member reports its role')
+  if (property?.get === undefined) throw new Error('the member reported no role')
   const { get } = property
   let core: RaftState | undefined
   Object.defineProperty(RaftState.prototype, 'reportedRole', {
@@ -20,7 +20,7 @@ export function coreOf(raft: Raft): RaftState {
   })
   raft.status()
   Object.defineProperty(RaftState.prototype, 'reportedRole', property)
-  if (core === undefined) throw new Error('a status tells the role')
+  if (core === undefined) throw new Error('the status has no role')
   cores.set(raft, core)
   return core
 }

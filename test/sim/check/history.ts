@@ -91,7 +91,7 @@ export class History {
   failed(operation: Operation, error: unknown): void {
     this.end(operation)
     operation.error = error
-    assert(error instanceof MetastoreError, `${operation.what} fails with ${String(error)}`)
+    assert(error instanceof MetastoreError, `${operation.what} failed with ${String(error)}`)
     if (error.code === 'permission-denied') this.checkDenial(operation)
     const { revision, kind } = operation
     if (kind !== 'read-past') return
@@ -120,7 +120,7 @@ export class History {
       const { answer } = this.appliedLog.byTag.get(tag) ?? {}
       assert(
         answer === 'permission-denied',
-        `${what} was denied, and in the log it was "${answer}"`,
+        `${what} was denied, but its result in the log is "${answer}"`,
       )
     } else if (asked !== undefined) {
       const from = serializable ? 0 : calledIndex

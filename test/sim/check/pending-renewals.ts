@@ -39,7 +39,7 @@ export class PendingRenewals {
       const isOwnExpiry = term === renewal.term && commit >= index
       assert(
         !isOwnExpiry,
-        `lease ${id} expires at ${index} while its renewal waits at leader ${nodeId}`,
+        `lease ${id} expired at index ${index} with a renewal pending on leader ${nodeId}`,
       )
     }
   }

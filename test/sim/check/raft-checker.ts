@@ -111,7 +111,7 @@ export class RaftChecker {
     if (message.type !== 'vote-response' || reject) return
     const vote = `${from} in term ${term}`
     const known = this.votes.get(vote) ?? to
-    assert(known === to, `${vote} votes for ${to} after it has voted for ${known}`)
+    assert(known === to, `${vote} voted for ${to} after voting for ${known}`)
     this.votes.set(vote, to)
   }
 
@@ -127,9 +127,9 @@ export class RaftChecker {
     for (const { index, term, data } of ready.committedEntries) {
       const known = this.committed.get(index)
       const same = known?.term === term && sameBytes(known.data, data)
-      assert(same, `${id} applies at ${index} what was not committed there`)
+      assert(same, `${id} applied an entry at index ${index} that differs from the committed one`)
       const stored = life.core.log.stable >= index
-      assert(stored, `${id} applies ${index} before it is on its disk`)
+      assert(stored, `${id} applied index ${index} before persisting it`)
     }
   }
 
@@ -156,16 +156,16 @@ export class RaftChecker {
       const index = left.firstIndex + at
       const found = log.termAt(index)
       const kept = before === undefined || found === undefined || found === before
-      assert(kept, `${id} had term ${before} at ${index} on its disk and starts with ${found}`)
+      assert(kept, `${id} persisted term ${before} at index ${index} but restarted with term ${found}`)
     })
   }
 
   private checkMonotonic(id: bigint, life: Life): void {
     const { term, log } = life.core
-    assert(term >= life.term, `the term of ${id} goes back to ${term}`)
-    assert(log.commit >= life.commit, `the commit index of ${id} goes back to ${log.commit}`)
-    assert(log.applied >= life.applied, `the applied index of ${id} goes back to ${log.applied}`)
-    assert(log.applied <= log.commit, `${id} applies ${log.applied}, which is not committed`)
+    assert(term >= life.term, `the term of ${id} regressed to ${term}`)
+    assert(log.commit >= life.commit, `the commit index of ${id} regressed to ${log.commit}`)
+    assert(log.applied >= life.applied, `the applied index of ${id} regressed to ${log.applied}`)
+    assert(log.applied <= log.commit, `${id} applied uncommitted index ${log.applied}`)
     life.term = term
     life.applied = log.applied
   }
@@ -187,7 +187,7 @@ export class RaftChecker {
 
   private checkLeader(id: bigint, core: RaftState): void {
     const known = this.leaders.get(core.term)
-    assert(known === undefined || known === id, `${id} and ${known} lead term ${core.term}`)
+    assert(known === undefined || known === id, `${id} and ${known} are both leaders in term ${core.term}`)
     if (known !== undefined) return
     this.leaders.set(core.term, id)
     for (const [index, committed] of this.committed) this.checkHas(core, index, committed)
@@ -212,14 +212,14 @@ export class RaftChecker {
     life.ledTerm = role === 'leader' ? term : 0
     if (!led || log.commit === life.commit) return
     const found = log.termAt(log.commit)
-    assert(found === term, `${id} leads term ${term} and commits ${log.commit} of term ${found}`)
+    assert(found === term, `leader ${id} of term ${term} committed index ${log.commit} from term ${found}`)
   }
 
   /** Leader Completeness: a leader has every entry committed in earlier terms. */
   private checkHas({ id, term, log }: RaftState, index: number, committed: Committed): void {
     if (committed.inTerm >= term || index < log.firstIndex) return
     const has = log.termAt(index) === committed.term
-    assert(has, `${id} leads term ${term} without entry ${index}, which was committed before`)
+    assert(has, `leader ${id} of term ${term} lacks committed entry ${index}`)
   }
 
   private checkCommitted(id: bigint, life: Life): void {
@@ -233,9 +233,9 @@ export class RaftChecker {
         continue
       }
       const [entry] = log.slice(index, index, 0)
-      assert(entry !== undefined, `${id} has what it commits`)
+      assert(entry !== undefined, `${id} committed an entry that is not in its log`)
       const isSafe = this.members.isQuorum(life.applied, (id) => this.isOnDisk(id, index, term))
-      assert(isSafe, `${id} commits ${index}, which is not on the disks of a quorum`)
+      assert(isSafe, `${id} committed index ${index} before a quorum persisted it`)
       for (const promoted of this.members.committed(entry)) {
         const isEmpty = !this.lives.has(promoted) && !this.left.has(promoted)
         assert(!isEmpty, `${promoted} was promoted before it had any data`)

@@ -79,14 +79,14 @@ export class WatchChecker {
     }
     assert(compactRevision > 0, `${what} was cancelled unexpectedly: ${cancelReason}`)
     const { compacted } = this.appliedLog.state
-    const wrong = `${what} at ${this.nextRevision} is cancelled for ${compactRevision}`
+    const wrong = `${what} at revision ${this.nextRevision} was wrongly cancelled as compacted at ${compactRevision}`
     assert(compactRevision <= compacted && this.nextRevision < compactRevision, wrong)
     this.compactedAt = compactRevision
   }
 
   private progress(revision: number): void {
     const { what } = this.options
-    assert(this.partial === undefined, `${what}: a revision ends in the middle`)
+    assert(this.partial === undefined, `${what}: progress was reported in the middle of a revision`)
     const [missed] = this.expected(revision)
     assert(
       missed === undefined,
@@ -118,7 +118,7 @@ export class WatchChecker {
       return
     }
     this.partial = undefined
-    assert(expected.length === events.length, `${what}: revision ${last} comes in parts`)
+    assert(expected.length === events.length, `${what}: revision ${last} was split across responses`)
     this.nextRevision = last + 1
   }
 

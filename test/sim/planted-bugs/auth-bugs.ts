@@ -16,14 +16,14 @@ type Range = (
 
 export const authBugs: readonly PlantedBug[] = [
   {
-    name: 'permissions not checked in the log',
+    name: 'permissions not checked on apply',
     effect: 'logged commands are applied without a permission check',
     members: 3,
     scenario: { auth: true },
     inject: () => patch(AuthTable.prototype, 'admit', () => () => {}),
   },
   {
-    name: 'permissions of the proposal',
+    name: 'stale permissions on apply',
     effect: 'a command is applied although permissions changed since it was proposed',
     members: 3,
     scenario: { auth: true },
@@ -39,13 +39,13 @@ export const authBugs: readonly PlantedBug[] = [
   },
   {
     name: 'permissions forgotten',
-    effect: 'a member that starts, or gets a snapshot, knows no users and roles',
+    effect: 'a member loses its users and roles on restart or snapshot install',
     members: 3,
     scenario: { auth: true },
     inject: () => patch(AuthTable.prototype, 'replace', () => () => {}),
   },
   {
-    name: 'read checked before it waits',
+    name: 'read permission checked too early',
     effect: 'a range checks permissions on arrival instead of when it reads',
     members: 3,
     scenario: { auth: true },

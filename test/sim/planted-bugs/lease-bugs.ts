@@ -12,8 +12,8 @@ const manyLeases = { weights, conditions: reliableNetwork, requestTimeoutMs: 650
 
 export const leaseBugs: readonly PlantedBug[] = [
   {
-    name: 'lease charged for a stalled disk',
-    effect: 'a leader whose disk stalls keeps leading, and expires leases that it cannot renew',
+    name: 'lease expires during a disk stall',
+    effect: 'a leader with a stalled disk keeps its leadership and expires leases that it cannot renew',
     members: 3,
     scenario: { ...manyLeases, faults: [], stallsDisks: true },
     inject: () =>
@@ -24,8 +24,8 @@ export const leaseBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'lease charged for a pause',
-    effect: 'after a pause of the process, expiry overtakes the renewals that were queued',
+    name: 'lease expires during a pause',
+    effect: 'after a process pause, leases expire before queued renewals are handled',
     members: 1,
     scenario: { ...manyLeases, faults: ['pause'] },
     inject: () => {

@@ -21,8 +21,8 @@ const scenario = { changesMembers: true }
 
 export const memberBugs: readonly PlantedBug[] = [
   {
-    name: 'two changes at once',
-    effect: 'a leader changes the members again before the last change is applied',
+    name: 'concurrent membership changes',
+    effect: 'a leader proposes a membership change before the previous one is applied',
     members: 3,
     scenario,
     inject: () =>
@@ -39,7 +39,7 @@ export const memberBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a learner votes',
-    effect: 'learners count for the majority',
+    effect: 'learners count toward the quorum',
     members: 3,
     scenario,
     inject: () =>

@@ -18,7 +18,7 @@ export const nodeBugs: readonly PlantedBug[] = [
     inject: () => patch<() => boolean>(DuplicateFilter.prototype, 'isFirst', () => () => true),
   },
   {
-    name: 'read id not looked at',
+    name: 'read ID ignored',
     effect: 'any read response confirms the pending read of a follower',
     members: 3,
     inject: () =>
@@ -30,8 +30,8 @@ export const nodeBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'read before it is applied',
-    effect: 'a confirmed read does not wait until this member has applied as much',
+    name: 'read served before apply',
+    effect: 'a confirmed read does not wait for the read index to be applied',
     members: 3,
     inject: () =>
       patch<Confirm>(LinearizableReads.prototype, 'confirm', (confirm) => {
@@ -63,7 +63,7 @@ export const nodeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'snapshots not synced',
-    effect: 'a snapshot counts as stored when it is written',
+    effect: 'a snapshot is considered durable before it is synced',
     members: 3,
     inject: () =>
       patch<(path: string, mode: string) => Promise<FileHandle>>(

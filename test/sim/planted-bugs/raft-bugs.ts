@@ -43,7 +43,7 @@ function withoutTermStart<Args extends unknown[], Result>(
 export const raftBugs: readonly PlantedBug[] = [
   {
     name: 'acknowledged before the sync',
-    effect: 'an append to the log counts as durable as soon as it is handed over',
+    effect: 'a log append is considered durable as soon as it is submitted',
     members: 1,
     inject: () =>
       patch<Append>(WriteAheadLog.prototype, 'append', (append) => {
@@ -65,7 +65,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'vote forgotten',
-    effect: 'a restart does not remember whom it voted for',
+    effect: 'a member forgets its vote on restart',
     members: 5,
     scenario: {
       faults: ['crash-after-vote'],
@@ -81,7 +81,7 @@ export const raftBugs: readonly PlantedBug[] = [
   },
   {
     name: 'old term committed by count',
-    effect: 'a leader commits entries of former terms as soon as a quorum has them',
+    effect: 'a leader commits entries from earlier terms as soon as a quorum has them',
     members: 3,
     inject: () =>
       patchAll(
@@ -105,7 +105,7 @@ export const raftBugs: readonly PlantedBug[] = [
       ),
   },
   {
-    name: 'ReadIndex without its round',
+    name: 'ReadIndex confirmed by a stale heartbeat',
     effect: 'any heartbeat response confirms all reads',
     members: 3,
     scenario: {
@@ -137,8 +137,8 @@ export const raftBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'log cut too far',
-    effect: 'segments are removed that the state does not hold yet',
+    name: 'log truncated too far',
+    effect: 'log segments are removed before the state machine has persisted their entries',
     members: 1,
     inject: () =>
       patch<(this: WriteAheadLog, index: number) => Promise<void>>(

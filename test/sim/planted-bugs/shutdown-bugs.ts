@@ -8,7 +8,7 @@ type Abort = (this: ServerCall, reason: MetastoreError) => void
 export const shutdownBugs: readonly PlantedBug[] = [
   {
     name: 'canceled at shutdown',
-    effect: 'an open write gets CANCELED at shutdown, and its client sends it again',
+    effect: 'an in-flight write fails with CANCELED at shutdown, and its client retries it',
     members: 3,
     scenario: { faults: ['close', 'pause'], faultIntervalMs: 500, shutdownGraceMs: 10 },
     inject: () =>

@@ -49,7 +49,7 @@ interface LessorParts {
 export const storeBugs: readonly PlantedBug[] = [
   {
     name: 'applied twice',
-    effect: 'one put in 64 takes place twice in its entry',
+    effect: 'one put in 64 is applied twice',
     members: 1,
     inject: () =>
       patch<Apply>(KeyValueState.prototype, 'apply', (apply) => {
@@ -63,7 +63,7 @@ export const storeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'snapshot without its last entry',
-    effect: 'a snapshot says that it holds one entry more than it does',
+    effect: 'a snapshot claims one more entry than it contains',
     members: 1,
     inject: () =>
       patch<Save>(SnapshotStore.prototype, 'save', (save) => {
@@ -73,7 +73,7 @@ export const storeBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'two engine batches under way',
+    name: 'concurrent engine batches',
     effect: 'batches are written concurrently and complete in any order',
     members: 1,
     inject: () =>
@@ -89,8 +89,8 @@ export const storeBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'no sync of directories',
-    effect: 'new names in a directory are not made durable',
+    name: 'directories not synced',
+    effect: 'new directory entries are not synced',
     members: 1,
     inject: () =>
       patch<() => Promise<void>>(SimulatedDisk.prototype, 'syncDirectory', () => async () => {}),
@@ -114,8 +114,8 @@ export const storeBugs: readonly PlantedBug[] = [
       }),
   },
   {
-    name: 'cached row of another change',
-    effect: 'one row in 8 is looked for where the cache has the row before it',
+    name: 'wrong row from the cache',
+    effect: 'one cache lookup in 8 returns the preceding row',
     members: 1,
     inject: () =>
       patch<(this: KeyRecords, record: number, place: number) => void>(
@@ -139,7 +139,7 @@ export const storeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'watch progress ahead of events',
-    effect: 'a watch that still needs events is told that it has them',
+    effect: 'an unsynced watcher is notified of progress before its events are delivered',
     members: 1,
     inject: () => patch<() => boolean>(HubStream.prototype, 'canSendProgress', () => () => true),
   },
@@ -159,8 +159,8 @@ export const storeBugs: readonly PlantedBug[] = [
       ),
   },
   {
-    name: 'compaction eats a needed tombstone',
-    effect: 'the delete at the compacted revision goes with those before it',
+    name: 'compaction drops a needed tombstone',
+    effect: 'compaction also removes the tombstone at the compacted revision',
     members: 1,
     inject: () =>
       patch<Tombstones['canSweep']>(Tombstones.prototype, 'canSweep', (canSweep) => {

@@ -183,7 +183,7 @@ export class Client {
     const ask = (store: Store, options: CallOptions) => store.range(request, options)
     const header = await this.finish(serving, operation, ask, rangeAnswer)
     if (header === undefined) return
-    const back = `member ${this.member.id} showed ${shownRevision} and then ${header.revision}`
+    const back = `the revision of member ${this.member.id} regressed from ${shownRevision} to ${header.revision}`
     assert(header.revision >= shownRevision, back)
     serving.shownRevision = Math.max(serving.shownRevision, header.revision)
   }

@@ -64,7 +64,7 @@ export class LeaseHolder {
         `granted ${outcome.id} for ${outcome.ttl}`,
         outcome.header?.revision ?? 0,
       )
-      assert(outcome.ttl >= ttl, `lease ${id} is granted less than it asked for`)
+      assert(outcome.ttl >= ttl, `lease ${id} was granted a shorter TTL than requested`)
       leases.promised(id, calledMs, outcome.ttl)
       const lease = { id, ttlSeconds: outcome.ttl }
       this.held.push(lease)
@@ -101,7 +101,7 @@ export class LeaseHolder {
     this.world.note(`renewal of ${lease.id} at member ${member.id}: ${outcome?.ttl}`)
     if (outcome === undefined) return
     if (outcome.ttl > 0) {
-      assert(outcome.ttl === lease.ttlSeconds, `lease ${lease.id} is renewed for another time`)
+      assert(outcome.ttl === lease.ttlSeconds, `lease ${lease.id} was renewed with a different TTL`)
       leases.promised(lease.id, calledMs, outcome.ttl)
     } else this.forget(lease)
   }
@@ -115,7 +115,7 @@ export class LeaseHolder {
     this.world.note(`revocation of ${lease.id}: ${outcome?.header?.revision}`)
     if (outcome === undefined) return
     const { leases } = this.world.appliedLog.state
-    assert(!leases.has(lease.id), `lease ${lease.id} was revoked and is still there`)
+    assert(!leases.has(lease.id), `lease ${lease.id} still exists after being revoked`)
   }
 
   private forget(lease: Held): void {

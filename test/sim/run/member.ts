@@ -113,7 +113,7 @@ export class SimulatedMember {
     if (this.hasReadFault(error)) this.restartLater()
     else if (named && this.disk.undoBitFlips()) this.start()
     else if (!this.mayFailWith(error)) {
-      this.world.broken(new Violation(`${this.id} does not start: ${describe(error)}`))
+      this.world.broken(new Violation(`${this.id} failed to start: ${describe(error)}`))
     }
   }
 
@@ -262,7 +262,7 @@ export class SimulatedMember {
         onRemoved: () => this.removed(process),
         onDropped: (message, problem) => {
           const what = `${message.type} of ${message.from} to ${message.to}`
-          broken(new Violation(`${what} cannot have been sent: ${problem}`))
+          broken(new Violation(`invalid message ${what}: ${problem}`))
         },
       },
       indexSaving:
@@ -304,7 +304,7 @@ export class SimulatedMember {
   /** The server exits when its node fails. */
   private failed(process: SimulatedProcess, error: Error): void {
     if (!this.mayFailWith(error)) {
-      this.world.broken(new Violation(`${this.id} gives up: ${describe(error)}`))
+      this.world.broken(new Violation(`${this.id} stopped with a fatal error: ${describe(error)}`))
     }
     if (this.hasReadFault(error)) this.restartLater()
     this.world.clock.schedule(0, () => {

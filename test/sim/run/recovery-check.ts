@@ -137,7 +137,7 @@ export class RecoveryCheck {
       const { store } = serving
       const request = { key: Buffer.from('k'), rangeEnd: Buffer.from('z'), serializable: true }
       const found = rangeAnswer(await this.complete(store.range(request)))
-      assert(found === expected, `${id} holds "${found}" and not "${expected}"`)
+      assert(found === expected, `${id} has "${found}", expected "${expected}"`)
       const { hash: ofKeys, compactRevision } = await this.complete(store.hashKv({}))
       const { hash: ofAll } = await this.complete(store.hash())
       hashes.push(`${ofKeys} ${compactRevision} ${ofAll}`)

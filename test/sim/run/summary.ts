@@ -40,8 +40,8 @@ export class Summary {
     const simulated = Math.round((this.sums.get('simulatedMs') ?? 0) / 60_000)
     process.stdout.write(
       [
-        `${this.done} seeds, ${this.failed} failed; ${seconds.toFixed(0)} s, ${perMinute} runs a minute`,
-        `${simulated} minutes simulated, ${sum('operations')} calls, ${sum('answered')} answered`,
+        `${this.done} seeds, ${this.failed} failed; ${seconds.toFixed(0)} s, ${perMinute} runs per minute`,
+        `${simulated} minutes simulated, ${sum('operations')} requests, ${sum('answered')} responses`,
         `${sum('revisions')} revisions, ${sum('watchEvents')} events watched, ${sum('hashesCompared')} hashes compared`,
         `${sum('elections')} elections, ${sum('lives')} member starts, ${sum('snapshots')} snapshots sent`,
         `${sum('leasesExpired')} leases expired, ${sum('denied')} requests denied, ${sum('membersChanged')} membership changes`,

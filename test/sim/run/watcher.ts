@@ -106,7 +106,7 @@ export class Watcher {
   private take(promises: WatchChecker, response: WatchResponse): void {
     try {
       this.world.note(
-        `watch ${this.name} hears of ${response.header?.revision}: ${response.events.length} events`,
+        `watch ${this.name} received revision ${response.header?.revision}: ${response.events.length} events`,
       )
       promises.take(response)
       if (response.canceled) this.leave()

@@ -64,7 +64,7 @@ export class SimulatedEngine implements ReplaceableEngine {
   }
 
   commit(changes: RowChanges, position: number): void {
-    if (position < this.position) throw new Error('positions do not go back')
+    if (position < this.position) throw new Error('the position regressed')
     this.position = position
     this.rows.commit(changes, position)
     this.gathered ??= { changes: new Map(), position }
@@ -101,7 +101,7 @@ export class SimulatedEngine implements ReplaceableEngine {
 
   /** The replacement is atomic across crashes. Pending writes belong to the old state. */
   async replaceBy(replacement: EngineReplacement, adopt?: () => void): Promise<void> {
-    if (!(replacement instanceof SimulatedReplacement)) throw new Error('made by another engine')
+    if (!(replacement instanceof SimulatedReplacement)) throw new Error('created by another engine')
     this.disk.beginReplacement(replacement.whole)
     await this.pause(writeMs)
     this.disk.finishReplacement()
