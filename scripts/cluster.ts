@@ -7,7 +7,7 @@ import { Cluster } from './cluster/cluster.js'
 import { runCommand, type Typed } from './cluster/commands.js'
 import { Guard } from './cluster/guard.js'
 import { readKeys, readLines } from './cluster/keyboard.js'
-import type { Seat } from './cluster/local-member.js'
+import type { MemberSpec } from './cluster/local-member.js'
 import { readOptions, type ScriptOptions } from './cluster/options.js'
 import { Screen } from './cluster/screen.js'
 import { Shutdown } from './cluster/shutdown.js'
@@ -20,7 +20,7 @@ process.exit()
 
 /** Runs the cluster until it is stopped or fails to start. Returns the exit code. */
 async function run(options: ScriptOptions): Promise<number> {
-  const seats = await takeSeats(options)
+  const specs = await allocateMemberSpecs(options)
   const folder = options.dataDirectory ?? (await mkdtemp(join(tmpdir(), 'metastore-cluster-')))
   const guard = new Guard(options.dataDirectory === undefined ? folder : undefined)
   const screen = new Screen(process.stdout, process.stdin.isTTY)
@@ -28,7 +28,7 @@ async function run(options: ScriptOptions): Promise<number> {
   const shutdown = new Shutdown()
   let isReady = false
   const cluster: Cluster = new Cluster({
-    ...{ seats, folder, guard, flags: options.memberFlags },
+    ...{ specs, folder, guard, flags: options.memberFlags },
     onLine: (member, line) => announcer.showLine(cluster, member, line),
     onEnd: (member, end) => {
       announcer.showEnd(cluster, member, end)
@@ -85,7 +85,7 @@ function readCommands(
   })
 }
 
-async function takeSeats({ members, firstPort }: ScriptOptions): Promise<Seat[]> {
+async function allocateMemberSpecs({ members, firstPort }: ScriptOptions): Promise<MemberSpec[]> {
   const ports =
     firstPort === undefined
       ? await freePorts(2 * members)

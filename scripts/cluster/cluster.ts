@@ -1,13 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { endpointOf } from '../../src/base/address.js'
 import type { Guard } from './guard.js'
-import { LocalMember, type Seat } from './local-member.js'
+import { LocalMember, type MemberSpec } from './local-member.js'
 import type { ProcessEnd } from './member-process.js'
 
 const pollIntervalMs = 100
 
 export interface ClusterOptions {
-  readonly seats: readonly Seat[]
+  readonly specs: readonly MemberSpec[]
   readonly folder: string
   readonly flags: readonly string[]
   readonly guard: Guard
@@ -24,7 +24,7 @@ export interface ClusterOptions {
 /** Runs members on the loopback interface and tracks their leader. */
 export class Cluster {
   readonly #members: LocalMember[]
-  readonly #seats: Map<LocalMember, Seat>
+  readonly #specs: Map<LocalMember, MemberSpec>
   readonly #options: ClusterOptions
   readonly #closing = new AbortController()
   readonly #watching: Promise<void>
@@ -35,9 +35,9 @@ export class Cluster {
   /** Starts all members. */
   constructor(options: ClusterOptions) {
     this.#options = options
-    const { seats } = options
-    this.#members = seats.map((seat) => this.#newMember(seat, seats, false))
-    this.#seats = new Map(this.#members.map((member, at) => [member, seats[at] as Seat]))
+    const { specs } = options
+    this.#members = specs.map((spec) => this.#newMember(spec, specs, false))
+    this.#specs = new Map(this.#members.map((member, at) => [member, specs[at] as MemberSpec]))
     for (const member of this.members) member.start()
     this.#watching = this.#watch()
   }
@@ -47,11 +47,11 @@ export class Cluster {
   }
 
   /** Adds a member to the cluster and starts it. */
-  async add(seat: Seat): Promise<LocalMember> {
-    await this.#anyServing(undefined).add(seat)
-    const member = this.#newMember(seat, [...this.#seats.values(), seat], true)
+  async add(spec: MemberSpec): Promise<LocalMember> {
+    await this.#anyServing(undefined).add(spec)
+    const member = this.#newMember(spec, [...this.#specs.values(), spec], true)
     this.#members.push(member)
-    this.#seats.set(member, seat)
+    this.#specs.set(member, spec)
     member.start()
     return member
   }
@@ -61,7 +61,7 @@ export class Cluster {
     await this.#anyServing(member).remove(member)
     await this.until(() => member.pid === undefined)
     this.#members.splice(this.#members.indexOf(member), 1)
-    this.#seats.delete(member)
+    this.#specs.delete(member)
     member.close()
     await member.deleteData()
   }
@@ -72,11 +72,11 @@ export class Cluster {
     return asked
   }
 
-  #newMember(seat: Seat, seats: readonly Seat[], isAdded: boolean): LocalMember {
+  #newMember(spec: MemberSpec, specs: readonly MemberSpec[], isAdded: boolean): LocalMember {
     const { onLine, onEnd, ...options } = this.#options
-    const urls = seats.map(({ name, peer }) => `${name}=http://${endpointOf(peer)}`)
+    const urls = specs.map(({ name, peer }) => `${name}=http://${endpointOf(peer)}`)
     const member: LocalMember = new LocalMember({
-      ...{ ...options, seat, isAdded, initialCluster: urls.join(',') },
+      ...{ ...options, spec, isAdded, initialCluster: urls.join(',') },
       onLine: (line) => onLine(member, line),
       onEnd: (end) => {
         onEnd(member, end)

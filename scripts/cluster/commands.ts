@@ -145,8 +145,8 @@ async function addMember({ cluster, print }: CommandContext): Promise<void> {
   if (name === undefined) throw new Error('cannot add a member: all names from a to z are in use')
   const [client = 0, peer = 0] = await freePorts(2)
   const host = '127.0.0.1'
-  const seat = { name, client: { host, port: client }, peer: { host, port: peer } }
-  const member = await cluster.add(seat)
+  const spec = { name, client: { host, port: client }, peer: { host, port: peer } }
+  const member = await cluster.add(spec)
   await cluster.until(() => member.pid === undefined || member.status?.isLearner === false)
   if (member.pid !== undefined) print(`${name} joined as a voting member on ${member.endpoint}`)
 }

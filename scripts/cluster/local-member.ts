@@ -19,14 +19,14 @@ const moveTimeoutMs = 10_000
 const changeTimeoutMs = 10_000
 
 /** A member's name and addresses. */
-export interface Seat {
+export interface MemberSpec {
   readonly name: string
   readonly client: Address
   readonly peer: Address
 }
 
 export interface LocalMemberOptions {
-  readonly seat: Seat
+  readonly spec: MemberSpec
   /** The value of `--initial-cluster`. */
   readonly initialCluster: string
   /** The parent of the members' data directories. */
@@ -62,9 +62,9 @@ export class LocalMember {
   constructor(options: LocalMemberOptions) {
     this.#options = options
     this.#joining = options.isAdded === true ? ['--initial-cluster-state', 'existing'] : []
-    this.name = options.seat.name
-    this.endpoint = endpointOf(options.seat.client)
-    this.#client = new MemberClient(options.seat.client)
+    this.name = options.spec.name
+    this.endpoint = endpointOf(options.spec.client)
+    this.#client = new MemberClient(options.spec.client)
   }
 
   /** Undefined while the member is not running. */
@@ -142,7 +142,7 @@ export class LocalMember {
   }
 
   /** Adds a learner to the cluster through this member. */
-  async add({ peer }: Seat): Promise<void> {
+  async add({ peer }: MemberSpec): Promise<void> {
     const peerUrls = [`http://${endpointOf(peer)}`]
     const request = MemberAddRequest.create({ peerUrls, isLearner: true })
     await this.#client.call(ClusterService.memberAdd, request, changeTimeoutMs)
@@ -170,11 +170,11 @@ export class LocalMember {
   }
 
   #arguments(): string[] {
-    const { seat, initialCluster, folder, flags } = this.#options
+    const { spec, initialCluster, folder, flags } = this.#options
     const clientUrl = `http://${this.endpoint}`
-    const peerUrl = `http://${endpointOf(seat.peer)}`
+    const peerUrl = `http://${endpointOf(spec.peer)}`
     return [
-      ...['--name', seat.name, '--data-dir', join(folder, seat.name), '--log-format', 'json'],
+      ...['--name', spec.name, '--data-dir', join(folder, spec.name), '--log-format', 'json'],
       ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
       ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
       ...['--initial-cluster', initialCluster, '--auto-promote', ...this.#joining],

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { KvService } from '../../src/api/generated/services.js'
 import { RangeRequest } from '../../src/wire/index.js'
-import { clusterFlags, initialClusterOf, type Seat } from '../support/cluster-processes.js'
+import { clusterFlags, initialClusterOf, type MemberSpec } from '../support/cluster-processes.js'
 import {
   type CertificateFiles,
   entryPoint,
@@ -39,7 +39,7 @@ export interface BenchSubject {
   /** Starts the server and waits for a linearizable range to succeed. */
   start(directory: string, options?: StartOptions): Promise<RunningServer>
   /** Starts the server as a cluster member and waits until it is ready. */
-  startOneOf(seats: readonly Seat[], seat: Seat): Promise<ServerProcess>
+  startOneOf(specs: readonly MemberSpec[], spec: MemberSpec): Promise<ServerProcess>
   /** Restores a snapshot into a data directory with the server's own tool. */
   restore(snapshot: string, dataDirectory: string): Promise<unknown>
   readonly hasTopics: boolean
@@ -61,13 +61,13 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
         }),
         options,
       ),
-    startOneOf: (seats, seat) =>
+    startOneOf: (specs, spec) =>
       startMember({
         ...common,
-        name: seat.name,
-        port: Number(seat.endpoint.split(':').at(-1)),
-        dataDirectory: seat.dataDirectory,
-        flags: [...clusterFlags(seat, seats), ...flags],
+        name: spec.name,
+        port: Number(spec.endpoint.split(':').at(-1)),
+        dataDirectory: spec.dataDirectory,
+        flags: [...clusterFlags(spec, specs), ...flags],
       }),
     restore: (snapshot, dataDirectory) => restoreWith(entryPoint, snapshot, dataDirectory),
     hasTopics: true,
@@ -97,12 +97,12 @@ export function etcdSubject(): BenchSubject {
         }),
         options,
       ),
-    startOneOf: (seats, seat) =>
+    startOneOf: (specs, spec) =>
       startEtcd({
         ...common,
-        seat,
-        initialCluster: initialClusterOf(seats),
-        dataDirectory: seat.dataDirectory,
+        spec,
+        initialCluster: initialClusterOf(specs),
+        dataDirectory: spec.dataDirectory,
       }),
     restore(snapshot, dataDirectory) {
       const tool = etcdVersion()?.includes(' 3.4.') ? 'etcdctl' : 'etcdutl'

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { AdminService } from '../../src/api/generated/services.js'
-import { ClusterProcesses, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -15,16 +15,17 @@ test('a follower writes the backups, another member takes over when it is killed
     folder: folder.path,
     flags,
   })
-  using clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats)
-  const savedBy = (seat: Seat) => cluster.member(seat).process.output.split('saved backup').length
-  const nextWriter = async (candidates: readonly Seat[]) => {
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs)
+  const savedBy = (spec: MemberSpec) =>
+    cluster.member(spec).process.output.split('saved backup').length
+  const nextWriter = async (candidates: readonly MemberSpec[]) => {
     const before = candidates.map(savedBy)
-    const writer = () => candidates.find((seat, at) => savedBy(seat) !== before[at])
+    const writer = () => candidates.find((spec, at) => savedBy(spec) !== before[at])
     await waitFor('a member saves a backup', () => writer() !== undefined)
-    return writer() as Seat
+    return writer() as MemberSpec
   }
-  await cluster.kill(await nextWriter(cluster.running.filter((seat) => seat !== leader)))
+  await cluster.kill(await nextWriter(cluster.running.filter((spec) => spec !== leader)))
   // On a busy machine, the two remaining members may have swapped roles.
   await nextWriter(cluster.running)
   expect((await readdir(directory)).length).toBeGreaterThan(1)

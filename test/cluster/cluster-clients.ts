@@ -6,8 +6,8 @@ import {
   RangeRequest,
   StatusRequest,
 } from '../../src/wire/index.js'
-import type { Seat } from '../support/cluster-processes.js'
-import { type Answer, RawClient } from '../support/raw-client.js'
+import type { MemberSpec } from '../support/cluster-processes.js'
+import { RawClient, type UnaryResult } from '../support/raw-client.js'
 import { waitFor } from '../support/wait-for.js'
 
 /** A member's view of the leadership: its role, the term and the leader. */
@@ -19,57 +19,62 @@ interface Leadership {
 
 /** One client per member, with helpers that query the whole cluster. */
 export class ClusterClients implements Disposable {
-  readonly #clients: ReadonlyMap<Seat, RawClient>
+  readonly #clients: ReadonlyMap<MemberSpec, RawClient>
 
-  constructor(seats: readonly Seat[]) {
-    this.#clients = new Map(seats.map((seat) => [seat, new RawClient(seat.endpoint)]))
+  constructor(specs: readonly MemberSpec[]) {
+    this.#clients = new Map(specs.map((spec) => [spec, new RawClient(spec.endpoint)]))
   }
 
-  of(seat: Seat): RawClient {
-    const client = this.#clients.get(seat)
-    if (client === undefined) throw new Error(`no client for ${seat.name}`)
+  of(spec: MemberSpec): RawClient {
+    const client = this.#clients.get(spec)
+    if (client === undefined) throw new Error(`no client for ${spec.name}`)
     return client
   }
 
-  put(seat: Seat, key: string, value: string, timeoutMs?: number): Promise<Answer<PutResponse>> {
+  put(
+    spec: MemberSpec,
+    key: string,
+    value: string,
+    timeoutMs?: number,
+  ): Promise<UnaryResult<PutResponse>> {
     const request = PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value) })
-    return this.of(seat).unary(KvService.put, request, timeoutMs)
+    return this.of(spec).unary(KvService.put, request, timeoutMs)
   }
 
   /** Returns the value of a key, or the error if the request fails. */
   async read(
-    seat: Seat,
+    spec: MemberSpec,
     key: string,
     options: Partial<RangeRequest> = {},
     timeoutMs?: number,
   ): Promise<string | undefined> {
     const request = RangeRequest.create({ key: Buffer.from(key), ...options })
-    const answer = await this.of(seat).unary(KvService.range, request, timeoutMs)
+    const answer = await this.of(spec).unary(KvService.range, request, timeoutMs)
     if ('failure' in answer) return `${answer.failure.code}: ${answer.failure.message}`
     return answer.response.kvs[0]?.value.toString()
   }
 
-  async leadership(seat: Seat): Promise<Leadership> {
-    const status = await this.of(seat).call(AdminService.getRaftStatus, {})
+  async leadership(spec: MemberSpec): Promise<Leadership> {
+    const status = await this.of(spec).call(AdminService.getRaftStatus, {})
     return { state: String(status.state), term: status.term, leaderId: status.leaderId }
   }
 
-  async memberId(seat: Seat): Promise<bigint> {
-    const status = await this.of(seat).call(MaintenanceService.status, StatusRequest.create())
+  async memberId(spec: MemberSpec): Promise<bigint> {
+    const status = await this.of(spec).call(MaintenanceService.status, StatusRequest.create())
     return status.header?.memberId ?? 0n
   }
 
   /**
-   * Waits until exactly one of `seats` is the leader and all agree on the term and leader. Returns
+   * Waits until exactly one of `specs` is the leader and all agree on the term and leader. Returns
    * the leader.
    */
-  async agreedLeader(seats: readonly Seat[], timeoutMs?: number): Promise<Seat> {
-    let leader: Seat | undefined
+  async agreedLeader(specs: readonly MemberSpec[], timeoutMs?: number): Promise<MemberSpec> {
+    let leader: MemberSpec | undefined
     await waitFor(
       'all members agree on one leader',
       async () => {
-        const all = await Promise.all(seats.map((seat) => this.leadership(seat)))
-        const leaders = seats.filter((_, index) => all[index]?.state === 'leader')
+        const all = await Promise.all(specs.map((spec) => this.leadership(spec)))
+        const leaders = specs.filter((_, index) => all[index]?.state === 'leader')
         const views = new Set(all.map(({ term, leaderId }) => `${term} ${leaderId}`))
         leader = leaders[0]
         return leaders.length === 1 && views.size === 1 && all[0]?.leaderId !== 0n
@@ -80,13 +85,13 @@ export class ClusterClients implements Disposable {
     return leader
   }
 
-  /** Waits until all `seats` report the same HashKV at the same revision, and returns the hash. */
-  async agreedHash(seats: readonly Seat[]): Promise<number> {
+  /** Waits until all `specs` report the same HashKV at the same revision, and returns the hash. */
+  async agreedHash(specs: readonly MemberSpec[]): Promise<number> {
     let hash = 0
     let views: readonly string[] = []
     const look = async () => {
       const answers = await Promise.all(
-        seats.map((seat) => this.of(seat).call(MaintenanceService.hashKv, HashKVRequest.create())),
+        specs.map((spec) => this.of(spec).call(MaintenanceService.hashKv, HashKVRequest.create())),
       )
       hash = answers[0]?.hash ?? 0
       views = answers.map((answer) => `${answer.hash} at ${answer.header?.revision}`)

@@ -12,8 +12,8 @@ test('three members agree on one leader, and elect another when it is lost', {
   const flags = ['--wait-cluster-ready-timeout', '1s']
   const options = { engine: 'memory', folder: folder.path, flags } as const
   await using cluster = await ClusterProcesses.start(options)
-  using clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats, electionTimeoutMs)
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs, electionTimeoutMs)
   const { term } = await clients.leadership(leader)
   await cluster.kill(leader)
   const killedMs = performance.now()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ClusterService } from '../../src/api/generated/services.js'
-import { ClusterProcesses, clusterFlags, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -14,16 +14,19 @@ test.each(engineNames)(
   async (engine) => {
     await using folder = await temporaryFolder('force-new-cluster')
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path })
-    using clients = new ClusterClients(cluster.seats)
-    const leader = await clients.agreedLeader(cluster.seats)
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.agreedLeader(cluster.specs)
     for (const key of ['a', 'b'])
       expect(await clients.put(leader, key, key)).toHaveProperty('response')
-    const [left, other] = cluster.seats.filter((seat) => seat !== leader) as [Seat, Seat]
+    const [left, other] = cluster.specs.filter((spec) => spec !== leader) as [
+      MemberSpec,
+      MemberSpec,
+    ]
     expect(await clients.read(left, 'b')).toBe('b')
-    for (const seat of cluster.running) await cluster.kill(seat)
+    for (const spec of cluster.running) await cluster.kill(spec)
 
     await cluster.start(left, {
-      flags: [...clusterFlags(left, cluster.seats), '--force-new-cluster'],
+      flags: [...clusterFlags(left, cluster.specs), '--force-new-cluster'],
     })
     expect(await clients.put(left, 'c', 'c')).toHaveProperty('response')
     await cluster.kill(left)
@@ -34,7 +37,7 @@ test.each(engineNames)(
   },
 )
 
-async function namesOfMembers({ endpoint }: Seat): Promise<readonly string[]> {
+async function namesOfMembers({ endpoint }: MemberSpec): Promise<readonly string[]> {
   const client = new RawClient(endpoint)
   try {
     const answer = await client.unary(ClusterService.memberList, { linearizable: true })

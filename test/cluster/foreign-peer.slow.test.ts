@@ -13,11 +13,11 @@ test('a member of another cluster is rejected without disrupting the cluster', {
     folder: folder.path,
     flags: longElectionTimeoutFlags,
   })
-  using clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats)
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs)
   const { term } = await clients.leadership(leader)
-  const stranger = cluster.seats.find((seat) => seat !== leader)
-  const others = cluster.seats.filter((seat) => seat !== stranger)
+  const stranger = cluster.specs.find((spec) => spec !== leader)
+  const others = cluster.specs.filter((spec) => spec !== stranger)
   if (stranger === undefined) throw new Error('no follower')
   await cluster.stop(stranger)
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ClusterService, KvService, MaintenanceService } from '../../src/api/generated/services.js'
 import { MemberAddRequest, PutRequest, RangeRequest } from '../../src/wire/index.js'
-import { clusterFlags, type Seat, takeSeats } from '../support/cluster-processes.js'
+import { allocateMemberSpecs, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { type ServerProcess, startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -9,26 +9,26 @@ import { waitFor } from '../support/wait-for.js'
 
 const key = Buffer.from('k')
 
-/** Starts a member with `seats` as its initial cluster. */
-function start(seat: Seat, seats: readonly Seat[], state: 'new' | 'existing') {
+/** Starts a member with `specs` as its initial cluster. */
+function start(spec: MemberSpec, specs: readonly MemberSpec[], state: 'new' | 'existing') {
   return startMember({
-    ...{ engine: 'level', name: seat.name, dataDirectory: seat.dataDirectory },
-    port: Number(seat.endpoint.split(':')[1]),
-    flags: [...clusterFlags(seat, seats), '--initial-cluster-state', state],
+    ...{ engine: 'level', name: spec.name, dataDirectory: spec.dataDirectory },
+    port: Number(spec.endpoint.split(':')[1]),
+    flags: [...clusterFlags(spec, specs), '--initial-cluster-state', state],
   })
 }
 
-function add(client: RawClient, { peerUrl }: Seat, isLearner: boolean) {
+function add(client: RawClient, { peerUrl }: MemberSpec, isLearner: boolean) {
   const request = MemberAddRequest.create({ peerUrls: [peerUrl], isLearner })
   return client.call(ClusterService.memberAdd, request)
 }
 
 test('a cluster grows from one member to three, and survives removal of the first', async () => {
   await using folder = await temporaryFolder('growing')
-  const seats = await takeSeats(folder.path)
-  const [one, two, three] = seats as [Seat, Seat, Seat]
+  const specs = await allocateMemberSpecs(folder.path)
+  const [one, two, three] = specs as [MemberSpec, MemberSpec, MemberSpec]
   const members: ServerProcess[] = [await start(one, [one], 'new')]
-  const clients = seats.map(({ endpoint }) => new RawClient(endpoint))
+  const clients = specs.map(({ endpoint }) => new RawClient(endpoint))
   const [first, second, third] = clients as [RawClient, RawClient, RawClient]
   try {
     await first.call(KvService.put, PutRequest.create({ key, value: Buffer.from('1') }))
@@ -42,14 +42,14 @@ test('a cluster grows from one member to three, and survives removal of the firs
       return !(await second.call(MaintenanceService.status, {})).isLearner
     })
     await add(second, three, false)
-    members.push(await start(three, seats, 'existing'))
+    members.push(await start(three, specs, 'existing'))
     const range = await third.call(KvService.range, RangeRequest.create({ key }))
     expect(range.kvs[0]?.value.toString()).toBe('1')
 
     const { members: all, header } = await first.call(ClusterService.memberList, {
       linearizable: true,
     })
-    expect(all.map(({ name }) => name).sort()).toEqual(seats.map(({ name }) => name))
+    expect(all.map(({ name }) => name).sort()).toEqual(specs.map(({ name }) => name))
     await first.call(ClusterService.memberRemove, { id: header?.memberId ?? 0n })
     const ended = await members[0]?.process.ended
     expect(ended?.code).toBe(1)

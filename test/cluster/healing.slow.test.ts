@@ -5,7 +5,7 @@ import { ClusterService, MaintenanceService } from '../../src/api/generated/serv
 import { ReplaceableLevelEngine } from '../../src/engine/index.js'
 import { changeRows } from '../../src/mvcc/rows/rows.js'
 import { AlarmRequest, AlarmType } from '../../src/wire/index.js'
-import { ClusterProcesses, clusterFlags, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -16,18 +16,18 @@ const other = 'the value that one has!'
 /** Starts three members, writes a key and stops one follower. */
 async function startWithStopped(folder: string, flags: readonly string[]) {
   const cluster = await ClusterProcesses.start({ engine: 'level', folder, flags })
-  const clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats)
+  const clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs)
   expect(await clients.put(leader, 'k', wanted)).toHaveProperty('response')
-  await clients.agreedHash(cluster.seats)
-  const [stopped] = cluster.seats.filter((seat) => seat !== leader)
+  await clients.agreedHash(cluster.specs)
+  const [stopped] = cluster.specs.filter((spec) => spec !== leader)
   if (stopped === undefined) throw new Error('no follower')
   await cluster.stop(stopped)
   return { cluster, clients, leader, stopped }
 }
 
 /** Changes the key's stored value as if the member had written it. */
-async function changeStoredValue({ dataDirectory }: Seat): Promise<void> {
+async function changeStoredValue({ dataDirectory }: MemberSpec): Promise<void> {
   const engine = await ReplaceableLevelEngine.open({ folder: join(dataDirectory, 'level') })
   const view = engine.view()
   const rows = await view.scan(changeRows(0, 1_000_000)).next(1000)
@@ -41,7 +41,7 @@ async function changeStoredValue({ dataDirectory }: Seat): Promise<void> {
 }
 
 /** Flips one bit of the value in LevelDB's tables. */
-async function flipBit({ dataDirectory }: Seat): Promise<void> {
+async function flipBit({ dataDirectory }: MemberSpec): Promise<void> {
   const folder = join(dataDirectory, 'level')
   // LevelDB flushes its log to a table on open.
   await (await ReplaceableLevelEngine.open({ folder })).close()
@@ -57,8 +57,11 @@ async function flipBit({ dataDirectory }: Seat): Promise<void> {
   throw new Error('no table contains the value')
 }
 
-async function membersInAlarm(clients: ClusterClients, seat: Seat): Promise<readonly bigint[]> {
-  const { alarms } = await clients.of(seat).call(MaintenanceService.alarm, AlarmRequest.create())
+async function membersInAlarm(
+  clients: ClusterClients,
+  spec: MemberSpec,
+): Promise<readonly bigint[]> {
+  const { alarms } = await clients.of(spec).call(MaintenanceService.alarm, AlarmRequest.create())
   return alarms.filter(({ alarm }) => alarm === AlarmType.CORRUPT).map(({ memberId }) => memberId)
 }
 
@@ -71,7 +74,7 @@ test('a member with diverged data is detected at startup, reported and stopped, 
   using _clients = clients
   await changeStoredValue(stopped)
   const flags = [
-    ...clusterFlags(stopped, cluster.seats),
+    ...clusterFlags(stopped, cluster.specs),
     '--feature-gates=InitialCorruptCheck=true',
   ]
   await expect(cluster.start(stopped, { flags })).rejects.toThrow(
@@ -86,18 +89,18 @@ test('a member with diverged data is detected at startup, reported and stopped, 
   await expect(cluster.start(stopped)).rejects.toThrow('differs from that of the other members')
 })
 
-const harm: readonly (readonly [string, (seat: Seat) => Promise<void>])[] = [
+const corruptions: readonly (readonly [string, (spec: MemberSpec) => Promise<void>])[] = [
   ['has diverged from its peers', changeStoredValue],
   ['has a flipped bit in its tables', flipBit],
   ['has an empty disk', ({ dataDirectory }) => rm(dataDirectory, { recursive: true })],
 ]
 
-test.each(harm)(
+test.each(corruptions)(
   'with --auto-replace, a member that %s gets its data from the others',
   {
     timeout: 90_000,
   },
-  async (_, harmData) => {
+  async (_, corrupt) => {
     await using folder = await temporaryFolder('healing')
     const { cluster, clients, leader, stopped } = await startWithStopped(folder.path, [
       ...['--corrupt-check-time', '1s', '--auto-replace', '--auto-replace-after', '2s'],
@@ -105,7 +108,7 @@ test.each(harm)(
     await using _cluster = cluster
     using _clients = clients
     const idBefore = await memberIdOf(clients, leader, stopped)
-    await harmData(stopped)
+    await corrupt(stopped)
     await cluster.start(stopped)
     await waitFor('the member is a voter with a new ID', async () => {
       const id = await memberIdOf(clients, leader, stopped)
@@ -115,14 +118,14 @@ test.each(harm)(
       const answer = await clients.of(stopped).unary(MaintenanceService.status, {})
       return 'response' in answer && !answer.response.isLearner
     })
-    await clients.agreedHash(cluster.seats)
+    await clients.agreedHash(cluster.specs)
     expect(await clients.read(stopped, 'k')).toBe(wanted)
     expect(await membersInAlarm(clients, leader)).toEqual([])
   },
 )
 
 /** Undefined while the member is a learner or is listed under two IDs. */
-async function memberIdOf(clients: ClusterClients, asked: Seat, { name }: Seat) {
+async function memberIdOf(clients: ClusterClients, asked: MemberSpec, { name }: MemberSpec) {
   const { members } = await clients.of(asked).call(ClusterService.memberList, {
     linearizable: false,
   })

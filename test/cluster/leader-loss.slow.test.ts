@@ -5,7 +5,7 @@ import {
   ClusterProcesses,
   longElectionTimeoutFlags,
   longElectionTimeoutMs,
-  type Seat,
+  type MemberSpec,
 } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -28,11 +28,11 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
   }, async () => {
     await using folder = await temporaryFolder('leader')
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path })
-    using clients = new ClusterClients(cluster.seats)
+    using clients = new ClusterClients(cluster.specs)
     const acknowledged: AnsweredPut[] = []
     const outagesMs: number[] = []
     for (let kill = 1; kill <= kills; kill++) {
-      const leader = await clients.agreedLeader(cluster.seats)
+      const leader = await clients.agreedLeader(cluster.specs)
       const load = new UniquePuts(cluster.endpoints, `load ${kill}`, 4)
       await waitFor('enough writes', () => load.acknowledged.length >= 300)
       const killedMs = performance.now()
@@ -46,10 +46,10 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
       acknowledged.push(...load.acknowledged)
 
       await cluster.start(leader)
-      await clients.agreedHash(cluster.seats)
+      await clients.agreedHash(cluster.specs)
     }
-    for (const seat of cluster.seats) {
-      expect(await missing(clients, seat, acknowledged)).toEqual([])
+    for (const spec of cluster.specs) {
+      expect(await missing(clients, spec, acknowledged)).toEqual([])
     }
     expect(median(outagesMs)).toBeLessThan(longestMedianMs)
     process.stdout.write(
@@ -63,10 +63,10 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     await using folder = await temporaryFolder('handover')
     const flags = longElectionTimeoutFlags
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path, flags })
-    using clients = new ClusterClients(cluster.seats)
-    const leader = await clients.agreedLeader(cluster.seats)
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.agreedLeader(cluster.specs)
     const { term } = await clients.leadership(leader)
-    const others = cluster.seats.filter((seat) => seat !== leader)
+    const others = cluster.specs.filter((spec) => spec !== leader)
     const load = new UniquePuts(
       others.map(({ endpoint }) => endpoint),
       'load',
@@ -75,7 +75,10 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
     await waitFor('enough writes', () => load.acknowledged.length >= 100)
     expect(await cluster.stop(leader)).toBe(0)
     const stopped = load.acknowledged.length
-    await waitFor('writes after the leadership transfer', () => load.acknowledged.length >= stopped + 100)
+    await waitFor(
+      'writes after the leadership transfer',
+      () => load.acknowledged.length >= stopped + 100,
+    )
     const successor = await clients.agreedLeader(others)
     await load.stop()
 
@@ -89,15 +92,15 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
 /** Keeps writing to every survivor, and returns the time of the first acknowledgement. */
 async function firstWrite(
   clients: ClusterClients,
-  seats: readonly Seat[],
+  specs: readonly MemberSpec[],
   kill: number,
 ): Promise<number> {
   let endedMs: number | undefined
   let count = 0
   await waitFor('a write after the kill', () => {
-    for (const seat of seats) {
+    for (const spec of specs) {
       // Not awaited: a request forwarded to the dead leader is lost.
-      void clients.put(seat, `first write ${kill}/${seat.name}/${count++}`, '').then((answer) => {
+      void clients.put(spec, `first write ${kill}/${spec.name}/${count++}`, '').then((answer) => {
         if ('response' in answer) endedMs ??= performance.now()
       })
     }
@@ -109,11 +112,11 @@ async function firstWrite(
 /** Returns the puts that do not match the member's current data. */
 async function missing(
   clients: ClusterClients,
-  seat: Seat,
+  spec: MemberSpec,
   puts: readonly AnsweredPut[],
 ): Promise<readonly AnsweredPut[]> {
   const request = RangeRequest.create({ ...everything, keysOnly: true })
-  const { kvs } = await clients.of(seat).call(KvService.range, request)
+  const { kvs } = await clients.of(spec).call(KvService.range, request)
   const revisions = new Map(kvs.map(({ key, modRevision }) => [key.toString(), modRevision]))
   return puts.filter(({ key, revision }) => revisions.get(key) !== revision)
 }

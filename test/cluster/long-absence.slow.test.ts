@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { AdminService, KvService } from '../../src/api/generated/services.js'
 import { PutRequest } from '../../src/wire/index.js'
-import { ClusterProcesses, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { type EngineName, engineNames } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -25,9 +25,9 @@ describe.each(engineNames)('a member with engine %s', (engine) => {
     await using folder = await temporaryFolder('absence')
     const flags = ['--snapshot-catchup-entries', `${catchUpEntries}`]
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path, flags })
-    using clients = new ClusterClients(cluster.seats)
-    const leader = await clients.agreedLeader(cluster.seats)
-    const absent = cluster.seats.find((seat) => seat !== leader)
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.agreedLeader(cluster.specs)
+    const absent = cluster.specs.find((spec) => spec !== leader)
     if (absent === undefined) throw new Error('no follower')
     expect(await clients.put(absent, 'before', 'value')).toHaveProperty('response')
     await cluster.kill(absent)
@@ -44,7 +44,7 @@ describe.each(engineNames)('a member with engine %s', (engine) => {
     const returnMs = performance.now() - startedMs
     expect(returnMs).toBeLessThan(longestReturnMs)
     expect(await snapshotsTakenIn(absent, engine)).toHaveLength(1)
-    await clients.agreedHash(cluster.seats)
+    await clients.agreedHash(cluster.specs)
     process.stdout.write(
       `from the start to caught up after ${missedEntries} missed entries of ${valueBytes} bytes ` +
         `(${engine}): ${Math.round(returnMs)} ms\n`,
@@ -52,9 +52,9 @@ describe.each(engineNames)('a member with engine %s', (engine) => {
   })
 })
 
-async function putAll(seat: Seat): Promise<void> {
+async function putAll(spec: MemberSpec): Promise<void> {
   const value = Buffer.alloc(valueBytes, 'value ')
-  const clients = Array.from({ length: connections }, () => new RawClient(seat.endpoint))
+  const clients = Array.from({ length: connections }, () => new RawClient(spec.endpoint))
   let next = 0
   const writers = Array.from({ length: putsUnderWay }, async (_, writer) => {
     const client = clients[writer % connections]
@@ -69,7 +69,7 @@ async function putAll(seat: Seat): Promise<void> {
 
 /** Lists the files that exist only after a member has installed a snapshot from a peer. */
 async function snapshotsTakenIn(
-  { dataDirectory }: Seat,
+  { dataDirectory }: MemberSpec,
   engine: EngineName,
 ): Promise<readonly string[]> {
   if (engine === 'memory') return readdir(`${dataDirectory}/snapshots`)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ClusterService } from '../../src/api/generated/services.js'
 import { initialMemberId, toHexId } from '../../src/base/ids.js'
-import { ClusterProcesses, clusterFlags, type Seat } from '../support/cluster-processes.js'
+import { ClusterProcesses, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -11,19 +11,19 @@ import { ClusterClients } from './cluster-clients.js'
 
 const impatient = ['--wait-cluster-ready-timeout', '500ms']
 
-async function loseData(cluster: ClusterProcesses, seat: Seat): Promise<void> {
-  await cluster.kill(seat)
-  await rm(seat.dataDirectory, { recursive: true })
+async function loseData(cluster: ClusterProcesses, spec: MemberSpec): Promise<void> {
+  await cluster.kill(spec)
+  await rm(spec.dataDirectory, { recursive: true })
 }
 
 /** Returns the member's startup error. Fails if it starts. */
-async function refusalOf(cluster: ClusterProcesses, seat: Seat): Promise<string> {
-  const outcome = await cluster.start(seat).catch((error: unknown) => error)
+async function refusalOf(cluster: ClusterProcesses, spec: MemberSpec): Promise<string> {
+  const outcome = await cluster.start(spec).catch((error: unknown) => error)
   const output = outcome instanceof Error ? outcome.message : 'it started'
   return output.split('\n').find((line) => line.startsWith('metastore: ')) ?? output
 }
 
-function idOf({ peerUrl }: Seat): string {
+function idOf({ peerUrl }: MemberSpec): string {
   return toHexId(initialMemberId([peerUrl], 'etcd-cluster'))
 }
 
@@ -33,10 +33,10 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
   }, async () => {
     await using folder = await temporaryFolder('lost-data')
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path })
-    using clients = new ClusterClients(cluster.seats)
-    const leader = await clients.agreedLeader(cluster.seats)
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.agreedLeader(cluster.specs)
     expect(await clients.put(leader, 'key', 'value')).toHaveProperty('response')
-    const others = cluster.seats.filter((seat) => seat !== leader)
+    const others = cluster.specs.filter((spec) => spec !== leader)
     const [one] = others
     if (one === undefined) throw new Error('no follower')
 
@@ -48,7 +48,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
       expect(refusal).toContain(
         `${leader.dataDirectory}: member ${idOf(leader)} has already been bootstrapped, according to member `,
       )
-      expect(others.some((seat) => refusal.includes(`according to member ${idOf(seat)};`))).toBe(
+      expect(others.some((spec) => refusal.includes(`according to member ${idOf(spec)};`))).toBe(
         true,
       )
       await expect(access(leader.dataDirectory)).rejects.toMatchObject({ code: 'ENOENT' })
@@ -64,8 +64,8 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     await using cluster = await ClusterProcesses.start({
       ...{ engine, folder: folder.path, flags: impatient },
     })
-    using clients = new ClusterClients(cluster.seats)
-    const [lost, informed, absent] = cluster.seats
+    using clients = new ClusterClients(cluster.specs)
+    const [lost, informed, absent] = cluster.specs
     if (lost === undefined || informed === undefined || absent === undefined) throw new Error()
     await waitFor('the informed member has the client URLs of all members', async () => {
       const { members } = await clients.of(informed).call(ClusterService.memberList, {
@@ -86,17 +86,20 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
   }, async () => {
     await using folder = await temporaryFolder('lost-data')
     await using cluster = await ClusterProcesses.start({ engine, folder: folder.path })
-    using clients = new ClusterClients(cluster.seats)
-    const leader = await clients.agreedLeader(cluster.seats)
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.agreedLeader(cluster.specs)
     expect(await clients.put(leader, 'key', 'value')).toHaveProperty('response')
-    const [lost, other] = cluster.seats.filter((seat) => seat !== leader) as [Seat, Seat]
+    const [lost, other] = cluster.specs.filter((spec) => spec !== leader) as [
+      MemberSpec,
+      MemberSpec,
+    ]
     await cluster.kill(lost)
     // Simulates data from before the member participated.
     await writeFile(join(lost.dataDirectory, 'discarded'), '')
-    const pids = [leader, other].map((seat) => cluster.member(seat).process.pid)
+    const pids = [leader, other].map((spec) => cluster.member(spec).process.pid)
     for (const pid of pids) process.kill(pid, 'SIGSTOP')
     const starting = cluster.start(lost, {
-      flags: [...clusterFlags(lost, cluster.seats), ...impatient],
+      flags: [...clusterFlags(lost, cluster.specs), ...impatient],
     })
     const member = await starting.finally(() => {
       for (const pid of pids) process.kill(pid, 'SIGCONT')

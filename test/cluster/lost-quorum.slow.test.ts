@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { ClusterProcesses, clusterFlags, takeSeats } from '../support/cluster-processes.js'
+import {
+  allocateMemberSpecs,
+  ClusterProcesses,
+  clusterFlags,
+} from '../support/cluster-processes.js'
 import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
@@ -20,13 +24,13 @@ test('without a quorum, writes time out and requests that need no quorum succeed
 }, async () => {
   await using folder = await temporaryFolder('quorum')
   await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
-  using clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats)
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs)
   expect(await clients.put(leader, 'key', 'before')).toHaveProperty('response')
-  const [survivor, ...others] = cluster.seats.filter((seat) => seat !== leader)
+  const [survivor, ...others] = cluster.specs.filter((spec) => spec !== leader)
   if (survivor === undefined) throw new Error('no follower')
   expect(await clients.read(survivor, 'key')).toBe('before')
-  for (const seat of [leader, ...others]) await cluster.kill(seat)
+  for (const spec of [leader, ...others]) await cluster.kill(spec)
 
   let waiting = true
   const calls = Promise.all([
@@ -54,7 +58,7 @@ test('without a quorum, writes time out and requests that need no quorum succeed
     expect(tookMs).toBeLessThan(requestTimeoutMs + slackMs)
   }
 
-  for (const seat of [leader, ...others]) await cluster.start(seat)
+  for (const spec of [leader, ...others]) await cluster.start(spec)
   expect(await clients.put(survivor, 'key', 'after')).toHaveProperty('response')
   expect(await clients.read(leader, 'key')).toBe('after')
 })
@@ -67,14 +71,14 @@ test('a member without a quorum starts serving after the cluster-ready timeout',
   await using cluster = await ClusterProcesses.start({
     ...{ engine: 'level', folder: folder.path, flags },
   })
-  using clients = new ClusterClients(cluster.seats)
-  const [alone] = cluster.seats
+  using clients = new ClusterClients(cluster.specs)
+  const [alone] = cluster.specs
   if (alone === undefined) throw new Error('no member')
   expect(await clients.put(alone, 'key', 'value')).toHaveProperty('response')
   // A graceful stop persists all applied entries. Only a leader could tell the member about later
   // commits.
   await cluster.stop(alone)
-  for (const seat of cluster.running) await cluster.kill(seat)
+  for (const spec of cluster.running) await cluster.kill(spec)
 
   const { tookMs, answer } = await timed(() => cluster.start(alone))
   expect(tookMs).toBeGreaterThan(1000)
@@ -84,12 +88,12 @@ test('a member without a quorum starts serving after the cluster-ready timeout',
 
 test('the cluster-ready timeout survives garbage collection', async () => {
   await using folder = await temporaryFolder('quorum')
-  const seats = await takeSeats(folder.path)
-  const [alone] = seats
+  const specs = await allocateMemberSpecs(folder.path)
+  const [alone] = specs
   if (alone === undefined) throw new Error('no member')
   await using member = await startMember({
     ...{ engine: 'memory', name: alone.name, dataDirectory: alone.dataDirectory },
-    flags: [...clusterFlags(alone, seats), '--wait-cluster-ready-timeout', '1s'],
+    flags: [...clusterFlags(alone, specs), '--wait-cluster-ready-timeout', '1s'],
     nodeFlags: ['--expose-gc', '--import', 'data:text/javascript,setInterval(gc, 300).unref()'],
   })
   expect(member.process.output).toContain('timed out waiting for the cluster')

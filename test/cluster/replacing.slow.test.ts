@@ -10,13 +10,13 @@ import { ClusterClients } from './cluster-clients.js'
 test('a member with a wiped disk rejoins as its own replacement', { timeout: 90_000 }, async () => {
   await using folder = await temporaryFolder('replacing')
   await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
-  using clients = new ClusterClients(cluster.seats)
-  const leader = await clients.agreedLeader(cluster.seats)
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.agreedLeader(cluster.specs)
   expect(await clients.put(leader, 'k', 'v')).toHaveProperty('response')
   await cluster.kill(leader)
   await rm(leader.dataDirectory, { recursive: true })
 
-  const flags = [...clusterFlags(leader, cluster.seats), '--replace', leader.name]
+  const flags = [...clusterFlags(leader, cluster.specs), '--replace', leader.name]
   await cluster.start(leader, { flags })
   const client = new RawClient(leader.endpoint)
   try {

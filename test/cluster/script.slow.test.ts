@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { ClusterService } from '../../src/api/generated/services.js'
-import { longElectionTimeoutFlags, type Seat } from '../support/cluster-processes.js'
+import { longElectionTimeoutFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { testHost } from '../support/hosts.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -27,17 +27,17 @@ test('one command starts three members, and a signal stops them and deletes thei
   const { folder, endpoints } = describe(started.output)
   expect(endpoints).toHaveLength(3)
   await access(folder)
-  const seats = endpoints.map(seatAt)
-  using clients = new ClusterClients(seats)
-  await clients.agreedLeader(seats)
-  const [first, , third] = seats
+  const specs = endpoints.map(specAt)
+  using clients = new ClusterClients(specs)
+  await clients.agreedLeader(specs)
+  const [first, , third] = specs
   if (first === undefined || third === undefined) throw new Error('no member')
   expect(await clients.put(first, 'key', 'value')).toHaveProperty('response')
   expect(await clients.read(third, 'key')).toBe('value')
 
   expect(await started.stop('SIGINT')).toEqual({ code: 0, signal: null })
   await expect(access(folder)).rejects.toMatchObject({ code: 'ENOENT' })
-  for (const seat of seats) expect(await clients.read(seat, 'key', {}, 500)).not.toBe('value')
+  for (const spec of specs) expect(await clients.read(spec, 'key', {}, 500)).not.toBe('value')
 })
 
 test('the cluster survives a killed leader and reports the new one', {
@@ -84,18 +84,18 @@ test('commands add a member, remove one, and wipe the data of one', async () => 
   await using started = await startScript()
   const reader = new OutputReader(started)
   const { folder, endpoints } = describe(started.output)
-  const seatOfC = seatAt(endpoints[2] ?? '')
-  using clients = new ClusterClients([seatOfC])
-  expect(await clients.put(seatOfC, 'key', 'value')).toHaveProperty('response')
+  const specOfC = specAt(endpoints[2] ?? '')
+  using clients = new ClusterClients([specOfC])
+  expect(await clients.put(specOfC, 'key', 'value')).toHaveProperty('response')
   started.write('a\nx b\nl c\n')
   await reader.next(/^d joined as a voting member/m)
   await reader.next(/^b removed from the cluster/m)
   await reader.next(/^c rejoined as a new voting member/m)
   expect((await readdir(folder)).sort()).toEqual(['a', 'c', 'd'])
-  using reconnected = new ClusterClients([seatOfC])
-  expect(await reconnected.read(seatOfC, 'key')).toBe('value')
+  using reconnected = new ClusterClients([specOfC])
+  expect(await reconnected.read(specOfC, 'key')).toBe('value')
   const { members } = await reconnected
-    .of(seatOfC)
+    .of(specOfC)
     .call(ClusterService.memberList, { linearizable: true })
   expect(members.map(({ name }) => name).sort()).toEqual(['a', 'c', 'd'])
   started.write('q\n')
@@ -191,6 +191,6 @@ function describe(output: string): Described {
   }
 }
 
-function seatAt(endpoint: string): Seat {
+function specAt(endpoint: string): MemberSpec {
   return { name: endpoint, endpoint, peerUrl: '', dataDirectory: '' }
 }

@@ -14,7 +14,7 @@ describe('three members, with either engine', () => {
     const flags = ['--initial-cluster-token', 'the token']
     const engine = ['memory', 'level', 'level'] as const
     cluster = await ClusterProcesses.start({ engine, folder: folder.path, flags })
-    clients = new ClusterClients(cluster.seats)
+    clients = new ClusterClients(cluster.specs)
   })
 
   afterAll(async () => {
@@ -24,27 +24,27 @@ describe('three members, with either engine', () => {
   })
 
   test('serve a write to one member from all members', async () => {
-    await clients.agreedLeader(cluster.seats)
-    for (const writer of cluster.seats) {
+    await clients.agreedLeader(cluster.specs)
+    for (const writer of cluster.specs) {
       expect(await clients.put(writer, writer.name, 'written')).toHaveProperty('response')
-      for (const reader of cluster.seats) {
+      for (const reader of cluster.specs) {
         expect(await clients.read(reader, writer.name)).toBe('written')
       }
     }
-    await clients.agreedHash(cluster.seats)
+    await clients.agreedHash(cluster.specs)
   })
 
   test('get the same IDs as in etcd, and keep them when restarted without cluster flags', async () => {
-    const idsOfEtcd = cluster.seats.map(({ peerUrl }) => initialMemberId([peerUrl], 'the token'))
-    const ids = () => Promise.all(cluster.seats.map((seat) => clients.memberId(seat)))
+    const idsOfEtcd = cluster.specs.map(({ peerUrl }) => initialMemberId([peerUrl], 'the token'))
+    const ids = () => Promise.all(cluster.specs.map((spec) => clients.memberId(spec)))
     expect(await ids()).toEqual(idsOfEtcd)
-    const [first] = cluster.seats
+    const [first] = cluster.specs
     if (first === undefined) throw new Error('no member')
     expect(await clients.put(first, 'key', 'value')).toHaveProperty('response')
-    for (const seat of cluster.seats) expect(await cluster.stop(seat)).toBe(0)
+    for (const spec of cluster.specs) expect(await cluster.stop(spec)).toBe(0)
 
-    const restart = cluster.seats.map((seat) =>
-      cluster.start(seat, { flags: ['--listen-peer-urls', seat.peerUrl] }),
+    const restart = cluster.specs.map((spec) =>
+      cluster.start(spec, { flags: ['--listen-peer-urls', spec.peerUrl] }),
     )
     await Promise.all(restart)
     expect(await clients.read(first, 'key')).toBe('value')

@@ -1,13 +1,17 @@
 import { expect, test } from 'vitest'
 import { connect } from '../../src/index.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
-import { ClusterProcesses, type Seat, takeSeats } from '../support/cluster-processes.js'
+import {
+  allocateMemberSpecs,
+  ClusterProcesses,
+  type MemberSpec,
+} from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { connectTls } from '../support/tls-client.js'
 
-async function takeSecureSeats(folder: string): Promise<readonly Seat[]> {
-  const seats = await takeSeats(folder)
-  return seats.map((seat) => ({ ...seat, peerUrl: seat.peerUrl.replace('http:', 'https:') }))
+async function allocateSecureSpecs(folder: string): Promise<readonly MemberSpec[]> {
+  const specs = await allocateMemberSpecs(folder)
+  return specs.map((spec) => ({ ...spec, peerUrl: spec.peerUrl.replace('http:', 'https:') }))
 }
 
 async function expectToShareData(cluster: ClusterProcesses): Promise<void> {
@@ -23,9 +27,9 @@ test('members with mutual TLS form a cluster that rejects other peers', async ()
   const authority = new Authority()
   const files = writeIdentity(folder.path, 'member', authority.issue({ commonName: 'member' }))
   const root = writeIdentity(folder.path, 'root', authority.identity)
-  const seats = await takeSecureSeats(folder.path)
+  const specs = await allocateSecureSpecs(folder.path)
   await using cluster = await ClusterProcesses.start({
-    ...{ engine: 'memory', folder: folder.path, seats },
+    ...{ engine: 'memory', folder: folder.path, specs },
     flags: [
       ...['--peer-cert-file', files.cert, '--peer-key-file', files.key],
       ...['--peer-client-cert-auth', '--peer-trusted-ca-file', root.cert],
@@ -34,7 +38,7 @@ test('members with mutual TLS form a cluster that rejects other peers', async ()
   })
   await expectToShareData(cluster)
 
-  const port = Number(new URL(seats[0]?.peerUrl ?? '').port)
+  const port = Number(new URL(specs[0]?.peerUrl ?? '').port)
   const ca = authority.identity.cert
   expect(await connectTls(port, { ca, ...authority.issue({ commonName: 'member' }) })).toBe(
     'served',
@@ -45,9 +49,9 @@ test('members with mutual TLS form a cluster that rejects other peers', async ()
 
 test('members with --peer-auto-tls form a cluster without certificate files', async () => {
   await using folder = await temporaryFolder('auto-tls-cluster')
-  const seats = await takeSecureSeats(folder.path)
+  const specs = await allocateSecureSpecs(folder.path)
   await using cluster = await ClusterProcesses.start({
-    ...{ engine: 'memory', folder: folder.path, seats, flags: ['--peer-auto-tls'] },
+    ...{ engine: 'memory', folder: folder.path, specs, flags: ['--peer-auto-tls'] },
   })
   await expectToShareData(cluster)
 })

@@ -144,10 +144,10 @@ function breakChecksum(store: Store): void {
 test.each([
   ['other data', damage],
   ['a wrong checksum', breakChecksum],
-])('a follower that starts with %s stops itself', async (_, harm) => {
+])('a follower that starts with %s stops itself', async (_, corrupt) => {
   await using checked = await startChecked()
   const { cluster, follower, followerCheck, stopped } = checked
-  harm(follower)
+  corrupt(follower)
   expect(await cluster.wait(refusal(followerCheck.checkThisMember()))).toBe('data-corrupt')
   followerCheck.checkAfterStart()
   await cluster.clock.advance(6000)

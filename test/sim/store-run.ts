@@ -169,7 +169,9 @@ export class StoreRun {
       const isDelete = event?.type === EventType.DELETE
       const value = isDelete ? undefined : event?.kv.value.toString()
       if (event === undefined || value !== each.value) {
-        throw this.wrong(`the event at revision ${each.revision} does not match the acknowledged write`)
+        throw this.wrong(
+          `the event at revision ${each.revision} does not match the acknowledged write`,
+        )
       }
     }
   }

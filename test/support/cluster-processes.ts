@@ -21,15 +21,15 @@ export interface ClusterOptions {
   readonly engine: EngineName | readonly EngineName[]
   /** The parent of the members' data directories. */
   readonly folder: string
-  /** Defaults to the result of {@link takeSeats}. */
-  readonly seats?: readonly Seat[]
+  /** Defaults to the result of {@link allocateMemberSpecs}. */
+  readonly specs?: readonly MemberSpec[]
   /** Additional flags for every member. */
   readonly flags?: readonly string[]
   readonly readyTimeoutMs?: number
 }
 
 /** A member's name, addresses and data directory. */
-export interface Seat {
+export interface MemberSpec {
   readonly name: string
   readonly endpoint: string
   readonly peerUrl: string
@@ -38,22 +38,22 @@ export interface Seat {
 
 /** A cluster of real processes on the loopback interface. */
 export class ClusterProcesses implements StartedCluster {
-  readonly seats: readonly Seat[]
+  readonly specs: readonly MemberSpec[]
   readonly #options: ClusterOptions
-  readonly #running = new Map<Seat, ServerProcess>()
+  readonly #running = new Map<MemberSpec, ServerProcess>()
 
-  private constructor(options: ClusterOptions, seats: readonly Seat[]) {
+  private constructor(options: ClusterOptions, specs: readonly MemberSpec[]) {
     this.#options = options
-    this.seats = seats
+    this.specs = specs
   }
 
   /** Starts all members concurrently and waits until they are ready. */
   static async start(options: ClusterOptions): Promise<ClusterProcesses> {
     const cluster = new ClusterProcesses(
       options,
-      options.seats ?? (await takeSeats(options.folder)),
+      options.specs ?? (await allocateMemberSpecs(options.folder)),
     )
-    const starts = await Promise.allSettled(cluster.seats.map((seat) => cluster.start(seat)))
+    const starts = await Promise.allSettled(cluster.specs.map((spec) => cluster.start(spec)))
     const failure = starts.find((start) => start.status === 'rejected')
     if (failure === undefined) return cluster
     await cluster[Symbol.asyncDispose]()
@@ -62,50 +62,50 @@ export class ClusterProcesses implements StartedCluster {
 
   /** The value of `--initial-cluster`. */
   get initialCluster(): string {
-    return initialClusterOf(this.seats)
+    return initialClusterOf(this.specs)
   }
 
   get endpoints(): readonly string[] {
-    return this.seats.map(({ endpoint }) => endpoint)
+    return this.specs.map(({ endpoint }) => endpoint)
   }
 
-  /** The seats whose members this object has started and not yet stopped. */
-  get running(): readonly Seat[] {
+  /** The specs whose members this object has started and not yet stopped. */
+  get running(): readonly MemberSpec[] {
     return [...this.#running.keys()]
   }
 
   /** Starts or restarts one member and waits until it is ready. */
-  async start(seat: Seat, change: Partial<MemberOptions> = {}): Promise<ServerProcess> {
+  async start(spec: MemberSpec, change: Partial<MemberOptions> = {}): Promise<ServerProcess> {
     const { engine: engines, flags = [], readyTimeoutMs } = this.#options
-    const engine = typeof engines === 'string' ? engines : engines[this.seats.indexOf(seat)]
-    if (engine === undefined) throw new Error(`${seat.name} has no engine`)
-    const port = Number(seat.endpoint.split(':')[1])
+    const engine = typeof engines === 'string' ? engines : engines[this.specs.indexOf(spec)]
+    if (engine === undefined) throw new Error(`${spec.name} has no engine`)
+    const port = Number(spec.endpoint.split(':')[1])
     const member = await startMember({
-      ...{ engine, port, name: seat.name, dataDirectory: seat.dataDirectory },
-      flags: [...clusterFlags(seat, this.seats), ...flags],
+      ...{ engine, port, name: spec.name, dataDirectory: spec.dataDirectory },
+      flags: [...clusterFlags(spec, this.specs), ...flags],
       ...(readyTimeoutMs === undefined ? {} : { readyTimeoutMs }),
       ...change,
     })
-    this.#running.set(seat, member)
+    this.#running.set(spec, member)
     return member
   }
 
-  member(seat: Seat): ServerProcess {
-    const member = this.#running.get(seat)
-    if (member === undefined) throw new Error(`${seat.name} is not running`)
+  member(spec: MemberSpec): ServerProcess {
+    const member = this.#running.get(spec)
+    if (member === undefined) throw new Error(`${spec.name} is not running`)
     return member
   }
 
   /** Sends SIGKILL. */
-  async kill(seat: Seat): Promise<void> {
-    await this.member(seat).process.kill()
-    this.#running.delete(seat)
+  async kill(spec: MemberSpec): Promise<void> {
+    await this.member(spec).process.kill()
+    this.#running.delete(spec)
   }
 
   /** Sends SIGTERM and returns the exit code. */
-  async stop(seat: Seat): Promise<number | null> {
-    const { code } = await this.member(seat).process.stop()
-    this.#running.delete(seat)
+  async stop(spec: MemberSpec): Promise<number | null> {
+    const { code } = await this.member(spec).process.stop()
+    this.#running.delete(spec)
     return code
   }
 
@@ -121,10 +121,10 @@ export interface StartedCluster extends AsyncDisposable {
 }
 
 /** Starts a cluster of real etcd members. `etcd` must be installed. */
-export async function startEtcdCluster(seats: readonly Seat[]): Promise<StartedCluster> {
-  const initialCluster = initialClusterOf(seats)
+export async function startEtcdCluster(specs: readonly MemberSpec[]): Promise<StartedCluster> {
+  const initialCluster = initialClusterOf(specs)
   const starts = await Promise.allSettled(
-    seats.map((seat) => startEtcd({ dataDirectory: seat.dataDirectory, seat, initialCluster })),
+    specs.map((spec) => startEtcd({ dataDirectory: spec.dataDirectory, spec, initialCluster })),
   )
   const members = starts.flatMap((start) => (start.status === 'fulfilled' ? [start.value] : []))
   const dispose = async () => {
@@ -135,11 +135,11 @@ export async function startEtcdCluster(seats: readonly Seat[]): Promise<StartedC
     await dispose()
     throw failure.reason
   }
-  return { endpoints: seats.map(({ endpoint }) => endpoint), [Symbol.asyncDispose]: dispose }
+  return { endpoints: specs.map(({ endpoint }) => endpoint), [Symbol.asyncDispose]: dispose }
 }
 
-/** Allocates three seats on free ports, with data directories in `folder`. */
-export async function takeSeats(folder: string): Promise<readonly Seat[]> {
+/** Allocates three specs on free ports, with data directories in `folder`. */
+export async function allocateMemberSpecs(folder: string): Promise<readonly MemberSpec[]> {
   const ports = await freePorts(2 * names.length)
   return names.map((name, index) => ({
     name,
@@ -149,15 +149,15 @@ export async function takeSeats(folder: string): Promise<readonly Seat[]> {
   }))
 }
 
-/** Returns the etcd-compatible flags that make `seat` a member of `seats`. */
-export function clusterFlags(seat: Seat, seats: readonly Seat[]): readonly string[] {
+/** Returns the etcd-compatible flags that make `spec` a member of `specs`. */
+export function clusterFlags(spec: MemberSpec, specs: readonly MemberSpec[]): readonly string[] {
   return [
-    ...['--listen-peer-urls', seat.peerUrl, '--initial-advertise-peer-urls', seat.peerUrl],
-    ...['--initial-cluster', initialClusterOf(seats)],
+    ...['--listen-peer-urls', spec.peerUrl, '--initial-advertise-peer-urls', spec.peerUrl],
+    ...['--initial-cluster', initialClusterOf(specs)],
   ]
 }
 
 /** The value of `--initial-cluster`. */
-export function initialClusterOf(seats: readonly Seat[]): string {
-  return seats.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+export function initialClusterOf(specs: readonly MemberSpec[]): string {
+  return specs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
 }

@@ -74,7 +74,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
 export async function startEtcd(options: {
   readonly dataDirectory: string
   /** Set for a member of a multi-member cluster. */
-  readonly seat?: { readonly name: string; readonly endpoint: string; readonly peerUrl: string }
+  readonly spec?: { readonly name: string; readonly endpoint: string; readonly peerUrl: string }
   readonly initialCluster?: string
   /** Enables client TLS. */
   readonly identity?: CertificateFiles
@@ -82,7 +82,7 @@ export async function startEtcd(options: {
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
 }): Promise<ServerProcess> {
-  const { name, endpoint, peerUrl } = options.seat ?? {
+  const { name, endpoint, peerUrl } = options.spec ?? {
     name: 'default',
     endpoint: `127.0.0.1:${await freePort()}`,
     peerUrl: `http://127.0.0.1:${await freePort()}`,

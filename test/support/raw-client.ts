@@ -11,7 +11,7 @@ export interface Failure {
 }
 
 /** The result of a request: a response or a failure. */
-export type Answer<Response> = { readonly response: Response } | { readonly failure: Failure }
+export type UnaryResult<Response> = { readonly response: Response } | { readonly failure: Failure }
 
 /** A thin gRPC client that uses the generated methods and messages. */
 export class RawClient {
@@ -33,7 +33,7 @@ export class RawClient {
     method: MethodDescriptor<Request, Response>,
     request: Request,
     timeoutMs = callTimeoutMs,
-  ): Promise<Answer<Response>> {
+  ): Promise<UnaryResult<Response>> {
     return new Promise((resolve) => {
       this.#client.makeUnaryRequest(
         method.path,

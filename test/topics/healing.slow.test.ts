@@ -13,7 +13,7 @@ import { TopicsClient, TopicsCluster } from './topics-cluster.js'
 test('a member that replaces a broker inherits its partitions', async () => {
   await using folder = await temporaryFolder('healing')
   await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
-  const [kept, lost, third] = cluster.seats
+  const [kept, lost, third] = cluster.specs
   if (kept === undefined || lost === undefined || third === undefined)
     throw new Error('there are three')
   using client = new TopicsClient(kept.endpoint)
@@ -23,7 +23,7 @@ test('a member that replaces a broker inherits its partitions', async () => {
   await cluster.kill(lost)
   await rm(lost.dataDirectory, { recursive: true })
   await cluster.start(lost, {
-    flags: [...clusterFlags(lost, cluster.seats), '--replace', lost.name],
+    flags: [...clusterFlags(lost, cluster.specs), '--replace', lost.name],
   })
   await waitFor(
     'the replica has moved',

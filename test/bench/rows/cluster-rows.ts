@@ -88,7 +88,7 @@ const cpuTimeStep: ClusterStep = {
   })),
   async measure(members, time) {
     const leader = await members.leader()
-    const pids = [leader, await members.follower()].map((seat) => members.pidOf(seat))
+    const pids = [leader, await members.follower()].map((spec) => members.pidOf(spec))
     const putFrom = async (first: number) => {
       const job = closedLoopOf({ kind: 'ascending puts', first }, hundred, time)
       await members.generator.measure(portOf(leader), job)
@@ -114,8 +114,8 @@ async function driven(
   measure: (port: number) => Promise<Measurement>,
 ): Promise<Measurement> {
   const leader = await members.leader()
-  const seat = place === 'the leader' ? leader : await members.follower()
-  const measured = await measure(portOf(seat))
+  const spec = place === 'the leader' ? leader : await members.follower()
+  const measured = await measure(portOf(spec))
   if ((await members.leader()) !== leader) throw new Error('the leader changed under load')
   return measured
 }
@@ -172,9 +172,9 @@ async function firstWriteAt(members: ThreeMembers): Promise<number> {
   let writtenAt: number | undefined
   while (writtenAt === undefined) {
     if (performance.now() > giveUpAt) throw new Error('no write after the leader was killed')
-    for (const seat of members.running) {
+    for (const spec of members.running) {
       // Not awaited: a request forwarded to the dead leader is lost.
-      void members.put(seat).then((written) => {
+      void members.put(spec).then((written) => {
         if (written) writtenAt ??= performance.now()
       })
     }

@@ -5,7 +5,7 @@ import {
   StatusRequest,
   type StatusResponse,
 } from '../../../src/wire/index.js'
-import { type Seat, takeSeats } from '../../support/cluster-processes.js'
+import { allocateMemberSpecs, type MemberSpec } from '../../support/cluster-processes.js'
 import type { ServerProcess } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -24,13 +24,17 @@ interface Member {
 export class ThreeMembers implements AsyncDisposable {
   readonly generator: LoadGenerator
   readonly #subject: BenchSubject
-  readonly #seats: readonly Seat[]
-  readonly #running = new Map<Seat, Member>()
+  readonly #specs: readonly MemberSpec[]
+  readonly #running = new Map<MemberSpec, Member>()
   #startedMs = 0
 
-  private constructor(subject: BenchSubject, seats: readonly Seat[], generator: LoadGenerator) {
+  private constructor(
+    subject: BenchSubject,
+    specs: readonly MemberSpec[],
+    generator: LoadGenerator,
+  ) {
     this.#subject = subject
-    this.#seats = seats
+    this.#specs = specs
     this.generator = generator
   }
 
@@ -43,8 +47,8 @@ export class ThreeMembers implements AsyncDisposable {
     folder: string,
     generator: LoadGenerator,
   ): Promise<ThreeMembers> {
-    const seats = await takeSeats(folder)
-    const members = new ThreeMembers(subject, seats, generator)
+    const specs = await allocateMemberSpecs(folder)
+    const members = new ThreeMembers(subject, specs, generator)
     try {
       await members.#startAll()
       if (!(await members.put(await members.leader()))) throw new Error('the first put failed')
@@ -60,15 +64,15 @@ export class ThreeMembers implements AsyncDisposable {
     return this.#startedMs
   }
 
-  get running(): readonly Seat[] {
+  get running(): readonly MemberSpec[] {
     return [...this.#running.keys()]
   }
 
   /** Waits until all running members agree on the leader, and returns it. */
-  async leader(): Promise<Seat> {
-    let leader: Seat | undefined
+  async leader(): Promise<MemberSpec> {
+    let leader: MemberSpec | undefined
     const look = async () => {
-      const views = await Promise.all(this.running.map((seat) => this.status(seat)))
+      const views = await Promise.all(this.running.map((spec) => this.status(spec)))
       const leaders = new Set(views.map((view) => view.leader))
       const at = views.findIndex((view) => view.leader === view.header?.memberId)
       leader = this.running[at]
@@ -79,69 +83,69 @@ export class ThreeMembers implements AsyncDisposable {
     return leader
   }
 
-  async follower(): Promise<Seat> {
+  async follower(): Promise<MemberSpec> {
     const leader = await this.leader()
-    const follower = this.running.find((seat) => seat !== leader)
+    const follower = this.running.find((spec) => spec !== leader)
     if (follower === undefined) throw new Error('no follower')
     return follower
   }
 
-  clientOf(seat: Seat): RawClient {
-    return this.#member(seat).client
+  clientOf(spec: MemberSpec): RawClient {
+    return this.#member(spec).client
   }
 
-  pidOf(seat: Seat): number {
-    return this.#member(seat).server.process.pid
+  pidOf(spec: MemberSpec): number {
+    return this.#member(spec).server.process.pid
   }
 
-  status(seat: Seat): Promise<StatusResponse> {
-    return this.#member(seat).client.call(MaintenanceService.status, StatusRequest.create())
+  status(spec: MemberSpec): Promise<StatusResponse> {
+    return this.#member(spec).client.call(MaintenanceService.status, StatusRequest.create())
   }
 
   /** Puts the first key and returns whether the put was acknowledged. */
-  async put(seat: Seat): Promise<boolean> {
+  async put(spec: MemberSpec): Promise<boolean> {
     const request = PutRequest.decode(putMessage(0))
-    return 'response' in (await this.#member(seat).client.unary(KvService.put, request))
+    return 'response' in (await this.#member(spec).client.unary(KvService.put, request))
   }
 
   /** Starts a stopped member and waits until it is ready. */
-  async start(seat: Seat): Promise<void> {
-    const server = await this.#subject.startOneOf(this.#seats, seat)
-    this.#running.set(seat, { server, client: new RawClient(seat.endpoint) })
+  async start(spec: MemberSpec): Promise<void> {
+    const server = await this.#subject.startOneOf(this.#specs, spec)
+    this.#running.set(spec, { server, client: new RawClient(spec.endpoint) })
   }
 
   /** Sends SIGKILL. */
-  async kill(seat: Seat): Promise<void> {
-    const { server, client } = this.#member(seat)
-    this.#running.delete(seat)
+  async kill(spec: MemberSpec): Promise<void> {
+    const { server, client } = this.#member(spec)
+    this.#running.delete(spec)
     client.close()
     await server.process.kill()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.running.map((seat) => this.kill(seat)))
+    await Promise.all(this.running.map((spec) => this.kill(spec)))
   }
 
   async #startAll(): Promise<void> {
     const from = performance.now()
     const range = RangeRequest.create({ key: distinctKey(0) })
     const starts = await Promise.allSettled(
-      this.#seats.map(async (seat) => {
-        await this.start(seat)
-        await this.#member(seat).client.call(KvService.range, range)
+      this.#specs.map(async (spec) => {
+        await this.start(spec)
+        await this.#member(spec).client.call(KvService.range, range)
       }),
     )
     this.#startedMs = performance.now() - from
     for (const start of starts) if (start.status === 'rejected') throw start.reason
   }
 
-  #member(seat: Seat): Member {
-    const member = this.#running.get(seat)
-    if (member === undefined) throw new Error(`${seat.name} is not running`)
+  #member(spec: MemberSpec): Member {
+    const member = this.#running.get(spec)
+    if (member === undefined) throw new Error(`${spec.name} is not running`)
     return member
   }
 }
 
-export function portOf({ endpoint }: Seat): number {
+export function portOf({ endpoint }: MemberSpec): number {
   return Number(endpoint.split(':').at(-1))
 }

@@ -6,7 +6,7 @@ import {
   DescribeTopicRequest,
   type Partition,
 } from '../../../src/wire/index.js'
-import type { Seat } from '../../support/cluster-processes.js'
+import type { MemberSpec } from '../../support/cluster-processes.js'
 import { waitFor } from '../../support/wait-for.js'
 import { h2load } from '../load/h2load.js'
 import { appendMessage } from '../load/messages.js'
@@ -70,14 +70,14 @@ const failoverStep: TopicStep = {
   rows: [{ name: 'member killed, time until its 100 partitions have new leaders', unit: 'ms' }],
   async measure(members) {
     await create(members, name, 300)
-    const seat = await members.leader()
-    const { leader: killedId } = await members.status(seat)
+    const spec = await members.leader()
+    const { leader: killedId } = await members.status(spec)
     const haveLeaders = async () => {
       const request = DescribeTopicRequest.create({ name })
       const { topic } = await anyClient(members).call(TopicsService.describeTopic, request)
       return topic?.partitions.every(({ leaderId }) => ![0n, killedId].includes(leaderId)) === true
     }
-    await members.kill(seat)
+    await members.kill(spec)
     return [{ figure: await durationMs(() => waitFor('new leaders', haveLeaders, timeoutMs)) }]
   },
 }
@@ -91,10 +91,10 @@ const appendSteps: TopicStep[] = [
   async measure(members, time) {
     const [partition] = await create(members, name, 1)
     const leader = partition?.replicas.find(({ brokerId }) => brokerId === partition.leaderId)
-    const seat = members.running.find((each) => each.name === leader?.name)
-    if (seat === undefined) throw new Error('the partition has no leader')
+    const spec = members.running.find((each) => each.name === leader?.name)
+    if (spec === undefined) throw new Error('the partition has no leader')
     const call = { path: TopicsService.append.path, message: appendMessage(name, records) }
-    const measured = await h2load({ port: portOf(seat), ...call, ...shape, ...time })
+    const measured = await h2load({ port: portOf(spec), ...call, ...shape, ...time })
     return [{ ...measured, figure: measured.figure * records }]
   },
 }))
@@ -126,5 +126,5 @@ async function deleteTopic(members: ThreeMembers): Promise<void> {
 }
 
 function anyClient(members: ThreeMembers) {
-  return members.clientOf(members.running[0] as Seat)
+  return members.clientOf(members.running[0] as MemberSpec)
 }

@@ -31,7 +31,7 @@ export class Nemesis {
     private readonly options: NemesisOptions,
   ) {}
 
-  async harm(): Promise<void> {
+  async injectFault(): Promise<void> {
     const { only, log } = this.options
     const names = Object.keys(this.faults).filter((each) =>
       only.some((text) => each.includes(text)),

@@ -11,7 +11,7 @@ import {
 } from '../../../src/wire/index.js'
 import { type Call, isLinearizable, type SequentialModel } from '../../sim/check/linearizability.js'
 import { Violation } from '../../sim/check/violation.js'
-import type { Answer } from '../../support/raw-client.js'
+import type { UnaryResult } from '../../support/raw-client.js'
 import type { Histories } from './histories.js'
 import type { Member } from './roster.js'
 
@@ -97,7 +97,7 @@ export class Registers {
   async #ask<Response>(
     key: string,
     unheard: RegisterOperation | undefined,
-    asked: Promise<Answer<Response>>,
+    asked: Promise<UnaryResult<Response>>,
     heard: (response: Response) => RegisterOperation,
   ): Promise<boolean> {
     const calledAt = performance.now()

@@ -98,7 +98,7 @@ class FaultRun {
   async #suffer(): Promise<void> {
     const endMs = performance.now() + this.#options.durationMs
     while (performance.now() < endMs && this.#failure === undefined) {
-      await this.#nemesis.harm().catch((error: unknown) => {
+      await this.#nemesis.injectFault().catch((error: unknown) => {
         // Clients stop when they find a violation, which may have caused the fault to time out.
         throw this.#failure ?? error
       })

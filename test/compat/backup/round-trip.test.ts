@@ -78,17 +78,17 @@ function save({ endpoint }: Server, file: string): string {
 
 async function restoreEtcd(file: string): Promise<ServerProcess> {
   const dataDirectory = `${file}.etcd`
-  const seat = {
+  const spec = {
     name: 'default',
     endpoint: `127.0.0.1:${await freePort()}`,
     peerUrl: `http://127.0.0.1:${await freePort()}`,
   }
   run(hasEtcdutl() ? 'etcdutl' : 'etcdctl', [
-    ...['snapshot', 'restore', file, '--data-dir', dataDirectory, '--name', seat.name],
-    ...['--initial-cluster', `${seat.name}=${seat.peerUrl}`],
-    ...['--initial-advertise-peer-urls', seat.peerUrl],
+    ...['snapshot', 'restore', file, '--data-dir', dataDirectory, '--name', spec.name],
+    ...['--initial-cluster', `${spec.name}=${spec.peerUrl}`],
+    ...['--initial-advertise-peer-urls', spec.peerUrl],
   ])
-  return startEtcd({ dataDirectory, seat })
+  return startEtcd({ dataDirectory, spec })
 }
 
 function restoreMember(file: string, engine: EngineName): Promise<ServerProcess> {

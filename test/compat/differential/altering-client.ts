@@ -1,5 +1,5 @@
 import type { MethodDescriptor } from '../../../src/rpc/method.js'
-import { type Answer, RawClient, type RawStream } from '../../support/raw-client.js'
+import { RawClient, type RawStream, type UnaryResult } from '../../support/raw-client.js'
 
 /** Alters the responses of one method. */
 export interface Alteration<Response> {
@@ -22,7 +22,7 @@ export class AlteringClient extends RawClient {
   override async unary<Request, Response>(
     method: MethodDescriptor<Request, Response>,
     request: Request,
-  ): Promise<Answer<Response>> {
+  ): Promise<UnaryResult<Response>> {
     const answer = await super.unary(this.#changed(method), request)
     if ('response' in answer || method.path !== this.#alteration.method.path) return answer
     const message = this.#alteration.failure ?? answer.failure.message

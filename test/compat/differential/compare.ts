@@ -37,8 +37,8 @@ class Comparison {
       })
     }
     if (expected === actual || this.bothClose(path, expected, actual)) return []
-    const [wanted, came] = unequalParts(expected, actual).map((part) => JSON.stringify(part))
-    return [`${path}: ${wanted} expected, ${came} came`]
+    const [wanted, got] = unequalParts(expected, actual).map((part) => JSON.stringify(part))
+    return [`${path}: expected ${wanted}, got ${got}`]
   }
 
   private arrayDifferences(
@@ -57,8 +57,8 @@ class Comparison {
     actual: Comparable | undefined,
     path: string,
   ): string[] {
-    if (expected === undefined) return [`${path}: nothing expected, ${JSON.stringify(actual)} came`]
-    if (actual === undefined) return [`${path}: ${JSON.stringify(expected)} expected, nothing came`]
+    if (expected === undefined) return [`${path}: expected nothing, got ${JSON.stringify(actual)}`]
+    if (actual === undefined) return [`${path}: expected ${JSON.stringify(expected)}, got nothing`]
     return this.differences(expected, actual, path)
   }
 

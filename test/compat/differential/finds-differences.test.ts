@@ -30,13 +30,19 @@ const alterations: readonly [name: string, alteration: Alteration<unknown>][] = 
   ['the error message differs', { ...none, failure: 'etcdserver: key is missing' }],
   ['the header lags behind', alter(put, (r) => ({ ...r, header: earlier(r.header) }))],
   ['the previous key-value is missing', alter(put, (r) => ({ ...r, prevKv: undefined }))],
-  ['the deleted count is one too high', alter(deleteRange, (r) => ({ ...r, deleted: r.deleted + 1 }))],
+  [
+    'the deleted count is one too high',
+    alter(deleteRange, (r) => ({ ...r, deleted: r.deleted + 1 })),
+  ],
   ['the other branch was taken', alter(txn, (r) => ({ ...r, succeeded: !r.succeeded }))],
   ['a lease lives two seconds longer', alter(leaseTimeToLive, (r) => ({ ...r, ttl: r.ttl + 2 }))],
   ['a hash has a flipped bit', alter(hashKv, (r) => ({ ...r, hash: (r.hash ^ 4) >>> 0 }))],
   ['a watch loses an event', alter(watch, (r) => ofOneWatch(r, r.events.slice(1)))],
   ['a watch repeats an event', alter(watch, (r) => ofOneWatch(r, [...r.events, ...r.events]))],
-  ['events lack the previous key-value', alter(watch, (r) => ({ ...r, events: r.events.map(bare) }))],
+  [
+    'events lack the previous key-value',
+    alter(watch, (r) => ({ ...r, events: r.events.map(bare) })),
+  ],
   ['a watch is created too late', alter(watch, (r) => (r.created ? lateHeader(r) : r))],
 ]
 

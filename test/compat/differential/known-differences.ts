@@ -88,7 +88,8 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     name: 'hash-of-a-compacted-revision',
-    reason: '3.4 rejects the request; 3.7 caches the hashes of recent compactions and recomputes the latest',
+    reason:
+      '3.4 rejects the request; 3.7 caches the hashes of recent compactions and recomputes the latest',
     accepts: (call, oracle, subject) =>
       call.name === 'hash kv' &&
       refusal(oracle) === 'etcdserver: mvcc: required revision has been compacted' &&

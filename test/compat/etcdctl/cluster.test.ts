@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import {
+  allocateMemberSpecs,
   ClusterProcesses,
-  type Seat,
+  type MemberSpec,
   type StartedCluster,
   startEtcdCluster,
-  takeSeats,
 } from '../../support/cluster-processes.js'
 import { hostDifferences } from '../../support/host-differences.js'
 import { testHost } from '../../support/hosts.js'
@@ -70,9 +70,9 @@ describe.each(engineNames)(
     beforeAll(async () => {
       await using folder = await temporaryFolder('etcdctl')
       // Reuse the addresses, so that the member IDs and their order are the same.
-      const seats = await takeSeats(folder.path)
-      expected = await session(() => startEtcdCluster(elsewhere(seats)))
-      actual = await session(() => startSubjectCluster(engine, folder.path, seats))
+      const specs = await allocateMemberSpecs(folder.path)
+      expected = await session(() => startEtcdCluster(elsewhere(specs)))
+      actual = await session(() => startSubjectCluster(engine, folder.path, specs))
     }, 120_000)
 
     test.each(pages)('$name', ({ name, dialsUrls }) => {
@@ -129,16 +129,16 @@ async function moveLeader(
   expect(leaders.find((line) => line.includes(', true, '))).toContain(first)
 }
 
-function elsewhere(seats: readonly Seat[]): readonly Seat[] {
-  return seats.map((seat) => ({ ...seat, dataDirectory: `${seat.dataDirectory}-etcd` }))
+function elsewhere(specs: readonly MemberSpec[]): readonly MemberSpec[] {
+  return specs.map((spec) => ({ ...spec, dataDirectory: `${spec.dataDirectory}-etcd` }))
 }
 
 function startSubjectCluster(
   engine: EngineName,
   folder: string,
-  seats: readonly Seat[],
+  specs: readonly MemberSpec[],
 ): Promise<StartedCluster> {
   return process.env.METASTORE_COMPAT_SUBJECT === 'etcd'
-    ? startEtcdCluster(seats)
-    : ClusterProcesses.start({ engine, folder, seats })
+    ? startEtcdCluster(specs)
+    : ClusterProcesses.start({ engine, folder, specs })
 }

@@ -44,162 +44,162 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'maintenance-01-status': [2, 4, 6],
       'maintenance-02-alarms': [8, 31],
     },
-    differences: ['ok.dbSizeQuota: "2147483648" expected, nothing came'],
+    differences: ['ok.dbSizeQuota: expected "2147483648", got nothing'],
     reason: noQuota,
   },
   {
     steps: { 'cluster-02-learner': [4] },
     differences: [
-      'error.message: "etcdserver: member ID already exist" expected, "etcdserver: Peer URLs already exists" came',
+      'error.message: expected "etcdserver: member ID already exist", got "etcdserver: Peer URLs already exists"',
     ],
     reason: randomIds,
   },
   {
     steps: { 'cluster-03-voter': [5] },
     differences: [
-      'error.message: "etcdserver: request timed out" expected, "etcdserver: request timed out, possibly due to previous leader failure" came',
+      'error.message: expected "etcdserver: request timed out", got "etcdserver: request timed out, possibly due to previous leader failure"',
     ],
     reason: lostMajority,
   },
   {
     steps: { 'cluster-04-no-leader': [16] },
     differences: [
-      'error.code: "DEADLINE_EXCEEDED" expected, "UNAVAILABLE" came',
-      'error.message: "context deadline exceeded" expected, "etcdserver: no leader" came',
+      'error.code: expected "DEADLINE_EXCEEDED", got "UNAVAILABLE"',
+      'error.message: expected "context deadline exceeded", got "etcdserver: no leader"',
     ],
     reason: noLeader,
   },
   {
     steps: { 'http-05-maintenance': [14] },
     differences: [
-      'lines[0].result.remaining_bytes: nothing expected, "<size>" came',
-      'lines[1]: nothing expected, {"result":{"blob":"<any>","version":"3.7.0"}} came',
+      'lines[0].result.remaining_bytes: expected nothing, got "<size>"',
+      'lines[1]: expected nothing, got {"result":{"blob":"<any>","version":"3.7.0"}}',
     ],
     reason: snapshotSize,
   },
   {
     steps: { 'http-05-maintenance': [2, 7] },
-    differences: ['json.dbSizeQuota: "2147483648" expected, nothing came'],
+    differences: ['json.dbSizeQuota: expected "2147483648", got nothing'],
     reason: noQuota,
   },
   {
     steps: { 'ctl-04-members-and-endpoints': [24] },
     differences: [
-      String.raw`stdout[0]: "…sion\":\"3.7.0\",\"dbSizeQuota\":2147483648,\"downgradeInfo\":{}…" expected, "…sion\":\"3.7.0\",\"downgradeInfo\":{}…" came`,
+      String.raw`stdout[0]: expected "…sion\":\"3.7.0\",\"dbSizeQuota\":2147483648,\"downgradeInfo\":{}…", got "…sion\":\"3.7.0\",\"downgradeInfo\":{}…"`,
     ],
     reason: noQuota,
   },
   {
     steps: { 'ctl-04-members-and-endpoints': [25] },
     differences: [
-      String.raw`stdout[8]: "\"DBSizeQuota\" : 2147483648" expected, "\"DBSizeQuota\" : 0" came`,
+      String.raw`stdout[8]: expected "\"DBSizeQuota\" : 2147483648", got "\"DBSizeQuota\" : 0"`,
     ],
     reason: noQuota,
   },
   {
     steps: { 'kv-08-range-stream': [25] },
     differences: [
-      'streams.s12[0].error: {"code":"UNIMPLEMENTED","message":"RangeStream does not support custom sort orders"} expected, nothing came',
-      'streams.s12[0].range_response: nothing expected, {"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"12","raft_term":"<term>"},"kvs":[{"key":"ÿÿ","create_revision":"11","mod_revision":"11","version":"1","value":"end"},{"key":"empty","create_revision":"12","mod_revision":"12","version":"1"},{"key":"c","create_revision":"10","mod_revision":"10","version":"1","value":"again"},{"key":"b/2","create_revision":"7","mod_revision":"7","version":"1","value":"w"},{"key":"b/1","create_revision":"6","mod_revision":"6","version":"1","value":"x"},{"key":"b","create_revision":"3","mod_revision":"3","version":"1","value":"2"},{"key":"a","create_revision":"2","mod_revision":"8","version":"3","value":"111"}],"count":"7"} came',
-      'streams.s12[1]: nothing expected, {"end":"OK"} came',
+      'streams.s12[0].error: expected {"code":"UNIMPLEMENTED","message":"RangeStream does not support custom sort orders"}, got nothing',
+      'streams.s12[0].range_response: expected nothing, got {"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"12","raft_term":"<term>"},"kvs":[{"key":"ÿÿ","create_revision":"11","mod_revision":"11","version":"1","value":"end"},{"key":"empty","create_revision":"12","mod_revision":"12","version":"1"},{"key":"c","create_revision":"10","mod_revision":"10","version":"1","value":"again"},{"key":"b/2","create_revision":"7","mod_revision":"7","version":"1","value":"w"},{"key":"b/1","create_revision":"6","mod_revision":"6","version":"1","value":"x"},{"key":"b","create_revision":"3","mod_revision":"3","version":"1","value":"2"},{"key":"a","create_revision":"2","mod_revision":"8","version":"3","value":"111"}],"count":"7"}',
+      'streams.s12[1]: expected nothing, got {"end":"OK"}',
     ],
     reason: sorts,
   },
   {
     steps: { 'kv-08-range-stream': [27] },
     differences: [
-      'streams.s14[0].error: {"code":"UNIMPLEMENTED","message":"RangeStream does not support custom sort orders"} expected, nothing came',
-      'streams.s14[0].range_response: nothing expected, {"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"12","raft_term":"<term>"},"kvs":[{"key":"b","create_revision":"3","mod_revision":"3","version":"1","value":"2"},{"key":"b/1","create_revision":"6","mod_revision":"6","version":"1","value":"x"},{"key":"b/2","create_revision":"7","mod_revision":"7","version":"1","value":"w"},{"key":"a","create_revision":"2","mod_revision":"8","version":"3","value":"111"},{"key":"c","create_revision":"10","mod_revision":"10","version":"1","value":"again"},{"key":"ÿÿ","create_revision":"11","mod_revision":"11","version":"1","value":"end"},{"key":"empty","create_revision":"12","mod_revision":"12","version":"1"}],"count":"7"} came',
-      'streams.s14[1]: nothing expected, {"end":"OK"} came',
+      'streams.s14[0].error: expected {"code":"UNIMPLEMENTED","message":"RangeStream does not support custom sort orders"}, got nothing',
+      'streams.s14[0].range_response: expected nothing, got {"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"12","raft_term":"<term>"},"kvs":[{"key":"b","create_revision":"3","mod_revision":"3","version":"1","value":"2"},{"key":"b/1","create_revision":"6","mod_revision":"6","version":"1","value":"x"},{"key":"b/2","create_revision":"7","mod_revision":"7","version":"1","value":"w"},{"key":"a","create_revision":"2","mod_revision":"8","version":"3","value":"111"},{"key":"c","create_revision":"10","mod_revision":"10","version":"1","value":"again"},{"key":"ÿÿ","create_revision":"11","mod_revision":"11","version":"1","value":"end"},{"key":"empty","create_revision":"12","mod_revision":"12","version":"1"}],"count":"7"}',
+      'streams.s14[1]: expected nothing, got {"end":"OK"}',
     ],
     reason: sorts,
   },
   {
     steps: { 'auth-09-watches': [35] },
     differences: [
-      'streams: nothing expected, {"w":[{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"5","raft_term":"<term>"},"canceled":true,"cancel_reason":"rpc error: code = PermissionDenied desc = etcdserver: permission denied"},{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"5","raft_term":"<term>"},"watch_id":"7","canceled":true,"cancel_reason":"rpc error: code = PermissionDenied desc = etcdserver: permission denied"}]} came',
+      'streams: expected nothing, got {"w":[{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"5","raft_term":"<term>"},"canceled":true,"cancel_reason":"rpc error: code = PermissionDenied desc = etcdserver: permission denied"},{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"5","raft_term":"<term>"},"watch_id":"7","canceled":true,"cancel_reason":"rpc error: code = PermissionDenied desc = etcdserver: permission denied"}]}',
     ],
     reason: endedWatches,
   },
   {
     steps: { 'auth-09-watches': [36] },
     differences: [
-      'streams.w: [{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"6","raft_term":"<term>"},"events":[{"kv":{"key":"a/1","create_revision":"2","mod_revision":"6","version":"3","value":"3"}}]},{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"6","raft_term":"<term>"},"watch_id":"7","events":[{"kv":{"key":"a/1","create_revision":"2","mod_revision":"6","version":"3","value":"3"}}]}] expected, nothing came',
+      'streams.w: expected [{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"6","raft_term":"<term>"},"events":[{"kv":{"key":"a/1","create_revision":"2","mod_revision":"6","version":"3","value":"3"}}]},{"header":{"cluster_id":"<cluster>","member_id":"<member>","revision":"6","raft_term":"<term>"},"watch_id":"7","events":[{"kv":{"key":"a/1","create_revision":"2","mod_revision":"6","version":"3","value":"3"}}]}], got nothing',
     ],
     reason: endedWatches,
   },
   {
     steps: { 'http-01-kv': [15] },
     differences: [
-      String.raw`json.message: "proto: (line 1:8): invalid value for bytes field key: \"%%%\"" expected, "cannot decode field etcdserverpb.RangeRequest.key from JSON: invalid base64 string" came`,
+      String.raw`json.message: expected "proto: (line 1:8): invalid value for bytes field key: \"%%%\"", got "cannot decode field etcdserverpb.RangeRequest.key from JSON: invalid base64 string"`,
     ],
     reason: ownWords,
   },
   {
     steps: { 'http-01-kv': [16] },
     differences: [
-      'json.message: "proto: (line 1:8): invalid value for bytes field key: 5" expected, "cannot decode field etcdserverpb.RangeRequest.key from JSON: expected Uint8Array, got 5" came',
+      'json.message: expected "proto: (line 1:8): invalid value for bytes field key: 5", got "cannot decode field etcdserverpb.RangeRequest.key from JSON: expected Uint8Array, got 5"',
     ],
     reason: ownWords,
   },
   {
     steps: { 'http-01-kv': [17] },
     differences: [
-      String.raw`json.message: "proto: (line 1:23): invalid value for int64 field limit: \"many\"" expected, "cannot decode field etcdserverpb.RangeRequest.limit from JSON: expected bigint (int64): many out of range" came`,
+      String.raw`json.message: expected "proto: (line 1:23): invalid value for int64 field limit: \"many\"", got "cannot decode field etcdserverpb.RangeRequest.limit from JSON: expected bigint (int64): many out of range"`,
     ],
     reason: ownWords,
   },
   {
     steps: { 'http-01-kv': [20] },
     differences: [
-      `json.message: "proto: syntax error (line 1:1): unexpected token [" expected, "invalid character '[' looking for beginning of value" came`,
+      `json.message: expected "proto: syntax error (line 1:1): unexpected token [", got "invalid character '[' looking for beginning of value"`,
     ],
     reason: ownWords,
   },
   {
     steps: { 'http-01-kv': [21] },
     differences: [
-      `json.message: "proto: syntax error (line 1:1): unexpected token null" expected, "invalid character 'n' looking for beginning of value" came`,
+      `json.message: expected "proto: syntax error (line 1:1): unexpected token null", got "invalid character 'n' looking for beginning of value"`,
     ],
     reason: ownWords,
   },
   {
     steps: { 'http-02-lease': [14] },
     differences: [
-      'status: 200 expected, 400 came',
-      'headers.content-type: nothing expected, "application/json" came',
-      'text: "" expected, nothing came',
-      'json: nothing expected, {"error":{"code":3,"message":"unexpected EOF"}} came',
+      'status: expected 200, got 400',
+      'headers.content-type: expected nothing, got "application/json"',
+      'text: expected "", got nothing',
+      'json: expected nothing, got {"error":{"code":3,"message":"unexpected EOF"}}',
     ],
     reason: brokenStreams,
   },
   {
     steps: { 'http-03-watch': [12] },
     differences: [
-      'failed: "no answer" expected, nothing came',
-      'status: nothing expected, 400 came',
-      'headers: nothing expected, {"content-type":"application/json"} came',
-      'json: nothing expected, {"error":{"code":3,"message":"unexpected EOF"}} came',
+      'failed: expected "no answer", got nothing',
+      'status: expected nothing, got 400',
+      'headers: expected nothing, got {"content-type":"application/json"}',
+      'json: expected nothing, got {"error":{"code":3,"message":"unexpected EOF"}}',
     ],
     reason: brokenStreams,
   },
   {
     steps: { 'http-08-odd-requests': [22, 23, 24] },
     differences: [
-      'headers.access-control-allow-headers: "accept, content-type, authorization" expected, nothing came',
-      'headers.access-control-allow-methods: "POST, GET, OPTIONS, PUT, DELETE" expected, nothing came',
-      'headers.access-control-allow-origin: "*" expected, nothing came',
+      'headers.access-control-allow-headers: expected "accept, content-type, authorization", got nothing',
+      'headers.access-control-allow-methods: expected "POST, GET, OPTIONS, PUT, DELETE", got nothing',
+      'headers.access-control-allow-origin: expected "*", got nothing',
     ],
     reason: otherSites,
   },
   {
     steps: { 'http-08-odd-requests': [24] },
     differences: [
-      'status: 200 expected, 403 came',
-      'headers.grpc-metadata-content-type: "application/grpc" expected, nothing came',
-      'json.header: {"cluster_id":"<cluster>","member_id":"<member>","revision":"1","raft_term":"<term>"} expected, nothing came',
-      'json.code: nothing expected, 7 came',
-      'json.message: nothing expected, "requests from origin http://example.org are not allowed; use --cors http://example.org to allow them" came',
+      'status: expected 200, got 403',
+      'headers.grpc-metadata-content-type: expected "application/grpc", got nothing',
+      'json.header: expected {"cluster_id":"<cluster>","member_id":"<member>","revision":"1","raft_term":"<term>"}, got nothing',
+      'json.code: expected nothing, got 7',
+      'json.message: expected nothing, got "requests from origin http://example.org are not allowed; use --cors http://example.org to allow them"',
     ],
     reason: otherSites,
   },
@@ -261,7 +261,8 @@ export class Exceptions {
     const built = this.#notBuilt
       .filter(({ from }) => !steps.some(({ line }) => line === from))
       .map(
-        ({ from, lacks }) => `${place(from)} matches etcd, but is listed as unimplemented: ${lacks}`,
+        ({ from, lacks }) =>
+          `${place(from)} matches etcd, but is listed as unimplemented: ${lacks}`,
       )
     return [...surprises, ...gone, ...built].join('\n')
   }

@@ -14,7 +14,9 @@ const scenarios = all.filter(
 )
 if (scenarios.length < all.length) {
   const left = all.filter((scenario) => !scenarios.includes(scenario)).map(({ name }) => name)
-  console.warn(`omitted because etcdctl 3.7 was not found (set METASTORE_ETCDCTL): ${left.join(', ')}`)
+  console.warn(
+    `omitted because etcdctl 3.7 was not found (set METASTORE_ETCDCTL): ${left.join(', ')}`,
+  )
 }
 
 describe.concurrent('responses match those recorded from etcd 3.7.1', () => {

@@ -72,12 +72,12 @@ async function startRecorded(
 ): Promise<RecordedMember> {
   if (process.env.METASTORE_COMPAT_SUBJECT === 'etcd') {
     const [client, peer] = await freePorts(2)
-    const seat = {
+    const spec = {
       name: 'm1',
       endpoint: `127.0.0.1:${client}`,
       peerUrl: `http://127.0.0.1:${peer}`,
     }
-    return startEtcd({ dataDirectory, seat, flags })
+    return startEtcd({ dataDirectory, spec, flags })
   }
   const anyPort = 'http://127.0.0.1:0'
   const words = [

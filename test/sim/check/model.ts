@@ -173,7 +173,8 @@ class Work {
       const deleted = this.deleteRange(requestDeleteRange)
       return describeDeleted(undefined, deleted.length, requestDeleteRange.prevKv ? deleted : [])
     }
-    if (requestRange === undefined) throw new Error('the model does not support nested transactions')
+    if (requestRange === undefined)
+      throw new Error('the model does not support nested transactions')
     const asked = {
       key: requestRange.key.toString('latin1'),
       rangeEnd: requestRange.rangeEnd.toString('latin1'),
@@ -218,7 +219,8 @@ function orderOf(found: ModelValue | undefined, compare: Compare): number | unde
   if (compare.target === CompareTarget.MOD) {
     return (found?.modRevision ?? 0) - (compare.modRevision ?? 0)
   }
-  if (compare.target !== CompareTarget.VALUE) throw new Error('the model does not support lease comparisons')
+  if (compare.target !== CompareTarget.VALUE)
+    throw new Error('the model does not support lease comparisons')
   if (found === undefined) return undefined
   const wanted = compare.value?.toString('latin1') ?? ''
   return found.value === wanted ? 0 : found.value < wanted ? -1 : 1

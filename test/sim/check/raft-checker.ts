@@ -156,7 +156,10 @@ export class RaftChecker {
       const index = left.firstIndex + at
       const found = log.termAt(index)
       const kept = before === undefined || found === undefined || found === before
-      assert(kept, `${id} persisted term ${before} at index ${index} but restarted with term ${found}`)
+      assert(
+        kept,
+        `${id} persisted term ${before} at index ${index} but restarted with term ${found}`,
+      )
     })
   }
 
@@ -187,7 +190,10 @@ export class RaftChecker {
 
   private checkLeader(id: bigint, core: RaftState): void {
     const known = this.leaders.get(core.term)
-    assert(known === undefined || known === id, `${id} and ${known} are both leaders in term ${core.term}`)
+    assert(
+      known === undefined || known === id,
+      `${id} and ${known} are both leaders in term ${core.term}`,
+    )
     if (known !== undefined) return
     this.leaders.set(core.term, id)
     for (const [index, committed] of this.committed) this.checkHas(core, index, committed)
@@ -212,7 +218,10 @@ export class RaftChecker {
     life.ledTerm = role === 'leader' ? term : 0
     if (!led || log.commit === life.commit) return
     const found = log.termAt(log.commit)
-    assert(found === term, `leader ${id} of term ${term} committed index ${log.commit} from term ${found}`)
+    assert(
+      found === term,
+      `leader ${id} of term ${term} committed index ${log.commit} from term ${found}`,
+    )
   }
 
   /** Leader Completeness: a leader has every entry committed in earlier terms. */

@@ -118,7 +118,10 @@ export class WatchChecker {
       return
     }
     this.partial = undefined
-    assert(expected.length === events.length, `${what}: revision ${last} was split across responses`)
+    assert(
+      expected.length === events.length,
+      `${what}: revision ${last} was split across responses`,
+    )
     this.nextRevision = last + 1
   }
 

@@ -13,7 +13,8 @@ const manyLeases = { weights, conditions: reliableNetwork, requestTimeoutMs: 650
 export const leaseBugs: readonly PlantedBug[] = [
   {
     name: 'lease expires during a disk stall',
-    effect: 'a leader with a stalled disk keeps its leadership and expires leases that it cannot renew',
+    effect:
+      'a leader with a stalled disk keeps its leadership and expires leases that it cannot renew',
     members: 3,
     scenario: { ...manyLeases, faults: [], stallsDisks: true },
     inject: () =>

@@ -1,7 +1,11 @@
 import { join } from 'node:path'
 import { MaintenanceService } from '../../../src/api/generated/services.js'
 import { ClusterClients } from '../../cluster/cluster-clients.js'
-import { clusterFlags, type Seat, takeSeats } from '../../support/cluster-processes.js'
+import {
+  allocateMemberSpecs,
+  clusterFlags,
+  type MemberSpec,
+} from '../../support/cluster-processes.js'
 import {
   type EngineName,
   entryPoint,
@@ -31,43 +35,43 @@ type Three<T> = readonly [T, T, T]
 
 /** Three member processes, each of which can be restarted with another build. */
 export class MixedCluster implements AsyncDisposable {
-  readonly seats: Three<Seat>
+  readonly specs: Three<MemberSpec>
   /** Set once authentication is enabled. From then on, clients log in as root. */
   hasAuthentication = false
   readonly #engines: Three<EngineName>
-  readonly #running = new Map<Seat, ServerProcess>()
+  readonly #running = new Map<MemberSpec, ServerProcess>()
 
-  private constructor(seats: Three<Seat>, engines: Three<EngineName>) {
-    this.seats = seats
+  private constructor(specs: Three<MemberSpec>, engines: Three<EngineName>) {
+    this.specs = specs
     this.#engines = engines
   }
 
   /** Does not start any members. */
   static async create(folder: string, engines: Three<EngineName>): Promise<MixedCluster> {
-    return new MixedCluster((await takeSeats(folder)) as Three<Seat>, engines)
+    return new MixedCluster((await allocateMemberSpecs(folder)) as Three<MemberSpec>, engines)
   }
 
-  get running(): readonly Seat[] {
-    return this.seats.filter((seat) => this.#running.has(seat))
+  get running(): readonly MemberSpec[] {
+    return this.specs.filter((spec) => this.#running.has(spec))
   }
 
-  member(seat: Seat): ServerProcess {
-    const member = this.#running.get(seat)
-    if (member === undefined) throw new Error(`${seat.name} is not running`)
+  member(spec: MemberSpec): ServerProcess {
+    const member = this.#running.get(spec)
+    if (member === undefined) throw new Error(`${spec.name} is not running`)
     return member
   }
 
-  async start(build: Build, ...seats: readonly Seat[]): Promise<void> {
-    const starts = seats.map(async (seat) => {
+  async start(build: Build, ...specs: readonly MemberSpec[]): Promise<void> {
+    const starts = specs.map(async (spec) => {
       const member = await startMember({
         entryPoint: build.entryPoint,
-        engine: this.#engines[this.seats.indexOf(seat)] as EngineName,
-        port: Number(seat.endpoint.split(':')[1]),
-        name: seat.name,
-        dataDirectory: seat.dataDirectory,
-        flags: [...clusterFlags(seat, this.seats), ...build.flags],
+        engine: this.#engines[this.specs.indexOf(spec)] as EngineName,
+        port: Number(spec.endpoint.split(':')[1]),
+        name: spec.name,
+        dataDirectory: spec.dataDirectory,
+        flags: [...clusterFlags(spec, this.specs), ...build.flags],
       })
-      this.#running.set(seat, member)
+      this.#running.set(spec, member)
     })
     // Wait for every start, so that a failure leaves no untracked process.
     await Promise.allSettled(starts)
@@ -78,25 +82,25 @@ export class MixedCluster implements AsyncDisposable {
    * Sends SIGTERM.
    * @throws Error unless the member was still running and exits with code 0
    */
-  async stop(seat: Seat): Promise<void> {
-    const { process } = this.member(seat)
+  async stop(spec: MemberSpec): Promise<void> {
+    const { process } = this.member(spec)
     const wasRunning = process.running
-    this.#running.delete(seat)
+    this.#running.delete(spec)
     const { code } = await process.stop('SIGTERM', 30_000)
     if (wasRunning && code === 0) return
-    throw new Error(`${seat.name} exited with code ${code}\n${process.output}`)
+    throw new Error(`${spec.name} exited with code ${code}\n${process.output}`)
   }
 
-  /** Sends SIGKILL to all `seats` at once. */
-  async kill(...seats: readonly Seat[]): Promise<void> {
-    const members = seats.map((seat) => this.member(seat))
-    for (const seat of seats) this.#running.delete(seat)
+  /** Sends SIGKILL to all `specs` at once. */
+  async kill(...specs: readonly MemberSpec[]): Promise<void> {
+    const members = specs.map((spec) => this.member(spec))
+    for (const spec of specs) this.#running.delete(spec)
     await Promise.all(members.map(({ process }) => process.kill()))
   }
 
   /** Runs `use` on a new connection, which is not in reconnect backoff from an earlier restart. */
-  async withClient<T>(seat: Seat, use: (client: RawClient) => Promise<T>): Promise<T> {
-    const client = new RawClient(seat.endpoint)
+  async withClient<T>(spec: MemberSpec, use: (client: RawClient) => Promise<T>): Promise<T> {
+    const client = new RawClient(spec.endpoint)
     try {
       await this.#logIn(client)
       return await use(client)
@@ -105,12 +109,12 @@ export class MixedCluster implements AsyncDisposable {
     }
   }
 
-  async leader(seats = this.running): Promise<Seat> {
+  async leader(specs = this.running): Promise<MemberSpec> {
     using clients = await this.#clients()
-    return await clients.agreedLeader(seats)
+    return await clients.agreedLeader(specs)
   }
 
-  async moveLeaderTo(target: Seat): Promise<void> {
+  async moveLeaderTo(target: MemberSpec): Promise<void> {
     using clients = await this.#clients()
     const targetId = await clients.memberId(target)
     await waitFor(`${target.name} is the leader`, async () => {
@@ -124,7 +128,7 @@ export class MixedCluster implements AsyncDisposable {
   /** @throws Error unless all members reach the same hash at the same revision */
   async requireEqualHashes(): Promise<void> {
     using clients = await this.#clients()
-    await clients.agreedHash(this.seats)
+    await clients.agreedHash(this.specs)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -133,7 +137,7 @@ export class MixedCluster implements AsyncDisposable {
 
   async #clients(): Promise<ClusterClients> {
     const clients = new ClusterClients(this.running)
-    await Promise.all(this.running.map((seat) => this.#logIn(clients.of(seat))))
+    await Promise.all(this.running.map((spec) => this.#logIn(clients.of(spec))))
     return clients
   }
 

@@ -13,7 +13,7 @@ import {
   PutRequest,
   RangeRequest,
 } from '../../../src/wire/index.js'
-import type { Seat } from '../../support/cluster-processes.js'
+import type { MemberSpec } from '../../support/cluster-processes.js'
 import type { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -43,22 +43,22 @@ test.each(releases.filter(({ rollingUpgrade }) => rollingUpgrade))(
     const current = currentBuild(...flags)
     await using folder = await temporaryFolder('rolling')
     await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
-    const [a, b, c] = cluster.seats
+    const [a, b, c] = cluster.specs
     await cluster.start(old, a, b, c)
     await using load = await Load.start(cluster)
-    const restart = async (seat: Seat, build: Build) => {
-      await cluster.stop(seat)
-      await cluster.start(build, seat)
-      await load.checkThrough(seat)
+    const restart = async (spec: MemberSpec, build: Build) => {
+      await cluster.stop(spec)
+      await cluster.start(build, spec)
+      await load.checkThrough(spec)
     }
-    const restartBySnapshot = async (seat: Seat, build: Build) => {
-      await cluster.stop(seat)
-      const before = await installedSnapshots(seat)
+    const restartBySnapshot = async (spec: MemberSpec, build: Build) => {
+      await cluster.stop(spec)
+      const before = await installedSnapshots(spec)
       await cluster.withClient(await cluster.leader(), outrunLog)
-      await cluster.start(build, seat)
-      await load.checkThrough(seat)
-      const installed = (await installedSnapshots(seat)).filter((name) => !before.includes(name))
-      expect(installed, `snapshots installed on ${seat.name}`).not.toEqual([])
+      await cluster.start(build, spec)
+      await load.checkThrough(spec)
+      const installed = (await installedSnapshots(spec)).filter((name) => !before.includes(name))
+      expect(installed, `snapshots installed on ${spec.name}`).not.toEqual([])
     }
 
     // A snapshot from an old leader to a new follower, then from a new leader to an old follower.
@@ -92,9 +92,9 @@ class Load implements AsyncDisposable {
   readonly #users = ['writer']
 
   private constructor(cluster: MixedCluster) {
-    const { seats } = cluster
+    const { specs } = cluster
     // Each member starts with one client of each kind.
-    const orders = seats.map((_, first) => [...seats.slice(first), ...seats.slice(0, first)])
+    const orders = specs.map((_, first) => [...specs.slice(first), ...specs.slice(0, first)])
     this.#cluster = cluster
     this.#writers = orders.map((order) => new Writer(order, 'writer').start())
     this.#watchers = orders.map((order) => new Watcher(order, 'writer').start())
@@ -133,17 +133,17 @@ class Load implements AsyncDisposable {
     })
   }
 
-  /** Every client makes progress, `seat` can add a user, and every member accepts the token that `seat` issues. */
-  async checkThrough(seat: Seat): Promise<void> {
+  /** Every client makes progress, `spec` can add a user, and every member accepts the token that `spec` issues. */
+  async checkThrough(spec: MemberSpec): Promise<void> {
     await this.#cluster.leader()
     await Promise.all(this.#all.map((workload) => workload.advance(5)))
     const name = `user ${this.#users.length}`
-    const { token } = await this.#cluster.withClient(seat, async (client) => {
+    const { token } = await this.#cluster.withClient(spec, async (client) => {
       await addUser(client, name, 'load')
       return client.call(AuthService.authenticate, { name, password: name })
     })
     this.#users.push(name)
-    for (const each of this.#cluster.seats) {
+    for (const each of this.#cluster.specs) {
       await this.#cluster.withClient(each, (client) => {
         client.metadata.set('token', token)
         return expectLoadRole(client)
@@ -160,8 +160,8 @@ class Load implements AsyncDisposable {
     })
     await Promise.all(this.#all.map((workload) => workload.advance(5)))
     await Promise.all([...this.#writers, ...this.#producers].map((workload) => workload.stop()))
-    for (const seat of cluster.seats) {
-      await cluster.withClient(seat, async (client) => {
+    for (const spec of cluster.specs) {
+      await cluster.withClient(spec, async (client) => {
         const stored = await writtenKeys(client)
         expect(stored.map(({ lease }) => lease).filter(Boolean)).toEqual([1n, 2n, 3n])
         for (const writer of this.#writers) writer.verify(stored)
@@ -207,7 +207,7 @@ async function outrunLog(client: RawClient): Promise<void> {
 }
 
 /** The LevelDB engine installs each received snapshot in a new folder. */
-async function installedSnapshots({ dataDirectory }: Seat): Promise<readonly string[]> {
+async function installedSnapshots({ dataDirectory }: MemberSpec): Promise<readonly string[]> {
   const names = await readdir(`${dataDirectory}/level`)
   return names.filter((name) => name.startsWith('state-'))
 }

@@ -7,7 +7,7 @@ import {
   PutRequest,
   RangeRequest,
 } from '../../../src/wire/index.js'
-import type { Seat } from '../../support/cluster-processes.js'
+import type { MemberSpec } from '../../support/cluster-processes.js'
 import { engineNames } from '../../support/member-process.js'
 import type { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
@@ -32,7 +32,7 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
     test.each(engineNames)('is killed under writes and upgraded (%s)', async (engine) => {
       await using folder = await temporaryFolder('stopped')
       await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
-      const [a, b, behind] = cluster.seats
+      const [a, b, behind] = cluster.specs
       await cluster.start(await releasedBuild(commit, ...flags), a, b, behind)
       const history = await cluster.withClient(await cluster.leader(), writeHistory)
       await using first = new Writer([a, b]).start()
@@ -52,11 +52,11 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
       async (engine) => {
         await using folder = await temporaryFolder('mixed')
         await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
-        const [a, b, c] = cluster.seats
+        const [a, b, c] = cluster.specs
         await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
         const history = await cluster.withClient(await cluster.leader(), writeHistory)
-        const ids = await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))
-        await using writer = new Writer(cluster.seats).start()
+        const ids = await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))
+        await using writer = new Writer(cluster.specs).start()
         await writer.advance(10)
 
         await cluster.stop(a)
@@ -71,14 +71,14 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
 
         await writer.advance(5)
         await expectNothingLost(cluster, [writer], history)
-        expect(await Promise.all(cluster.seats.map((seat) => memberId(cluster, seat)))).toEqual(ids)
+        expect(await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))).toEqual(ids)
       },
     )
 
     test('rejects an upgraded member that has lost its data', async () => {
       await using folder = await temporaryFolder('emptied')
       await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
-      const [a, b, c] = cluster.seats
+      const [a, b, c] = cluster.specs
       await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
       await cluster.leader()
       await cluster.kill(a)
@@ -95,14 +95,14 @@ describe.each(releases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
 async function expectIsolated(
   cluster: MixedCluster,
   writer: Writer,
-  { minority, majority }: { minority: Seat; majority: readonly Seat[] },
+  { minority, majority }: { minority: MemberSpec; majority: readonly MemberSpec[] },
 ): Promise<void> {
-  const status = (seat: Seat) =>
-    cluster.withClient(seat, (client) => client.call(AdminService.getRaftStatus, {}))
-  const upgraded = majority.includes(cluster.seats[0]) ? majority : [minority]
-  for (const seat of upgraded) {
-    const { process } = cluster.member(seat)
-    await waitFor(`${seat.name} logs the mix`, () => cannotBeMixed.test(process.output))
+  const status = (spec: MemberSpec) =>
+    cluster.withClient(spec, (client) => client.call(AdminService.getRaftStatus, {}))
+  const upgraded = majority.includes(cluster.specs[0]) ? majority : [minority]
+  for (const spec of upgraded) {
+    const { process } = cluster.member(spec)
+    await waitFor(`${spec.name} logs the mix`, () => cannotBeMixed.test(process.output))
   }
   await cluster.leader(majority)
   await waitFor('the minority has no leader', async () => (await status(minority)).leaderId === 0n)
@@ -111,9 +111,9 @@ async function expectIsolated(
   expect(await status(minority)).toMatchObject({ leaderId: 0n, commit })
 }
 
-async function memberId(cluster: MixedCluster, seat: Seat): Promise<bigint> {
+async function memberId(cluster: MixedCluster, spec: MemberSpec): Promise<bigint> {
   const status = (client: RawClient) => client.call(AdminService.getRaftStatus, {})
-  return (await cluster.withClient(seat, status)).nodeId
+  return (await cluster.withClient(spec, status)).nodeId
 }
 
 /** Overwrites and deletes a key, and attaches another to a lease. Returns what {@link readHistory} sees then. */
@@ -146,10 +146,10 @@ async function expectNothingLost(
 ): Promise<void> {
   await Promise.all(writers.map((writer) => writer.stop()))
   await cluster.leader()
-  for (const seat of cluster.seats) {
-    const stored = await cluster.withClient(seat, writtenKeys)
+  for (const spec of cluster.specs) {
+    const stored = await cluster.withClient(spec, writtenKeys)
     for (const writer of writers) writer.verify(stored)
-    expect(await cluster.withClient(seat, readHistory)).toEqual(history)
+    expect(await cluster.withClient(spec, readHistory)).toEqual(history)
   }
   await cluster.requireEqualHashes()
 }

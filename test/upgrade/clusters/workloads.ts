@@ -16,7 +16,7 @@ import {
   WatchCreateRequest,
   WatchRequest,
 } from '../../../src/wire/index.js'
-import type { Seat } from '../../support/cluster-processes.js'
+import type { MemberSpec } from '../../support/cluster-processes.js'
 import { type Failure, RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -54,13 +54,13 @@ export abstract class Workload implements AsyncDisposable {
   /** The number of steps that succeeded. */
   progress = 0
   readonly #user: string | undefined
-  readonly #seats: readonly Seat[]
+  readonly #specs: readonly MemberSpec[]
   readonly #errors: string[] = []
   #stopped = false
   #finished: Promise<void> | undefined
 
-  constructor(seats: readonly Seat[], user?: string) {
-    this.#seats = seats
+  constructor(specs: readonly MemberSpec[], user?: string) {
+    this.#specs = specs
     this.#user = user
   }
 
@@ -93,7 +93,7 @@ export abstract class Workload implements AsyncDisposable {
 
   async #run(): Promise<void> {
     for (let turn = 0; !this.#stopped; turn++) {
-      const client = new RawClient((this.#seats[turn % this.#seats.length] as Seat).endpoint)
+      const client = new RawClient((this.#specs[turn % this.#specs.length] as MemberSpec).endpoint)
       await this.#stepUntilFailure(client).finally(() => client.close())
     }
   }
@@ -182,8 +182,8 @@ function openWatch(client: RawClient, startRevision: number) {
 export class LeaseKeeper extends Workload {
   readonly #leaseId: bigint
 
-  constructor(seats: readonly Seat[], user: string, leaseId: bigint) {
-    super(seats, user)
+  constructor(specs: readonly MemberSpec[], user: string, leaseId: bigint) {
+    super(specs, user)
     this.#leaseId = leaseId
   }
 
@@ -203,8 +203,8 @@ export class Producer extends Workload {
   readonly #topic: string
   readonly #partition: number
 
-  constructor(seats: readonly Seat[], user: string, topic: string, partition: number) {
-    super(seats, user)
+  constructor(specs: readonly MemberSpec[], user: string, topic: string, partition: number) {
+    super(specs, user)
     this.#topic = topic
     this.#partition = partition
   }
