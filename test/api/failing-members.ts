@@ -188,15 +188,15 @@ export const failingMembers: Record<string, (host: HostKind) => Promise<Failure[
       await member.client.call(KvService.put, { ...put, value: Buffer.alloc(20_000) })
       const calls = [putting({}), deleting({ key }), compacting(1), granting({ ttl: 60 })]
       let refused: Failure[] | undefined
-      const refusals = all(member, calls).then((failures) => {
+      const rejections = all(member, calls).then((failures) => {
         refused = failures
       })
       // Waiting writes are rejected after five seconds.
-      await waitFor('the refusals', () => {
+      await waitFor('the rejections', () => {
         skippedMs += 100
         return refused !== undefined
       })
-      await refusals
+      await rejections
       return refused ?? []
     } finally {
       letGo()

@@ -20,10 +20,10 @@ describe.each(engineNames)('a member with engine %s on a full disk', (engine) =>
     {
       await using member = await start()
       await withClient(member.endpoint, async (client) => {
-        expect(await putUntilRefused(client, 5)).toEqual({ acknowledged: 5, refusal: undefined })
+        expect(await putUntilRefused(client, 5)).toEqual({ acknowledged: 5, rejection: undefined })
         await disk.fill()
-        const { acknowledged: more, refusal } = await putUntilRefused(client, mostPuts, 5)
-        expect(refusal).toMatch(/^(RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL): /)
+        const { acknowledged: more, rejection } = await putUntilRefused(client, mostPuts, 5)
+        expect(rejection).toMatch(/^(RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL): /)
         acknowledged = 5 + more
         await expectAll(client, acknowledged)
       })
@@ -32,7 +32,7 @@ describe.each(engineNames)('a member with engine %s on a full disk', (engine) =>
     await using member = await start()
     await withClient(member.endpoint, async (client) => {
       await expectAll(client, acknowledged)
-      expect((await putUntilRefused(client, 1, acknowledged)).refusal).toBeUndefined()
+      expect((await putUntilRefused(client, 1, acknowledged)).rejection).toBeUndefined()
     })
   })
 })
@@ -46,16 +46,16 @@ async function putUntilRefused(
   client: RawClient,
   count: number,
   first = 0,
-): Promise<{ acknowledged: number; refusal: string | undefined }> {
+): Promise<{ acknowledged: number; rejection: string | undefined }> {
   for (let index = 0; index < count; index++) {
     const request = PutRequest.create({ key: keyOf(first + index), value: valueAt(first + index) })
     const answer = await client.unary(KvService.put, request)
     if ('failure' in answer) {
       const { code, message } = answer.failure
-      return { acknowledged: index, refusal: `${code}: ${message}` }
+      return { acknowledged: index, rejection: `${code}: ${message}` }
     }
   }
-  return { acknowledged: count, refusal: undefined }
+  return { acknowledged: count, rejection: undefined }
 }
 
 /** A rejected write may still be present; an acknowledged write must be. */

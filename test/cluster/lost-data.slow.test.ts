@@ -17,7 +17,7 @@ async function loseData(cluster: ClusterProcesses, spec: MemberSpec): Promise<vo
 }
 
 /** Returns the member's startup error. Fails if it starts. */
-async function refusalOf(cluster: ClusterProcesses, spec: MemberSpec): Promise<string> {
+async function rejectionOf(cluster: ClusterProcesses, spec: MemberSpec): Promise<string> {
   const outcome = await cluster.start(spec).catch((error: unknown) => error)
   const output = outcome instanceof Error ? outcome.message : 'it started'
   return output.split('\n').find((line) => line.startsWith('metastore: ')) ?? output
@@ -43,12 +43,12 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     await loseData(cluster, leader)
     for (let round = 0; round < 2; round++) {
       const startedMs = performance.now()
-      const refusal = await refusalOf(cluster, leader)
+      const rejection = await rejectionOf(cluster, leader)
       expect(performance.now() - startedMs).toBeLessThan(5000)
-      expect(refusal).toContain(
+      expect(rejection).toContain(
         `${leader.dataDirectory}: member ${idOf(leader)} has already been bootstrapped, according to member `,
       )
-      expect(others.some((spec) => refusal.includes(`according to member ${idOf(spec)};`))).toBe(
+      expect(others.some((spec) => rejection.includes(`according to member ${idOf(spec)};`))).toBe(
         true,
       )
       await expect(access(leader.dataDirectory)).rejects.toMatchObject({ code: 'ENOENT' })
@@ -78,7 +78,7 @@ describe.each(engineNames)('a member with engine %s that has lost its data', (en
     await cluster.kill(informed)
 
     await cluster.start(informed)
-    expect(await refusalOf(cluster, lost)).toContain(`according to member ${idOf(informed)};`)
+    expect(await rejectionOf(cluster, lost)).toContain(`according to member ${idOf(informed)};`)
   })
 
   test('stops later if it started while no peer was reachable', {

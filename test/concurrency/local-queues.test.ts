@@ -3,7 +3,7 @@ import { type CancelSignal, CancelSource } from '../../src/base/cancel-signal.js
 import { LocalQueues } from '../../src/concurrency/index.js'
 import { SortTarget } from '../../src/wire/index.js'
 import { openMemberStore } from '../support/member-store.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { grant, logIn, turnOnAuth } from '../support/users.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -57,7 +57,7 @@ test('rejects a waiter without read permission on the queue', async () => {
     await store.put({ key: bytes('jobs/2') }, { caller })
     await store.deleteRange({ key: bytes('jobs/2') }, { caller })
     const waiting = queues.acquire({ name, lease: 2n, value: undefined }, { caller })
-    expect(await refusal(waiting)).toBe('permission-denied')
+    expect(await rejection(waiting)).toBe('permission-denied')
     expect((await store.range(queue)).count).toBe(1)
   } finally {
     await store.close()

@@ -7,7 +7,7 @@ import {
   SortOrder,
   SortTarget,
 } from '../../src/wire/index.js'
-import { bytes, putOp, refusal } from '../support/requests.js'
+import { bytes, putOp, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -190,11 +190,11 @@ for (const kind of storeKindsOfReads) {
             controller.abort(new MetastoreError('deadline-exceeded'))
           }
         }
-        expect(await refusal(reading())).toBe('deadline-exceeded')
+        expect(await rejection(reading())).toBe('deadline-exceeded')
         await fixture.hasOpenViews(0)
         const gone = { signal: AbortSignal.abort() }
         const serializable = { ...everything, serializable: true }
-        expect(await refusal(collect(store.rangeStream(serializable, gone)))).toBe(
+        expect(await rejection(collect(store.rangeStream(serializable, gone)))).toBe(
           'context-canceled',
         )
       }))
@@ -204,7 +204,7 @@ for (const kind of storeKindsOfReads) {
         await putMany(store, 3)
         await store.put({ key: bytes('a') })
         await store.compact({ revision: 3 })
-        const refusals: [Partial<RangeRequest>, string][] = [
+        const rejections: [Partial<RangeRequest>, string][] = [
           [{ minModRevision: 1 }, 'unimplemented'],
           [{ maxModRevision: 1 }, 'unimplemented'],
           [{ minCreateRevision: 1 }, 'unimplemented'],
@@ -214,9 +214,9 @@ for (const kind of storeKindsOfReads) {
           [{ revision: 99 }, 'future-revision'],
           [{ revision: 2 }, 'compacted'],
         ]
-        for (const [option, code] of refusals) {
+        for (const [option, code] of rejections) {
           const request = { ...everything, ...option }
-          expect(await refusal(collect(store.rangeStream(request)))).toBe(code)
+          expect(await rejection(collect(store.rangeStream(request)))).toBe(code)
         }
       }))
 
@@ -230,7 +230,7 @@ for (const kind of storeKindsOfReads) {
         )
         await Promise.all(streams.map((stream) => stream.next()))
         await fixture.hasOpenViews(100)
-        expect(await refusal(collect(store.rangeStream(everything)))).toBe('too-many-requests')
+        expect(await rejection(collect(store.rangeStream(everything)))).toBe('too-many-requests')
         await streams.pop()?.return?.()
         expect(keysOf(await collect(store.rangeStream(everything)))).toHaveLength(keyCount)
         await Promise.all(streams.map((stream) => stream.return?.()))
@@ -243,7 +243,7 @@ for (const kind of storeKindsOfReads) {
         const stream = store.rangeStream(everything)[Symbol.asyncIterator]()
         await stream.next()
         await store.close()
-        expect(await refusal(stream.next())).toBe('server-stopped')
+        expect(await rejection(stream.next())).toBe('server-stopped')
       }))
   })
 }

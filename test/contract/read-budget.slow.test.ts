@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Store } from '../../src/store/index.js'
 import { RangeRequest, RequestOp, SortOrder, SortTarget } from '../../src/wire/index.js'
-import { bytes, putOp, refusal } from '../support/requests.js'
+import { bytes, putOp, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 
 const everything = { key: bytes('\0'), rangeEnd: bytes('\0') }
@@ -35,11 +35,11 @@ for (const kind of storeKindsOfReads) {
     test('rejects an oversized range and frees its memory', () =>
       withBudget(2_500_000, async (store) => {
         for (let round = 0; round < 3; round++) {
-          expect(await refusal(store.range(everything))).toBe('too-many-requests')
-          expect(await refusal(store.range({ ...everything, revision: 41, limit: 30 }))).toBe(
+          expect(await rejection(store.range(everything))).toBe('too-many-requests')
+          expect(await rejection(store.range({ ...everything, revision: 41, limit: 30 }))).toBe(
             'too-many-requests',
           )
-          expect(await refusal(store.txn({ success: [allKeys()] }))).toBe('too-many-requests')
+          expect(await rejection(store.txn({ success: [allKeys()] }))).toBe('too-many-requests')
           expect((await store.range({ ...everything, limit: 20 })).kvs).toHaveLength(20)
         }
       }))
@@ -87,7 +87,7 @@ for (const kind of storeKindsOfReads) {
     test('still applies a write whose response is too large', () =>
       withBudget(50_000, async (store) => {
         const success = [...new Array(70).fill(allKeys()), putOp('done', '')]
-        expect(await refusal(store.txn({ success }))).toBe('response-too-large')
+        expect(await rejection(store.txn({ success }))).toBe('response-too-large')
         expect((await store.range({ key: bytes('done') })).count).toBe(1)
       }))
 
@@ -95,7 +95,7 @@ for (const kind of storeKindsOfReads) {
       withBudget(2_500_000, async (store) => {
         const thirteen = allKeys({ limit: 13 })
         expect((await store.txn({ success: [thirteen] })).responses).toHaveLength(1)
-        expect(await refusal(store.txn({ success: [thirteen, thirteen] }))).toBe(
+        expect(await rejection(store.txn({ success: [thirteen, thirteen] }))).toBe(
           'too-many-requests',
         )
       }))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { PutRequest, type RangeRequest, RequestOp } from '../../src/wire/index.js'
-import { bytes, deleteOp, putOp, refusal } from '../support/requests.js'
+import { bytes, deleteOp, putOp, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 
 const keyOf = (index: number): string => `key/${String(index).padStart(5, '0')}`
@@ -57,7 +57,7 @@ for (const kind of storeKindsOfReads) {
           RequestOp.create({ requestPut: absent }),
         ],
       })
-      expect(await refusal(failing)).toBe('key-not-found')
+      expect(await rejection(failing)).toBe('key-not-found')
       await expectRanges()
       const { id } = await store.leaseGrant({ ttl: 600 })
       await put(keyOf(704), 'leased', id)

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { EtcdSnapshot } from '../../src/backup/etcd-snapshot.js'
 import type { SnapshotResponse } from '../../src/wire/index.js'
 import { collect, memoryFile } from '../backup/memory-file.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 
 describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
@@ -35,7 +35,7 @@ describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
       const open = Array.from({ length: 4 }, () => store.snapshot()[Symbol.asyncIterator]())
       for (const snapshot of open) await snapshot.next()
       await fixture.hasOpenViews(4)
-      expect(await refusal(collect(store.snapshot()))).toBe('too-many-requests')
+      expect(await rejection(collect(store.snapshot()))).toBe('too-many-requests')
       for (const snapshot of open) await snapshot.return?.()
       await fixture.hasOpenViews(0)
       expect(await collect(store.snapshot())).not.toEqual([])

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Store } from '../../src/store/index.js'
 import { AlarmAction, AlarmType, PutRequest, RequestOp } from '../../src/wire/index.js'
-import { bytes, deleteOp, putOp, rangeOp, refusal, txnOp } from '../support/requests.js'
+import { bytes, deleteOp, putOp, rangeOp, rejection, txnOp } from '../support/requests.js'
 import { StoreFixture, storeKinds } from '../support/store-fixture.js'
 
 const { ACTIVATE, DEACTIVATE } = AlarmAction
@@ -55,7 +55,8 @@ for (const kind of storeKinds) {
         { action: DEACTIVATE, alarm: 77 },
         { alarm: 3 },
       ]
-      for (const request of wrong) expect(await refusal(store.alarm(request))).toBe('unknown-alarm')
+      for (const request of wrong)
+        expect(await rejection(store.alarm(request))).toBe('unknown-alarm')
       expect(await standing(store)).toEqual([])
       await store.put({ key: bytes('a') })
     }))
@@ -71,7 +72,7 @@ for (const kind of storeKinds) {
         store.txn({ failure: [txnOp({ success: [putOp('a', '')] })] }),
         store.leaseGrant({ ttl: 100 }),
       ]
-      for (const call of adding) expect(await refusal(call)).toBe('no-space')
+      for (const call of adding) expect(await rejection(call)).toBe('no-space')
       expect((await store.range({ key: bytes('a') })).kvs).toHaveLength(1)
       await store.txn({ success: [rangeOp('a'), deleteOp('b'), txnOp({ success: [] })] })
       await store.leaseRevoke({ id: 5n })
@@ -95,11 +96,11 @@ for (const kind of storeKinds) {
         store.leaseGrant({ ttl: 100 }),
         store.leaseRevoke({ id: 5n }),
       ]
-      for (const call of changing) expect(await refusal(call)).toBe('cluster-corrupt')
+      for (const call of changing) expect(await rejection(call)).toBe('cluster-corrupt')
       expect((await store.range({ key: bytes('a') })).header?.revision).toBe(2)
       expect((await store.txn({ success: [rangeOp('a')] })).responses).toHaveLength(1)
       await store.alarm({ action: DEACTIVATE, alarm: CORRUPT })
-      expect(await refusal(store.put({ key: bytes('a') }))).toBe('no-space')
+      expect(await rejection(store.put({ key: bytes('a') }))).toBe('no-space')
       await store.deleteRange({ key: bytes('a') })
     }))
 
@@ -122,12 +123,12 @@ for (const kind of storeKinds) {
         })
         for (const first of ['b', 'a', '\0']) {
           const whole = store.txn({ success: [deleteOp(first, '\0'), keep] })
-          expect(await refusal(whole)).toBe('key-not-found')
+          expect(await rejection(whole)).toBe('key-not-found')
         }
         const nested = store.txn({ success: [deleteOp('b', '\0'), txnOp({ success: [keep] })] })
-        expect(await refusal(nested)).toBe('key-not-found')
-        expect(await refusal(store.txn({ success: [deleteOp('b'), keep] }))).toBe('duplicate-key')
-        expect(await refusal(store.txn({ success: [deleteOp('a', 'c'), keep] }))).toBe(
+        expect(await rejection(nested)).toBe('key-not-found')
+        expect(await rejection(store.txn({ success: [deleteOp('b'), keep] }))).toBe('duplicate-key')
+        expect(await rejection(store.txn({ success: [deleteOp('a', 'c'), keep] }))).toBe(
           'duplicate-key',
         )
       }
@@ -140,21 +141,21 @@ for (const kind of storeKinds) {
       const { VALIDATE, ENABLE, CANCEL } = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 }
       const downgrade = (action: number, version = '') =>
         fixture.store.downgrade({ action, version })
-      expect(await refusal(downgrade(VALIDATE, '3.6'))).toBe('no-cluster-version')
+      expect(await rejection(downgrade(VALIDATE, '3.6'))).toBe('no-cluster-version')
       await fixture.publish()
       expect(await downgrade(VALIDATE, '3.6')).toMatchObject({ version: '3.7' })
       for (const version of ['3.5', '3.7', '3.8', '2.6', '4.6']) {
-        expect(await refusal(downgrade(ENABLE, version))).toBe('invalid-downgrade-version')
+        expect(await rejection(downgrade(ENABLE, version))).toBe('invalid-downgrade-version')
       }
       for (const version of ['', '3', 'x', '3.6.', '3.6.0.1', '-3.6', '3.6-rc.1']) {
-        expect(await refusal(downgrade(ENABLE, version))).toBe('malformed-downgrade-version')
+        expect(await rejection(downgrade(ENABLE, version))).toBe('malformed-downgrade-version')
       }
-      expect(await refusal(downgrade(9))).toBe('unknown-method')
+      expect(await rejection(downgrade(9))).toBe('unknown-method')
       expect(fixture.store.storageStatus().downgradeTarget).toBeUndefined()
       expect(await downgrade(ENABLE, '3.6.2-rc.1')).toMatchObject({ version: '3.7' })
       if (kind !== 'volatile memory') await fixture.restart()
       expect(fixture.store.storageStatus().downgradeTarget).toBe('3.6.0')
-      expect(await refusal(downgrade(ENABLE, '3.6'))).toBe('downgrade-under-way')
+      expect(await rejection(downgrade(ENABLE, '3.6'))).toBe('downgrade-under-way')
       expect(await downgrade(CANCEL)).toMatchObject({ header: { revision: 1 }, version: '3.7' })
       await downgrade(CANCEL)
       expect(fixture.store.storageStatus().downgradeTarget).toBeUndefined()

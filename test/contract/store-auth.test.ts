@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
 import type { Store } from '../../src/store/index.js'
 import type { WatchResponse } from '../../src/wire/index.js'
-import { bytes, putOp, refusal, txnOp } from '../support/requests.js'
+import { bytes, putOp, rejection, txnOp } from '../support/requests.js'
 import { StoreFixture, storeKinds } from '../support/store-fixture.js'
 import { logIn, turnOnAuth } from '../support/users.js'
 
@@ -15,13 +15,15 @@ for (const kind of storeKinds) {
       const { store } = fixture
       const caller = await logIn(store, 'ann', 'hers')
       await store.put({ key: bytes('a/1') }, { caller })
-      expect(await refusal(store.put({ key: bytes('b') }, { caller }))).toBe('permission-denied')
-      expect(await refusal(store.range({ key: bytes('b') }, { caller }))).toBe('permission-denied')
+      expect(await rejection(store.put({ key: bytes('b') }, { caller }))).toBe('permission-denied')
+      expect(await rejection(store.range({ key: bytes('b') }, { caller }))).toBe(
+        'permission-denied',
+      )
       const nobody = { caller: anonymous }
-      expect(await refusal(store.put({ key: bytes('a') }, nobody))).toBe('user-name-empty')
-      expect(await refusal(store.range({ key: bytes('a') }, nobody))).toBe('user-name-empty')
-      expect(await refusal(logIn(store, 'ann', 'his'))).toBe('login-failed')
-      expect(await refusal(logIn(store, 'bob', 'his'))).toBe('login-failed')
+      expect(await rejection(store.put({ key: bytes('a') }, nobody))).toBe('user-name-empty')
+      expect(await rejection(store.range({ key: bytes('a') }, nobody))).toBe('user-name-empty')
+      expect(await rejection(logIn(store, 'ann', 'his'))).toBe('login-failed')
+      expect(await rejection(logIn(store, 'bob', 'his'))).toBe('login-failed')
       // The embedding program has full access.
       await store.put({ key: bytes('b') })
       expect(fixture.backgroundErrors).toEqual([])
@@ -57,7 +59,7 @@ test('a password change invalidates tokens, and losing permission cancels watche
     const change = { name: 'ann', password: 'new', hashedPassword: '' }
     await store.auth.change({ userChangePassword: change })
     const late = store.put({ key: bytes('a') }, { caller: identify() })
-    expect(await refusal(late)).toBe('invalid-auth-token')
+    expect(await rejection(late)).toBe('invalid-auth-token')
   } finally {
     await fixture.dispose()
   }
@@ -84,7 +86,7 @@ test('a write authorized before a role change is rechecked, and applied if still
       header: { revision: 2 },
     })
     const denied = writeAfter({ userRevokeRole: { name: 'ann', role: 'a' } })
-    expect(await refusal(denied)).toBe('permission-denied')
+    expect(await rejection(denied)).toBe('permission-denied')
     expect((await store.range({ key: bytes('a') })).kvs[0]?.version).toBe(1)
   } finally {
     await fixture.dispose()
@@ -104,7 +106,7 @@ test('a reader that loses permission mid-read sees no later writes', async () =>
       for (;;)
         for (const { value } of (await store.range(range, { caller })).kvs) seen.add(`${value}`)
     }
-    const readers = Array.from({ length: 50 }, () => refusal(readUntilRefused()))
+    const readers = Array.from({ length: 50 }, () => rejection(readUntilRefused()))
     const pieces = store.rangeStream(range, { caller })[Symbol.asyncIterator]()
     const begun = await pieces.next()
     await store.auth.change({ userRevokeRole: { name: 'ann', role: 'a' } })
@@ -113,9 +115,9 @@ test('a reader that loses permission mid-read sees no later writes', async () =>
     expect([...seen]).toEqual(['old'])
     expect(begun.value?.kvs.map(({ value }: { value: Buffer }) => `${value}`)).toEqual(['old'])
     await pieces.return?.()
-    expect(await refusal(store.rangeStream(range, { caller })[Symbol.asyncIterator]().next())).toBe(
-      'permission-denied',
-    )
+    expect(
+      await rejection(store.rangeStream(range, { caller })[Symbol.asyncIterator]().next()),
+    ).toBe('permission-denied')
   } finally {
     await fixture.dispose()
   }

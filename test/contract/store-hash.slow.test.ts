@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { bytes, putOp, refusal } from '../support/requests.js'
+import { bytes, putOp, rejection } from '../support/requests.js'
 import {
   StoreFixture,
   type StoreKind,
@@ -47,9 +47,9 @@ for (const kind of storeKinds) {
     withStore(async ({ store }) => {
       for (const key of ['a', 'b', 'c']) await store.put({ key: bytes(key) })
       await store.compact({ revision: 3 })
-      expect(await refusal(store.hashKv({ revision: 2 }))).toBe('compacted')
+      expect(await rejection(store.hashKv({ revision: 2 }))).toBe('compacted')
       expect(await store.hashKv({ revision: 3 })).toMatchObject({ hashRevision: 3 })
-      expect(await refusal(store.hashKv({ revision: 5 }))).toBe('future-revision')
+      expect(await rejection(store.hashKv({ revision: 5 }))).toBe('future-revision')
     }))
 
   test(`HashKV serves the last ten compaction revisions, as etcd does: ${kind}`, () =>
@@ -75,7 +75,7 @@ for (const kind of storeKinds) {
       await put('d', '1')
       await compact(8)
       expect(await hashAt(4)).toEqual([3086679940, -1])
-      expect(await refusal(hashAt(5))).toBe('compacted')
+      expect(await rejection(hashAt(5))).toBe('compacted')
       expect(await hashAt(7)).toEqual([1350497399, 4])
       expect(await hashAt(8)).toEqual([1251434647, 7])
       for (let round = 1; round <= 8; round++) {
@@ -83,7 +83,7 @@ for (const kind of storeKinds) {
         await put('d', String(round))
         await compact(8 + round)
       }
-      expect(await refusal(hashAt(4))).toBe('compacted')
+      expect(await rejection(hashAt(4))).toBe('compacted')
       expect(await hashAt(7)).toEqual([1350497399, 4])
       expect(await hashAt(15)).toEqual([1358646641, 14])
       expect(await hashAt(16)).toEqual([1545547435, 15])
@@ -91,7 +91,7 @@ for (const kind of storeKinds) {
       await fixture.restart()
       // A range waits for log replay to finish.
       await fixture.store.range({ key: bytes('a') })
-      expect(await refusal(hashAt(7))).toBe('compacted')
+      expect(await rejection(hashAt(7))).toBe('compacted')
       expect(await hashAt(16)).toEqual([1545547435, 16])
     }))
 
@@ -134,8 +134,8 @@ for (const kind of storeKindsOfReads) {
     withStore(async ({ store }) => {
       await fill(store)
       const source = new CancelSource()
-      const cancelled = refusal(store.hashKv({}, { signal: source }))
-      const stopped = refusal(store.hash())
+      const cancelled = rejection(store.hashKv({}, { signal: source }))
+      const stopped = rejection(store.hash())
       source.abort(Object.assign(new Error('gone'), { code: 'context-canceled' }))
       expect(await cancelled).toBe('context-canceled')
       await store.close()
@@ -146,7 +146,7 @@ for (const kind of storeKindsOfReads) {
     withStore(async ({ store }) => {
       await fill(store)
       const hashes = Array.from({ length: 8 }, () => store.hashKv({}))
-      expect(await refusal(store.hashKv({}))).toBe('too-many-requests')
+      expect(await rejection(store.hashKv({}))).toBe('too-many-requests')
       const found = new Set((await Promise.all(hashes)).map(({ hash }) => hash))
       expect(found.size).toBe(1)
       await store.hashKv({})

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Store } from '../../src/store/index.js'
 import { PutRequest, RequestOp } from '../../src/wire/index.js'
-import { bytes, deleteOp, putOp, refusal, txnOp } from '../support/requests.js'
+import { bytes, deleteOp, putOp, rejection, txnOp } from '../support/requests.js'
 import { RecordedWatches, StoreFixture, storeKinds } from '../support/store-fixture.js'
 
 const ttl = 3600
@@ -49,14 +49,14 @@ for (const kind of storeKinds) {
       withLeases(async ({ store }) => {
         await store.put({ key: bytes('b'), lease: 2n })
         const unknown = store.txn({ success: [leasedPutOp('a', 1n), leasedPutOp('c', 99n)] })
-        expect(await refusal(unknown)).toBe('lease-not-found')
+        expect(await rejection(unknown)).toBe('lease-not-found')
         const keepValue = RequestOp.create({
           requestPut: PutRequest.create({ key: bytes('new'), ignoreValue: true }),
         })
         const keeping = store.txn({
           success: [leasedPutOp('a', 1n), txnOp({ success: [keepValue] })],
         })
-        expect(await refusal(keeping)).toBe('key-not-found')
+        expect(await rejection(keeping)).toBe('key-not-found')
         expect([await keysOf(store, 1n), await keysOf(store, 2n)]).toEqual([[], ['b']])
         expect((await store.leaseRevoke({ id: 1n })).header?.revision).toBe(2)
       }))
@@ -87,7 +87,7 @@ for (const kind of storeKinds) {
         await store.leaseRevoke({ id: 1n })
         for (const lease of [1n, 99n, -1n]) {
           const put = store.put({ key: bytes('a'), value: bytes('2'), lease })
-          expect(await refusal(put)).toBe('lease-not-found')
+          expect(await rejection(put)).toBe('lease-not-found')
         }
         const { kvs, header } = await store.range({ key: bytes('a') })
         expect([String(kvs[0]?.value), kvs[0]?.lease, header?.revision]).toEqual(['1', 0n, 2])
@@ -121,7 +121,7 @@ for (const kind of storeKinds) {
         expect(answers).toEqual([...answers].sort((left, right) => right - left))
         expect(answers.filter((answer) => answer !== ttl && answer !== 0)).toEqual([])
         expect((await store.leaseKeepAlive({ id: 1n })).ttl).toBe(0)
-        expect(await refusal(store.leaseRevoke({ id: 1n }))).toBe('lease-not-found')
+        expect(await rejection(store.leaseRevoke({ id: 1n }))).toBe('lease-not-found')
       }))
 
     test('are deleted in one revision, in order, and 3,000 of them do not block other work', () =>
@@ -157,7 +157,7 @@ test("a request for a lease's keys stops immediately when canceled", async () =>
   const abort = new AbortController()
   const answer = fixture.store.leaseTimeToLive({ id: 1n, keys: true }, { signal: abort.signal })
   abort.abort()
-  expect(await refusal(answer)).toMatch(/canceled/)
+  expect(await rejection(answer)).toMatch(/canceled/)
   await fixture.hasOpenViews(0)
   await fixture.dispose()
 })

@@ -9,7 +9,7 @@ import {
   SortOrder,
   SortTarget,
 } from '../../src/wire/index.js'
-import { bytes, deleteOp, putOp, rangeOp, refusal, txnOp } from '../support/requests.js'
+import { bytes, deleteOp, putOp, rangeOp, rejection, txnOp } from '../support/requests.js'
 import { RecordedWatches, StoreFixture, storeKinds } from '../support/store-fixture.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -136,7 +136,7 @@ for (const kind of storeKinds) {
       withStore(async ({ store }) => {
         await store.put({ key: bytes('a') })
         const many = Array.from({ length: 129 }, (_, index) => putOp(`k${index}`, ''))
-        const refusals: [() => Promise<unknown>, ErrorCode][] = [
+        const rejections: [() => Promise<unknown>, ErrorCode][] = [
           [() => store.put({}), 'key-not-provided'],
           [() => store.range({}), 'key-not-provided'],
           [() => store.deleteRange({}), 'key-not-provided'],
@@ -161,7 +161,7 @@ for (const kind of storeKinds) {
           [() => store.leaseRevoke({ id: 99n }), 'lease-not-found'],
           [() => store.leaseGrant({ ttl: 9_000_000_001 }), 'lease-ttl-too-large'],
         ]
-        for (const [call, code] of refusals) expect(await refusal(call())).toBe(code)
+        for (const [call, code] of rejections) expect(await rejection(call())).toBe(code)
         expect((await store.range({ key: bytes('a') })).header?.revision).toBe(2)
       }))
 
@@ -176,7 +176,7 @@ for (const kind of storeKinds) {
         const key = bytes('k')
         await store.put({ key, value: Buffer.alloc(1_572_840) })
         expect((await store.range({ key })).kvs[0]?.value.length).toBe(1_572_840)
-        expect(await refusal(store.put({ key, value: Buffer.alloc(1_572_841) }))).toBe(
+        expect(await rejection(store.put({ key, value: Buffer.alloc(1_572_841) }))).toBe(
           'request-too-large',
         )
       }))
@@ -186,8 +186,8 @@ for (const kind of storeKinds) {
         for (const value of ['1', '2', '3'])
           await store.put({ key: bytes('a'), value: bytes(value) })
         await store.compact({ revision: 3, physical: true })
-        expect(await refusal(store.range({ key: bytes('a'), revision: 2 }))).toBe('compacted')
-        expect(await refusal(store.compact({ revision: 3 }))).toBe('compacted')
+        expect(await rejection(store.range({ key: bytes('a'), revision: 2 }))).toBe('compacted')
+        expect(await rejection(store.compact({ revision: 3 }))).toBe('compacted')
         const at = await store.range({ key: bytes('a'), revision: 3 })
         expect(at.kvs[0]?.value.toString()).toBe('2')
       }))
@@ -265,13 +265,13 @@ for (const kind of storeKinds) {
         await store.close()
         await store.close()
         expect(store.getRaftStatus()).toMatchObject({ state: 'unknown', leaderId: 0n, term: 0 })
-        expect(await refusal(store.put({ key: bytes('a') }))).toBe('server-stopped')
+        expect(await rejection(store.put({ key: bytes('a') }))).toBe('server-stopped')
       }))
 
     test('returns immediately if the caller has canceled', () =>
       withStore(async ({ store }) => {
         const signal = AbortSignal.abort()
-        expect(await refusal(store.put({ key: bytes('a') }, { signal }))).toBe('request-canceled')
+        expect(await rejection(store.put({ key: bytes('a') }, { signal }))).toBe('request-canceled')
       }))
   })
 }
@@ -299,7 +299,7 @@ for (const kind of ['memory', 'level'] as const) {
           before.kvs.map(({ encoded }) => encoded),
         )
         expect(after.header?.revision).toBe(51)
-        expect(await refusal(fixture.store.range({ key: bytes('key-1'), revision: 19 }))).toBe(
+        expect(await rejection(fixture.store.range({ key: bytes('key-1'), revision: 19 }))).toBe(
           'compacted',
         )
         const lease = await fixture.store.leaseTimeToLive({ id: 5n, keys: true })

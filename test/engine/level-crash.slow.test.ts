@@ -171,9 +171,9 @@ describe('a copy of the folder, as after a crash', () => {
     for (const part of [0.02, 0.1, 0.3, 0.5, 0.7]) {
       const image = await imageOf(live)
       await flip((await newestLog(image)).path, Math.floor(sizeBytes * part), 1)
-      const refusal = await openAfterCrash(image, states)
-      expect(refusal).toMatch(/is damaged: .*(missing|does not match)/)
-      expect(refusal).toContain(image)
+      const rejection = await openAfterCrash(image, states)
+      expect(rejection).toMatch(/is damaged: .*(missing|does not match)/)
+      expect(rejection).toContain(image)
     }
   })
 

@@ -57,12 +57,12 @@ test('a failed sync stops the node, is reported once, and is not retried', async
 test('a full disk rejects proposals, keeps serving reads and loses no acknowledged write', async () => {
   const { node, clock, disk, machine, fatal, options } = await startLeader({}, true)
   disk.capacityBytes = disk.usedBytes
-  let refusal: unknown
-  for (let count = 0; count < 100 && refusal === undefined; count++) {
+  let rejection: unknown
+  for (let count = 0; count < 100 && rejection === undefined; count++) {
     const answer = await codeOf(clock, node.propose(envelopeOf(Buffer.alloc(1000, 1)), undefined))
-    if (answer === 'no-space') refusal = answer
+    if (answer === 'no-space') rejection = answer
   }
-  expect(refusal).toBe('no-space')
+  expect(rejection).toBe('no-space')
   expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('no-space')
   await clock.complete(node.readIndex())
   expect(node.status().state).toBe('leader')

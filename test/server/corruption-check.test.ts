@@ -4,7 +4,7 @@ import { silentLogger } from '../../src/base/logger.js'
 import { CorruptionCheck, judge } from '../../src/server/corruption-check.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { idOf, type Store, StoreCluster } from '../store/store-cluster.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 
 /** The verdict for members 1, 2, … with these hashes; `?` means no response. */
 function verdict(hashes: string) {
@@ -116,7 +116,7 @@ test('without a majority, no member is stopped and writes are rejected until the
   await cluster.clock.advance(4000)
   const alarm = { memberId: 0n, alarm: AlarmType.CORRUPT }
   expect([follower.storageStatus().alarms, stopped]).toEqual([[alarm], []])
-  expect(await cluster.wait(refusal(leader.put({ key })))).toBe('cluster-corrupt')
+  expect(await cluster.wait(rejection(leader.put({ key })))).toBe('cluster-corrupt')
   await cluster.wait(leader.alarm({ action: AlarmAction.DEACTIVATE, ...alarm }))
   await cluster.wait(leader.put({ key }))
 })
@@ -148,7 +148,7 @@ test.each([
   await using checked = await startChecked()
   const { cluster, follower, followerCheck, stopped } = checked
   corrupt(follower)
-  expect(await cluster.wait(refusal(followerCheck.checkThisMember()))).toBe('data-corrupt')
+  expect(await cluster.wait(rejection(followerCheck.checkThisMember()))).toBe('data-corrupt')
   followerCheck.checkAfterStart()
   await cluster.clock.advance(6000)
   expect(stopped).toEqual([idOf(follower)])

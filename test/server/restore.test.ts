@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../src/testing/free-ports.js'
 import { createMetastore } from '../support/embedded-server.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { snapshotCommand } from '../support/snapshot-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
@@ -52,7 +52,7 @@ test('three members restored from one snapshot form a new cluster with its data'
   expect((await second?.range({ key: bytes('k8') }))?.kvs[0]?.value).toEqual(bytes('new'))
   expect((await second?.leaseTimeToLive({ id: 5n, keys: true }))?.keys.length).toBe(198)
   const old = second?.range({ key: bytes('k8'), revision: 100 }) ?? Promise.resolve()
-  expect(await refusal(old)).toBe('compacted')
+  expect(await rejection(old)).toBe('compacted')
   await Promise.all(servers.map((server) => server.close()))
 })
 

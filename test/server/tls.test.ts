@@ -59,7 +59,7 @@ async function serve(...flags: readonly string[]): Promise<Served> {
   }
 }
 
-function refusals(lines: readonly Line[]): Line[] {
+function rejections(lines: readonly Line[]): Line[] {
   return lines.filter(({ message }) => message.startsWith('rejected TLS connection: '))
 }
 
@@ -119,7 +119,7 @@ describe('with --client-cert-auth', () => {
     ],
   ])('rejects a client that presents %s, and logs the reason', async (_, identity, reason) => {
     expect(await server.connect(identity)).toBe('closed')
-    const line = refusals(server.lines).find(({ message }) => message.endsWith(`: ${reason}`))
+    const line = rejections(server.lines).find(({ message }) => message.endsWith(`: ${reason}`))
     expect(line?.fields?.client).toMatch(/^127\.0\.0\.1:\d+$/)
     const subject = identity && /^CN=(expired|early|self|strange|revoked|elsewhere)$/
     if (subject !== undefined) expect(line?.fields?.certificate).toMatch(subject)
@@ -136,7 +136,7 @@ test.each([
   const closed = new Promise((resolve) => socket.once('close', resolve))
   socket.resume().write(text)
   await closed
-  expect(refusals(server.lines).map(({ message }) => message)).toEqual([
+  expect(rejections(server.lines).map(({ message }) => message)).toEqual([
     'rejected TLS connection: the remote side is not using TLS; its URL must start with https://',
   ])
 })

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type AuthOptions, type Client, connect } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
-import { refusal } from '../support/requests.js'
+import { rejection } from '../support/requests.js'
 import { serveMember } from '../support/served-member.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 
@@ -37,9 +37,9 @@ async function expectRights(client: Client): Promise<void> {
   expect(await client.get('app/port')).toBe('8080')
   expect(await client.get('config/port')).toBeUndefined()
   await client.put('log/1', 'started')
-  expect(await refusal(client.put('config/port', '1'))).toBe('permission-denied')
-  expect(await refusal(client.get('log/1'))).toBe('permission-denied')
-  expect(await refusal(client.put('b', '1'))).toBe('permission-denied')
+  expect(await rejection(client.put('config/port', '1'))).toBe('permission-denied')
+  expect(await rejection(client.get('log/1'))).toBe('permission-denied')
+  expect(await rejection(client.put('b', '1'))).toBe('permission-denied')
 }
 
 test('declared users and roles apply from the first start', async () => {
@@ -51,9 +51,9 @@ test('declared users and roles apply from the first start', async () => {
     await using admin = connect(server.endpoints, root)
     await admin.put(start, 'done')
     await using nobody = connect(server.endpoints)
-    expect(await refusal(nobody.get('app/port'))).toBe('user-name-empty')
+    expect(await rejection(nobody.get('app/port'))).toBe('user-name-empty')
     await using wrong = connect(server.endpoints, { ...ann, password: 'hers' })
-    expect(await refusal(wrong.get('app/port'))).toBe('login-failed')
+    expect(await rejection(wrong.get('app/port'))).toBe('login-failed')
     // The embedding program has all permissions.
     expect(await server.client.get('log/1')).toBe('started')
   }
@@ -102,7 +102,7 @@ test('rejects 10,000 wrong passwords with bounded work while other clients write
   await client.put('app/1', 'before')
   const { auth: ofStore } = server.replicatedStore
   const guesses = Array.from({ length: 10_000 }, (_, number) =>
-    refusal(ofStore.authenticate({ name: 'ann', password: `guess ${number}` })),
+    rejection(ofStore.authenticate({ name: 'ann', password: `guess ${number}` })),
   )
   for (let number = 0; number < 100; number++) await client.put('app/1', `${number}`)
   const codes = await Promise.all(guesses)
@@ -134,8 +134,8 @@ test('never logs a password, token or hash', async () => {
     await client.put('app/1', '1')
     const change = { name: 'ann', password: 'another password', hashedPassword: '' }
     await ofStore.change({ userChangePassword: change })
-    expect(await refusal(logIn())).toBe('login-failed')
-    expect(await refusal(client.get('app/1'))).toBe('login-failed')
+    expect(await rejection(logIn())).toBe('login-failed')
+    expect(await rejection(client.get('app/1'))).toBe('login-failed')
   }
   const flags = ['--data-dir', dataDirectory, '--listen-client-urls', 'http://127.0.0.1:0']
   const jwt = `jwt,sign-method=EdDSA,priv-key=${keyFile}`

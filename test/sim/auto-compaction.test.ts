@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { CompactionRetention, Store } from '../../src/store/index.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { openSimulatedMember } from './simulated-member.js'
 
@@ -102,7 +102,7 @@ describe('revision mode keeps the most recent revisions', () => {
     await clock.complete(member.compact({ revision: 12 }))
     await putEachMinute(member, 3)
     expect(await firstReadable(member)).toBe(12)
-    expect(await refusal(clock.complete(member.compact({ revision: 12 })))).toBe('compacted')
+    expect(await rejection(clock.complete(member.compact({ revision: 12 })))).toBe('compacted')
   })
 })
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { testLimits } from '../support/member-store.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { idOf, type Store, StoreCluster } from './store-cluster.js'
 
 const quotaBytes = 10_000
@@ -56,7 +56,7 @@ test('the last member to start sets the cluster quota', async () => {
   for (const id of [3n, 2n]) await publish(cluster, cluster.store(id))
   expect(await quotas()).toEqual([quotaBytes, quotaBytes, quotaBytes])
   for (let written = 0; written < 9; written++) await cluster.wait(put(cluster.store(1n), 'a'))
-  expect(await cluster.wait(refusal(put(cluster.store(3n), 'a')))).toBe('no-space')
+  expect(await cluster.wait(rejection(put(cluster.store(3n), 'a')))).toBe('no-space')
   await publish(cluster, cluster.store(1n))
   expect(await quotas()).toEqual([0, 0, 0])
   await cluster.wait(put(cluster.store(3n), 'a'))

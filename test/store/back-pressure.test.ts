@@ -3,7 +3,7 @@ import { CancelSource } from '../../src/base/cancel-signal.js'
 import { ReplaceableLevelEngine } from '../../src/engine/index.js'
 import { BatchGate, databaseWith, TemporaryFolders } from '../support/level-engine.js'
 import { openMemberStore } from '../support/member-store.js'
-import { refusal } from '../support/requests.js'
+import { rejection } from '../support/requests.js'
 
 const folders = new TemporaryFolders()
 afterAll(() => folders.removeAll())
@@ -43,7 +43,7 @@ test('writes wait for a lagging engine to catch up, but reads do not', async () 
     }
     for (const [name, write] of Object.entries(writes)) write.then(() => answered.push(name))
     const source = new CancelSource()
-    const canceled = refusal(store.put({ key: Buffer.from('canceled key') }, { signal: source }))
+    const canceled = rejection(store.put({ key: Buffer.from('canceled key') }, { signal: source }))
     const all = { key: Buffer.from('key'), rangeEnd: Buffer.from('kez') }
     expect((await store.range(all)).count).toBe(accepted)
     source.abort(undefined)
@@ -65,7 +65,7 @@ test('closing the store rejects waiting writes', async () => {
   for (let index = 0; !engine.congested; index++) {
     await store.put({ key: Buffer.from(`key ${index}`), value: Buffer.alloc(valueBytes) })
   }
-  const waiting = refusal(store.put({ key: Buffer.from('late') }))
+  const waiting = rejection(store.put({ key: Buffer.from('late') }))
   const closed = store.close()
   expect(await waiting).toBe('server-stopped')
   gate.letAllThrough()

@@ -4,7 +4,7 @@ import { MetastoreError } from '../../src/base/errors.js'
 import { MemoryEngine } from '../../src/engine/index.js'
 import type { Store } from '../../src/store/index.js'
 import { openMemberStore } from '../support/member-store.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { waitFor } from '../support/wait-for.js'
 
 let engine: MemoryEngine
@@ -34,7 +34,7 @@ afterEach(async () => {
 })
 
 async function isCompacted(): Promise<boolean> {
-  return (await refusal(store.range({ key: bytes('a'), revision: 2 }))) === 'compacted'
+  return (await rejection(store.range({ key: bytes('a'), revision: 2 }))) === 'compacted'
 }
 
 test('only a physical compaction waits for the sweep', async () => {
@@ -44,7 +44,7 @@ test('only a physical compaction waits for the sweep', async () => {
     answered = true
   })
   await waitFor('the compaction is applied', async () => {
-    return (await refusal(store.compact({ revision: 4 }))) === 'compacted'
+    return (await rejection(store.compact({ revision: 4 }))) === 'compacted'
   })
   expect(answered).toBe(false)
   goOn()
@@ -56,13 +56,13 @@ test('canceling a physical compaction rejects immediately and the sweep continue
   const physical = store.compact({ revision: 3, physical: true }, { signal })
   await waitFor('the compaction is applied', isCompacted)
   signal.abort(undefined)
-  expect(await refusal(physical)).toBe('request-canceled')
+  expect(await rejection(physical)).toBe('request-canceled')
   goOn()
   await store.compact({ revision: 4, physical: true })
 })
 
 test('a physical compaction interrupted by shutdown fails', async () => {
-  const physical = refusal(store.compact({ revision: 3, physical: true }))
+  const physical = rejection(store.compact({ revision: 3, physical: true }))
   await waitFor('the compaction is applied', isCompacted)
   const closing = store.close()
   goOn()

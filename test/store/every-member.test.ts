@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { idOf, requestTimeoutMs, type Store, StoreCluster } from './store-cluster.js'
 
 const key = bytes('k')
@@ -149,13 +149,13 @@ describe('a member without a quorum', () => {
       expect(kvs[0]?.value.toString()).toBe('before')
       const startMs = cluster.clock.nowMs()
       const refused = Promise.all([
-        refusal(put(store, 'after')),
-        refusal(store.leaseGrant({ ttl: 60 })),
-        refusal(store.range({ key })),
-        refusal(store.leaseKeepAlive({ id: 1n })),
-        refusal(store.leaseTimeToLive({ id: 1n })),
-        refusal(store.leaseLeases()),
-        refusal(store.moveLeader(1n)),
+        rejection(put(store, 'after')),
+        rejection(store.leaseGrant({ ttl: 60 })),
+        rejection(store.range({ key })),
+        rejection(store.leaseKeepAlive({ id: 1n })),
+        rejection(store.leaseTimeToLive({ id: 1n })),
+        rejection(store.leaseLeases()),
+        rejection(store.moveLeader(1n)),
       ])
       expect(await cluster.wait(refused)).toEqual([
         ...['no-leader', 'no-leader', 'request-timed-out'],
@@ -172,9 +172,9 @@ describe('a member without a quorum', () => {
     cluster.network.isolate(idOf(follower))
     const signal = new CancelSource()
     const answers = Promise.all([
-      refusal(follower.leaseKeepAlive({ id: 1n }, { signal })),
-      refusal(follower.leaseTimeToLive({ id: 1n }, { signal })),
-      refusal(follower.leaseLeases({ signal })),
+      rejection(follower.leaseKeepAlive({ id: 1n }, { signal })),
+      rejection(follower.leaseTimeToLive({ id: 1n }, { signal })),
+      rejection(follower.leaseLeases({ signal })),
     ])
     await cluster.clock.advance(100)
     signal.abort(undefined)
@@ -204,10 +204,10 @@ describe('leadership transfer', () => {
     await using cluster = await StoreCluster.start()
     const leader = await cluster.leader()
     const follower = await cluster.follower()
-    expect(await refusal(follower.moveLeader(idOf(follower)))).toBe('not-leader')
-    expect(await refusal(follower.moveLeader(99n))).toBe('not-leader')
-    expect(await refusal(leader.moveLeader(99n))).toBe('bad-leader-transferee')
-    expect(await refusal(leader.moveLeader(0n))).toBe('bad-leader-transferee')
+    expect(await rejection(follower.moveLeader(idOf(follower)))).toBe('not-leader')
+    expect(await rejection(follower.moveLeader(99n))).toBe('not-leader')
+    expect(await rejection(leader.moveLeader(99n))).toBe('bad-leader-transferee')
+    expect(await rejection(leader.moveLeader(0n))).toBe('bad-leader-transferee')
     await cluster.wait(leader.moveLeader(idOf(leader)))
     expect(await cluster.leader()).toBe(leader)
   })
@@ -217,7 +217,7 @@ describe('leadership transfer', () => {
     const leader = await cluster.leader()
     const away = idOf(await cluster.follower())
     cluster.network.isolate(away)
-    expect(await cluster.wait(refusal(leader.moveLeader(away)))).toBe('request-timed-out')
+    expect(await cluster.wait(rejection(leader.moveLeader(away)))).toBe('request-timed-out')
     expect(cluster.clock.nowMs()).toBeLessThan(20_000)
     await cluster.wait(put(leader, 'on'))
   })

@@ -8,7 +8,7 @@ import type { ReplicatedStore as Store } from '../../src/store/index.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { InMemoryNetwork } from '../support/in-memory-network.js'
 import { openMemberStore, testLimits } from '../support/member-store.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { RecordedWatches } from '../support/store-fixture.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -161,7 +161,7 @@ describe.each(['level', 'memory'] as const)('a follower restored from a snapshot
     const { quotaUsedBytes } = leader.storageStatus()
     expect(quotaUsedBytes).toBeGreaterThan(200 * 256)
     expect(status()).toEqual({ quotaBytes: 2 ** 40, quotaUsedBytes, alarms: [alarm] })
-    expect(await refusal(late.put({ key: bytes('a') }))).toBe('no-space')
+    expect(await rejection(late.put({ key: bytes('a') }))).toBe('no-space')
     await late.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })
     await late.compact({ revision: 190 })
     await put(late, 201, 204)

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { JsonWebTokens } from '../../src/store/auth/json-web-tokens.js'
 import type { WatchResponse } from '../../src/wire/index.js'
 import { openMemberStore } from '../support/member-store.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { logIn, turnOnAuth } from '../support/users.js'
 
 interface KeyPair {
@@ -152,15 +152,15 @@ test('an auth change invalidates a token but does not cancel its watches', async
     const caller = await logIn(store, 'ann', 'hers')
     await store.put({ key: bytes('a') }, { caller })
     expect((await store.range({ key: bytes('a') }, { caller })).count).toBe(1)
-    expect(await refusal(store.put({ key: bytes('b') }, { caller }))).toBe('permission-denied')
-    expect(await refusal(logIn(store, 'ann', 'his'))).toBe('login-failed')
+    expect(await rejection(store.put({ key: bytes('b') }, { caller }))).toBe('permission-denied')
+    expect(await rejection(logIn(store, 'ann', 'his'))).toBe('login-failed')
     const seen: WatchResponse[] = []
     const watches = store.watch({ send: (response) => seen.push(response) > 0 }, { caller })
     watches.create({ key: bytes('a') })
 
     await store.auth.change({ roleAdd: { name: 'new' } })
-    expect(await refusal(store.put({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
-    expect(await refusal(store.range({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
+    expect(await rejection(store.put({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
+    expect(await rejection(store.range({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
     watches.create({ key: bytes('a') })
     expect(seen.map(({ canceled }) => canceled)).toEqual([false, true])
     const again = await logIn(store, 'ann', 'hers')
@@ -178,8 +178,8 @@ test('an auth change invalidates a token but does not cancel its watches', async
       const claims = { username: 'ann', revision }
       const token = await signed('ES256', (keyPairs.ES256 as KeyPair).privateKey, claims)
       const deleted = store.auth.identify(() => ({ token }))
-      expect(await refusal(store.put({ key: bytes('a') }, { caller: deleted }))).toBe(code)
-      expect(await refusal(store.range({ key: bytes('a') }, { caller: deleted }))).toBe(code)
+      expect(await rejection(store.put({ key: bytes('a') }, { caller: deleted }))).toBe(code)
+      expect(await rejection(store.range({ key: bytes('a') }, { caller: deleted }))).toBe(code)
     }
   } finally {
     await store.close()

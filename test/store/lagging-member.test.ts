@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { WatchResponse } from '../../src/wire/index.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { idOf, type Store, StoreCluster } from './store-cluster.js'
 
 const key = bytes('k')
@@ -32,7 +32,7 @@ describe('a lagging member', () => {
   test('cannot hash an unapplied revision, and returns the same hash once caught up', async () => {
     await using cluster = await StoreCluster.start()
     const { leader, behind } = await lagging(cluster)
-    expect(await refusal(behind.hashKv({ revision: 6 }))).toBe('future-revision')
+    expect(await rejection(behind.hashKv({ revision: 6 }))).toBe('future-revision')
     expect((await cluster.wait(behind.hashKv({}))).hashRevision).toBe(2)
     cluster.network.heal()
     await cluster.settled()
@@ -93,7 +93,7 @@ describe('compactions', () => {
     await cluster.clock.advance(1000)
     for (const store of cluster.all()) {
       expect(store.storageStatus().inUseBytes).toBe(follower.storageStatus().inUseBytes)
-      expect(await refusal(store.range({ key, revision: 19, serializable: true }))).toBe(
+      expect(await rejection(store.range({ key, revision: 19, serializable: true }))).toBe(
         'compacted',
       )
     }
@@ -107,7 +107,7 @@ describe('compactions', () => {
       const [store] = cluster.all()
       if (store === undefined) return
       const read = (at: number) => store.range({ key, revision: at, serializable: true })
-      expect(await refusal(read(revision - 1))).toBe('compacted')
+      expect(await rejection(read(revision - 1))).toBe('compacted')
       await cluster.wait(read(revision))
     }
     const former = await cluster.leader()

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { BcryptPasswords } from '../../src/store/auth/passwords.js'
-import { refusal } from '../support/requests.js'
+import { rejection } from '../support/requests.js'
 
 test('hashes are compatible with etcd, and passwords that bcrypt would truncate are rejected', async () => {
   const passwords = new BcryptPasswords(4)
@@ -13,7 +13,7 @@ test('hashes are compatible with etcd, and passwords that bcrypt would truncate 
     const ofEtcd = '$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW'
     expect(await passwords.matches('secret', ofEtcd)).toBe(true)
     await passwords.hash('x'.repeat(72))
-    expect(await refusal(passwords.hash('x'.repeat(73)))).toBe('password-too-long')
+    expect(await rejection(passwords.hash('x'.repeat(73)))).toBe('password-too-long')
   } finally {
     await passwords.close()
   }
@@ -31,8 +31,8 @@ test('limits pending passwords and accepts none after close', async () => {
   )
   expect(codes.filter((code) => code === 'done')).toHaveLength(64)
   expect(codes.filter((code) => code === 'too-many-requests')).toHaveLength(36)
-  const waiting = refusal(passwords.hash('x'))
+  const waiting = rejection(passwords.hash('x'))
   await passwords.close()
   expect(await waiting).toBe('server-stopped')
-  expect(await refusal(passwords.hash('x'))).toBe('server-stopped')
+  expect(await rejection(passwords.hash('x'))).toBe('server-stopped')
 })

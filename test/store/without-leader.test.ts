@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Compare, RangeRequest, RequestOp } from '../../src/wire/index.js'
 import { openMemberStore } from '../support/member-store.js'
-import { bytes, refusal, txnOp } from '../support/requests.js'
+import { bytes, rejection, txnOp } from '../support/requests.js'
 
 const key = bytes('k')
 const reading = (serializable: boolean) =>
@@ -27,14 +27,14 @@ test('without a leader, only serializable requests and those that read nothing a
     const local = await store.txn({ success: [reading(true)], failure: [reading(true)] })
     expect(local.responses[0]?.responseRange?.count).toBe(0)
 
-    expect(await refusal(store.range({ key }))).toBe('request-timed-out')
-    expect(await refusal(store.txn({ success: [reading(false)] }))).toBe('request-timed-out')
+    expect(await rejection(store.range({ key }))).toBe('request-timed-out')
+    expect(await rejection(store.txn({ success: [reading(false)] }))).toBe('request-timed-out')
     const mixed = store.txn({ success: [reading(true)], failure: [reading(false)] })
-    expect(await refusal(mixed)).toBe('request-timed-out')
-    expect(await refusal(store.txn({ success: [txnOp({ success: [reading(true)] })] }))).toBe(
+    expect(await rejection(mixed)).toBe('request-timed-out')
+    expect(await rejection(store.txn({ success: [txnOp({ success: [reading(true)] })] }))).toBe(
       'no-leader',
     )
-    expect(await refusal(store.put({ key }))).toBe('no-leader')
+    expect(await rejection(store.put({ key }))).toBe('no-leader')
   } finally {
     await store.close()
   }

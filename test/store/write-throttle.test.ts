@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
 import { WriteThrottle } from '../../src/store/proposer.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
-import { refusal } from '../support/requests.js'
+import { rejection } from '../support/requests.js'
 
 const engine: { congested: boolean; failure: MetastoreError | undefined } = {
   congested: true,
@@ -51,18 +51,18 @@ describe('writes wait while the engine is behind', () => {
   test('up to 5,000 writes and 16 MiB', async () => {
     const mebibyte = 1024 * 1024
     const large = Array.from({ length: 16 }, () => throttle.wait(mebibyte))
-    expect(await refusal(throttle.wait(1))).toBe('too-many-requests')
+    expect(await rejection(throttle.wait(1))).toBe('too-many-requests')
     engine.congested = false
     await Promise.all([clock.advance(1_000), ...large])
     engine.congested = true
     const small = Array.from({ length: 5_000 }, () => throttle.wait(1))
-    expect(await refusal(throttle.wait(1))).toBe('too-many-requests')
+    expect(await rejection(throttle.wait(1))).toBe('too-many-requests')
     engine.congested = false
     await Promise.all([clock.advance(1_000), ...small])
   })
 
   test('for up to five seconds', async () => {
-    const first = refusal(throttle.wait(1))
+    const first = rejection(throttle.wait(1))
     await clock.advance(3_000)
     const second = throttle.wait(1)
     await clock.advance(2_500)
@@ -72,12 +72,12 @@ describe('writes wait while the engine is behind', () => {
   })
 
   test('until it fails or they are canceled', async () => {
-    const failing = refusal(throttle.wait(1))
+    const failing = rejection(throttle.wait(1))
     engine.failure = new MetastoreError('no-space')
     await clock.advance(100)
     expect(await failing).toBe('no-space')
     engine.failure = undefined
-    const stopped = refusal(throttle.wait(1))
+    const stopped = rejection(throttle.wait(1))
     throttle.close()
     expect(await stopped).toBe('server-stopped')
   })

@@ -21,7 +21,7 @@ export const txnOp = (init: Partial<TxnRequest>): RequestOp =>
   RequestOp.create({ requestTxn: TxnRequest.create(init) })
 
 /** Returns the error code of a request that must fail. */
-export async function refusal(call: Promise<unknown>): Promise<ErrorCode> {
+export async function rejection(call: Promise<unknown>): Promise<ErrorCode> {
   try {
     await call
   } catch (error) {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { reservedSpan } from '../../src/base/reserved-keys.js'
 import type { EmbeddedStore } from '../../src/embedded/embedded-store.js'
-import { bytes, deleteOp, putOp, refusal, txnOp } from '../support/requests.js'
+import { bytes, deleteOp, putOp, rejection, txnOp } from '../support/requests.js'
 import { waitFor } from '../support/wait-for.js'
 import { TopicsCluster } from './topics-cluster.js'
 
@@ -39,7 +39,7 @@ describe('topic metadata keys', () => {
       store.txn({ failure: [deleteOp(first), putOp('a', 'b')] }),
       store.txn({ success: [txnOp({ success: [putOp(first, 'x')] })] }),
     ]
-    expect(await Promise.all(changes.map(refusal))).toEqual(changes.map(() => 'reserved-key'))
+    expect(await Promise.all(changes.map(rejection))).toEqual(changes.map(() => 'reserved-key'))
     expect((await records()).map(({ encoded }) => encoded)).toEqual(
       kvs.map(({ encoded }) => encoded),
     )

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { prefixRange } from '../../src/base/bytes.js'
-import { bytes, putOp, refusal } from '../support/requests.js'
+import { bytes, putOp, rejection } from '../support/requests.js'
 import { TopicsCluster } from './topics-cluster.js'
 
 const prefix = prefixRange('__metastore/')
@@ -28,7 +28,7 @@ test('user keys under __metastore/ are not topic metadata, and block the first t
 
   await client.create('orders', 1, 3)
   expect(await client.append('orders', 0, 'x')).toBe(0)
-  expect(await refusal(store.put({ key: bytes('__metastore/x') }))).toBe('reserved-key')
+  expect(await rejection(store.put({ key: bytes('__metastore/x') }))).toBe('reserved-key')
 })
 
 test('a reset releases the prefix', async () => {

@@ -3,7 +3,7 @@ import { TestClock } from '../../src/index.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../src/wire/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { engineNames } from '../support/member-process.js'
-import { bytes, refusal } from '../support/requests.js'
+import { bytes, rejection } from '../support/requests.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { readExpected, unpackFixture } from './fixture.js'
 
@@ -22,7 +22,7 @@ test.each(engineNames)(
       const valueAt = async (at: number) =>
         (await server.store.range({ key: bytes('a'), revision: at })).kvs[0].value.toString()
       expect([await valueAt(compactRevision), await valueAt(revision)]).toEqual(['first', 'second'])
-      expect(await refusal(valueAt(compactRevision - 1))).toBe('compacted')
+      expect(await rejection(valueAt(compactRevision - 1))).toBe('compacted')
       expect(await leased(server)).toEqual(['one', 'two'])
 
       const memberId = BigInt(contents.cluster.memberId)

@@ -35,7 +35,7 @@ interface KnownDifference {
   readonly accepts?: (call: Call, oracle: Comparable, subject: Comparable) => boolean
 }
 
-const refusalsInOrderOfChecking: readonly string[] = [
+const rejectionsInOrderOfChecking: readonly string[] = [
   'etcdserver: requested lease not found',
   'etcdserver: key not found',
   'etcdserver: mvcc: required revision has been compacted',
@@ -63,22 +63,22 @@ export const knownDifferences: readonly KnownDifference[] = [
         : answer,
   },
   {
-    name: 'first-of-two-refusals',
+    name: 'first-of-two-rejections',
     reason:
       'a transaction with two errors: 3.4 checks all puts, then all ranges, and the previous ' +
       'key before the lease; 3.7 checks operations in order, and the lease first',
     accepts: (call, oracle, subject) =>
       call.name === 'txn' &&
-      refusalsInOrderOfChecking.includes(refusal(oracle)) &&
-      refusalsInOrderOfChecking.includes(refusal(subject)),
+      rejectionsInOrderOfChecking.includes(rejection(oracle)) &&
+      rejectionsInOrderOfChecking.includes(rejection(subject)),
   },
   {
-    name: 'first-of-two-refusals-of-a-put',
+    name: 'first-of-two-rejections-of-a-put',
     reason: 'a put with an unknown lease and a missing previous key: 3.4 checks the key first',
     accepts: (call, oracle, subject) =>
       call.name === 'put' &&
-      refusal(oracle) === 'etcdserver: key not found' &&
-      refusal(subject) === 'etcdserver: requested lease not found',
+      rejection(oracle) === 'etcdserver: key not found' &&
+      rejection(subject) === 'etcdserver: requested lease not found',
   },
   {
     name: 'hash-revision',
@@ -92,7 +92,7 @@ export const knownDifferences: readonly KnownDifference[] = [
       '3.4 rejects the request; 3.7 caches the hashes of recent compactions and recomputes the latest',
     accepts: (call, oracle, subject) =>
       call.name === 'hash kv' &&
-      refusal(oracle) === 'etcdserver: mvcc: required revision has been compacted' &&
+      rejection(oracle) === 'etcdserver: mvcc: required revision has been compacted' &&
       responseOf(subject)?.hashRevision === (call.request as HashKVRequest).revision,
   },
   {
@@ -100,14 +100,14 @@ export const knownDifferences: readonly KnownDifference[] = [
     reason: 'the text of a decoding error depends on the protobuf library',
     accepts: (call, oracle, subject) =>
       call.name === 'malformed' &&
-      [oracle, subject].every((answer) => refusal(answer).startsWith(malformedPrefix)),
+      [oracle, subject].every((answer) => rejection(answer).startsWith(malformedPrefix)),
   },
   {
     name: 'malformed-method-name',
     reason: "3.4's gRPC library returns ResourceExhausted for a path without a service",
     corrected: (call, answer) =>
-      call.name === 'unknown method' && refusal(answer).startsWith('malformed method name')
-        ? failure('UNIMPLEMENTED', refusal(answer))
+      call.name === 'unknown method' && rejection(answer).startsWith('malformed method name')
+        ? failure('UNIMPLEMENTED', rejection(answer))
         : answer,
   },
 ]
@@ -175,7 +175,7 @@ function failure(code: string, message: string): Comparable {
   return { failure: { code, message } }
 }
 
-function refusal(answer: Comparable): string {
+function rejection(answer: Comparable): string {
   const { failure: found } = answer as Tree
   return found === undefined ? '' : String((found as Tree).message)
 }

@@ -76,20 +76,20 @@ describe.each(engineNames)(
     }, 120_000)
 
     test.each(pages)('$name', ({ name, dialsUrls }) => {
-      const refusal = dialsUrls ? hostDifferences.urlAsAuthority[testHost] : undefined
-      if (refusal === undefined) expect(actual.get(name)).toBe(expected.get(name))
-      else expectRefused(actual.get(name) ?? '', refusal)
+      const rejection = dialsUrls ? hostDifferences.urlAsAuthority[testHost] : undefined
+      if (rejection === undefined) expect(actual.get(name)).toBe(expected.get(name))
+      else expectRefused(actual.get(name) ?? '', rejection)
     })
   },
 )
 
 /** Expects every member to reject each command that queries the members in turn. */
-function expectRefused(page: string, refusal: string): void {
+function expectRefused(page: string, rejection: string): void {
   const commands = page.split(/^\$ /m).filter((text) => text.includes('"--cluster"'))
   expect(commands.length).toBeGreaterThan(0)
   for (const command of commands) {
     expect(command).toContain('exit 1')
-    expect(command.split(` (rpc error: code = Internal desc = ${refusal})\n`)).toHaveLength(4)
+    expect(command.split(` (rpc error: code = Internal desc = ${rejection})\n`)).toHaveLength(4)
   }
 }
 

@@ -8,8 +8,8 @@ async function main(): Promise<void> {
   await server.client.put('greeting', 'hello')
   console.log(await server.client.get('greeting'))
   await server.close()
-  const refusal = await Metastore.create({ engine: 'level' }).catch((error: unknown) => error)
-  console.log(refusal instanceof MetastoreError && refusal.code, typeof setUpJest)
+  const rejection = await Metastore.create({ engine: 'level' }).catch((error: unknown) => error)
+  console.log(rejection instanceof MetastoreError && rejection.code, typeof setUpJest)
 }
 
 void main()

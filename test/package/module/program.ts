@@ -7,8 +7,8 @@ const server = await Metastore.create(options)
 await server.client.put('greeting', 'hello')
 console.log(await server.client.get('greeting'))
 await server.close()
-const refusal = await Metastore.create({ engine: 'level' }).catch((error: unknown) => error)
-console.log(refusal instanceof MetastoreError && refusal.code, typeof setUpJest)
+const rejection = await Metastore.create({ engine: 'level' }).catch((error: unknown) => error)
+console.log(rejection instanceof MetastoreError && rejection.code, typeof setUpJest)
 
 // Only compiled: the variable's type includes undefined.
 export const fromEnvironment = (): Client => connect(process.env.METASTORE_ENDPOINTS)

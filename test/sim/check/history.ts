@@ -32,7 +32,7 @@ export interface Operation {
 }
 
 /** Errors that guarantee that the operation had no effect. */
-const refusals = new Set([
+const rejections = new Set([
   'no-leader',
   'not-leader',
   'too-many-requests',
@@ -102,12 +102,12 @@ export class History {
   }
 
   /** Checks that no rejected operation ever took effect. */
-  checkRefusals(): void {
+  checkRejections(): void {
     for (const { tag, error, what } of this.operations) {
       if (tag === undefined || !(error instanceof MetastoreError)) continue
       const applied = this.appliedLog.byTag.get(tag)
       if (applied === undefined || applied.answer === error.code) continue
-      assert(!refusals.has(error.code), `${what} was applied but rejected with ${error.code}`)
+      assert(!rejections.has(error.code), `${what} was applied but rejected with ${error.code}`)
     }
   }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../src/wire/index.js'
 import { describeDeleted, describePut, describeRange, describeTxn } from './describe.js'
 import { containsOf, type ModelEvent, type ModelRange, type ModelValue } from './model-values.js'
-import { changeRules, noRules, type Rules, refusalOf } from './permissions.js'
+import { changeRules, noRules, type Rules, rejectionOf } from './permissions.js'
 
 /** A minimal, immutable model of the store's contents. */
 export interface ModelState {
@@ -40,8 +40,8 @@ export interface ModelResult {
 
 /** Applies a logged command to the model. */
 export function execute(state: ModelState, command: Command): ModelResult {
-  const refusal = refusalOf(state.rules, command, (lease) => keysOf(state, lease))
-  if (refusal !== undefined) return refused(state, refusal)
+  const rejection = rejectionOf(state.rules, command, (lease) => keysOf(state, lease))
+  if (rejection !== undefined) return refused(state, rejection)
   const work = new Work(state)
   if (command.put !== undefined) {
     if (!work.mayPut(command.put)) return refused(state, 'lease-not-found')

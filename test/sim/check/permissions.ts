@@ -121,7 +121,7 @@ export class UserPermissions {
 }
 
 /** Returns the error for a logged command that its caller is not permitted to run, or undefined. */
-export function refusalOf(
+export function rejectionOf(
   rules: Rules,
   command: Command,
   keysOf: KeysOfLease,

@@ -131,7 +131,7 @@ export class ClusterRun {
     try {
       await this.suffer()
       await this.heal()
-      this.history.checkRefusals()
+      this.history.checkRejections()
       checkStrictSerializability(this.history, this.appliedLog)
     } finally {
       for (const end of unwatch) end()

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { PermissionTree } from '../../../src/mvcc/auth/permission-tree.js'
 import { RangeRequest, RequestOp } from '../../../src/wire/index.js'
-import { bytes, putOp, refusal } from '../../support/requests.js'
+import { bytes, putOp, rejection } from '../../support/requests.js'
 import { StoreFixture } from '../../support/store-fixture.js'
 import { grant, logIn, turnOnAuth } from '../../support/users.js'
 
@@ -49,7 +49,7 @@ test('a denied reversed range rejects reads, deletes and the whole transaction',
 
     await grant(store, 'a', 'c')
     for (const request of requests('denied'))
-      expect(await refusal(request())).toBe('permission-denied')
+      expect(await rejection(request())).toBe('permission-denied')
     expect((await store.range({ key: bytes('a') })).kvs[0].value).toEqual(bytes('permitted'))
   } finally {
     await fixture.dispose()
