@@ -64,8 +64,8 @@ const ab = { key: bytes('a'), rangeEnd: bytes('c') }
 
 describe('slow request logging', () => {
   test.each([
-    ['as a whole', -1, 60_000],
-    ['in its work', 60_000, -1],
+    ['a slow request', -1, 60_000],
+    ['a slow apply', 60_000, -1],
   ])('%s logs its cost', async (_what, slowCallMs, slowApplyMs) => {
     await using member = await serve(slowCallMs, slowApplyMs)
     const { client, lines } = member

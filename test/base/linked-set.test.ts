@@ -27,9 +27,9 @@ describe('LinkedSet', () => {
   })
 
   it.each([
-    ['the first', 0, ['b', 'c']],
-    ['one in the middle', 1, ['a', 'c']],
-    ['the last', 2, ['a', 'b']],
+    ['the first item', 0, ['b', 'c']],
+    ['a middle item', 1, ['a', 'c']],
+    ['the last item', 2, ['a', 'b']],
   ])('deletes %s', (_which, at, left) => {
     const { set, items } = filled('a', 'b', 'c')
     const item = items[at] as Item

@@ -29,7 +29,7 @@ const passwords = {
 
 test.each([
   ['the login', false],
-  ['the enabling of authentication', true],
+  ['auth being enabled', true],
 ])('a member that missed %s catches up before checking a token', async (_, missesEnabling) => {
   await using cluster = await StoreCluster.start({ passwords })
   const { behind, token } = await logInWithoutFollower(cluster, missesEnabling)

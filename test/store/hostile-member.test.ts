@@ -16,9 +16,9 @@ const ofLaterVersion = Command.create({
   put: PutRequest.create({ key: Buffer.from('a') }),
 })
 const neverApplied: [string, Buffer][] = [
-  ['is no command', Buffer.alloc(40, 0xff)],
-  ['asks what this program does not know', Buffer.from('827d0161', 'hex')],
-  ['takes a later version', Command.encode(ofLaterVersion)],
+  ['is not a command', Buffer.alloc(40, 0xff)],
+  ['has an unknown command type', Buffer.from('827d0161', 'hex')],
+  ['requires a newer version', Command.encode(ofLaterVersion)],
 ]
 
 test.each(neverApplied)('the leader does not append a proposal that %s', async (_what, payload) => {

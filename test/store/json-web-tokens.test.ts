@@ -84,16 +84,19 @@ describe('tokens', () => {
 
   test.each<readonly [string, () => string | Promise<string>]>([
     ['has expired', () => signed('RS256', privateKey, { ...annsClaims, exp: now - 1 })],
-    ['does not hold yet', () => signed('RS256', privateKey, { ...annsClaims, nbf: now + 600 })],
-    ['is signed by the key of another cluster', () => signed('RS256', ofOthers)],
-    ['is not signed at all', () => new UnsecuredJWT(annsClaims).encode()],
-    ['takes the public key for a secret', () => signed('HS256', publicSecret)],
-    ['is signed by the right key in another way', () => signed('PS256', privateKey)],
-    ['names no user', () => signed('RS256', privateKey, { revision: 7 })],
-    ['names no revision', () => signed('RS256', privateKey, { username: 'ann' })],
-    ['has a part too many', async () => `${await signed('RS256', privateKey)}.x`],
+    [
+      'has a future nbf claim',
+      () => signed('RS256', privateKey, { ...annsClaims, nbf: now + 600 }),
+    ],
+    ['is signed with a foreign key', () => signed('RS256', ofOthers)],
+    ['is unsigned', () => new UnsecuredJWT(annsClaims).encode()],
+    ['uses the public key as an HMAC secret', () => signed('HS256', publicSecret)],
+    ['uses the right key with another algorithm', () => signed('PS256', privateKey)],
+    ['has no user name', () => signed('RS256', privateKey, { revision: 7 })],
+    ['has no revision', () => signed('RS256', privateKey, { username: 'ann' })],
+    ['has an extra segment', async () => `${await signed('RS256', privateKey)}.x`],
     ['is empty', () => ''],
-    ['is no JSON', () => 'x.y.z'],
+    ['is not JSON', () => 'x.y.z'],
   ])('a token that %s is invalid', async (_, make) => {
     const tokens = tokensFor('RS256', { publicKey })
     expect(tokens.read(await signed('RS256', privateKey))).toEqual(ann)

@@ -75,7 +75,7 @@ function unchecked(prototype: object, name: string): () => () => void {
  */
 export const holes: Readonly<Record<string, () => () => void>> = {
   'a put': unseenOperations((each) => (each.requestPut === undefined ? each : undefined)),
-  'the value before a put': unseenOperations(({ requestPut: put, ...each }) => {
+  'prevKv of a put': unseenOperations(({ requestPut: put, ...each }) => {
     return { ...each, requestPut: put && { ...put, prevKv: false } }
   }),
   'the lease of a put': unseenOperations(({ requestPut: put, ...each }) => {
@@ -84,35 +84,35 @@ export const holes: Readonly<Record<string, () => () => void>> = {
   'a delete': unseenOperations((each) => {
     return each.requestDeleteRange === undefined ? each : undefined
   }),
-  'the values before a delete': unseenOperations(({ requestDeleteRange: deletion, ...each }) => {
+  'prevKv of a delete': unseenOperations(({ requestDeleteRange: deletion, ...each }) => {
     return { ...each, requestDeleteRange: deletion && { ...deletion, prevKv: false } }
   }),
-  'a range in a transaction that writes': unseenOperations((each) => {
+  'a range in a write transaction': unseenOperations((each) => {
     return each.requestRange === undefined ? each : undefined
   }),
-  'a transaction in a transaction': unseenOperations((each) => {
+  'a nested transaction': unseenOperations((each) => {
     return each.requestTxn === undefined ? each : undefined
   }),
   'a compare': unseen((txn) => ({ ...txn, compare: [] })),
-  'the operations for when the compares fail': unseen((txn) => ({ ...txn, failure: [] })),
-  'the revocation of a lease': unseenCommands('leaseRevoke'),
+  'the failure branch': unseen((txn) => ({ ...txn, failure: [] })),
+  'a lease revocation': unseenCommands('leaseRevoke'),
   'a compaction': unseenCommands('compaction'),
   // Checked twice, because a password may need hashing first.
-  'a change of rules': () =>
+  'an auth change': () =>
     patchAll(unseenCommands('changeAuth'), unchecked(AuthService.prototype, 'change')),
   'a range': unchecked(AuthorizedReads.prototype, 'range'),
-  'a range as a stream': unchecked(AuthorizedReads.prototype, 'rangePieces'),
-  'a transaction of ranges': unchecked(AuthorizedReads.prototype, 'readTxn'),
-  'the renewal of a lease': unchecked(LeaseService.prototype, 'keepAlive'),
+  'a streamed range': unchecked(AuthorizedReads.prototype, 'rangePieces'),
+  'a read-only transaction': unchecked(AuthorizedReads.prototype, 'readTxn'),
+  'a lease renewal': unchecked(LeaseService.prototype, 'keepAlive'),
   'the keys of a lease': unchecked(LeaseService.prototype, 'timeToLive'),
-  'the list of leases': unchecked(LeaseService.prototype, 'list'),
+  'the lease list': unchecked(LeaseService.prototype, 'list'),
   'a user': unchecked(AuthService.prototype, 'user'),
   'a role': unchecked(AuthService.prototype, 'role'),
   'a new watch': unchecked(HubStream.prototype, 'create'),
-  'a watch after a change of rules': () => {
+  'a watch after an auth change': () => {
     return patch(HubStream.prototype, 'permissionsChanged', () => () => {})
   },
-  'the end of a range': () =>
+  'the range end': () =>
     patch<(this: KeySet, range: KeyRange) => boolean>(KeySet.prototype, 'covers', (covers) => {
       return function ({ start }) {
         return covers.call(this, { start, end: `${start}\0` })
