@@ -1,10 +1,11 @@
-import { errorCatalogue } from '../../src/base/error-catalogue.js'
+import { type ErrorCode, errorCatalogue } from '../../src/base/error-catalogue.js'
+import { errorMeanings } from './error-meanings.js'
 
 export const errorCodesPagePath = 'docs/error-codes.md'
 
 const introduction = `# Error codes
 
-<!-- Generated from src/base/error-catalogue.ts by \`npm run generate\`. Do not edit. -->
+<!-- Generated from src/base/error-catalogue.ts and scripts/generate/error-meanings.ts by \`npm run generate\`. Do not edit. -->
 
 Look up the \`code\` of a \`MetastoreError\`, or the gRPC status and message that other clients see.
 
@@ -17,17 +18,18 @@ await server.close()
 \`\`\`
 
 Match on the code: a message may carry more detail than the default shown here. Messages that start with \`etcdserver:\` are the same as
-etcd's. See also [Troubleshoot](troubleshoot.md) and [Retrying writes](retries.md).
+etcd's. The meaning is omitted where the message is self-explanatory. See also [Troubleshoot](troubleshoot.md) and [Retrying writes](retries.md).
 
-| Code | gRPC status | Meaning (default message) |
-| --- | --- | --- |
+| Code | gRPC status | Default message | Meaning |
+| --- | --- | --- | --- |
 `
 
 /** Returns the Markdown of the error code reference, sorted by code. */
 export function errorCodesPage(): string {
   const rows = Object.entries(errorCatalogue).map(([code, { status, message }]) => {
     const statusName = status.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase()
-    return `| \`${code}\` | ${statusName} | \`${message}\` |\n`
+    const meaning = errorMeanings[code as ErrorCode] ?? ''
+    return `| \`${code}\` | ${statusName} | \`${message}\` | ${meaning} |\n`
   })
   return introduction + rows.sort().join('')
 }
