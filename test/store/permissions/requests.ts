@@ -12,7 +12,7 @@ import {
   TxnRequest,
 } from '../../../src/wire/index.js'
 import type { ModelRange } from '../../sim/check/model-values.js'
-import type { Rights } from '../../sim/check/permissions.js'
+import type { UserPermissions } from '../../sim/check/permissions.js'
 import { bytes } from '../../support/requests.js'
 
 export const letters = ['a', 'b', 'c', 'd', 'e']
@@ -25,7 +25,7 @@ export interface Request {
   /** Description for failure messages. */
   readonly what: string
   readonly ask: (store: Store, options: { readonly caller: Caller }) => Promise<unknown>
-  readonly isAllowed: (rights: Rights, user: string) => boolean
+  readonly isAllowed: (rights: UserPermissions, user: string) => boolean
 }
 
 const letter = fc.constantFrom(...letters)
@@ -110,7 +110,7 @@ function kind<Value>(
   name: string,
   values: fc.Arbitrary<Value>,
   ask: (store: Store, value: Value, options: { readonly caller: Caller }) => Promise<unknown>,
-  isAllowed: (rights: Rights, value: Value, user: string) => boolean,
+  isAllowed: (rights: UserPermissions, value: Value, user: string) => boolean,
 ): fc.Arbitrary<Request> {
   return values.map((value) => ({
     what: `${name} ${describe(value)}`,

@@ -8,7 +8,7 @@ import {
   type WatchResponse,
 } from '../../../src/wire/index.js'
 import type { ModelRange } from '../../sim/check/model-values.js'
-import { changeRules, noRules, Rights, type Rules } from '../../sim/check/permissions.js'
+import { changeRules, noRules, type Rules, UserPermissions } from '../../sim/check/permissions.js'
 import { assert } from '../../sim/check/violation.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 import { openSimulatedMember } from '../../sim/simulated-member.js'
@@ -184,8 +184,8 @@ export class Trial {
     assert(isAllowed !== isRefused, `${what} is ${isRefused ? 'refused' : 'allowed'}`)
   }
 
-  private rightsOf(name: string): Rights {
-    return new Rights(this.rules, name, (lease) => this.attached.get(lease) ?? [])
+  private rightsOf(name: string): UserPermissions {
+    return new UserPermissions(this.rules, name, (lease) => this.attached.get(lease) ?? [])
   }
 
   private async lookAtLeases(): Promise<void> {
