@@ -4,14 +4,14 @@ import type { Logger } from '../base/logger.js'
 /** State shared by all migration steps. */
 export interface MigrationContext {
   readonly fileSystem: FileSystem
-  /** For converted files, on the same file system as the files that they replace. */
+  /** Holds converted files. Must be on the same file system as the files they replace. */
   readonly stagingFolder: string
   readonly logger: Logger
-  /** Counts bytes of old data that were read. Throws if the start was aborted. */
+  /** Reports bytes of old data read. Throws if startup was aborted. */
   readonly advance: (bytes: number) => void
 }
 
-/** A durable converted file, and the file that it is to replace. */
+/** A synced, converted file and the file it will replace. */
 export interface StagedFile {
   readonly staged: string
   readonly target: string

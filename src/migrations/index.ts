@@ -16,25 +16,27 @@ const mebibyte = 1024 * 1024
 const progressBytes = 64 * mebibyte
 
 export interface MigrationOptions {
-  /** Where the log and the snapshots are. */
+  /** Location of the log and snapshots. */
   readonly storage: NodeStorage
   /** Undefined for the memory engine. */
   readonly levelFolder: string | undefined
   readonly logger: Logger
   readonly signal?: AbortSignal | undefined
-  /** Tests pass an engine that fails. */
+  /** Lets tests inject a failing engine. */
   readonly openEngine?: (folder: string) => Promise<ReplaceableEngine>
 }
 
 /**
- * Converts data in row format 2 and WAL format 1 to the current formats, and does nothing with other data. The caller
- * holds the directory lock.
+ * Migrates row format 2 and WAL format 1 to the current formats; a no-op for any other data. The
+ * caller must hold the directory lock.
  *
- * Everything is converted and synced beside the old data first. Then the database, the snapshots and the segments are
- * each replaced by one rename. The old release can open the directory until the first rename, and rejects it afterwards.
- * Each part names its own format, so after a crash the next start converts whatever is still old. The newest segment
- * goes last, and so tells whether there is anything to do.
- * @throws MetastoreError `no-space`, `disk-failed`, `data-corrupt`, `log-corrupt`; the reason of `signal`
+ * All data is first converted and synced next to the old data. The database, snapshots and segments
+ * are then each replaced by a rename. The old release can open the directory until the first
+ * rename, and rejects it afterwards. Each part records its own format, so an interrupted migration
+ * resumes on the next start. The newest segment is replaced last, so its format shows whether any
+ * work remains.
+ * @throws MetastoreError `no-space`, `disk-failed`, `data-corrupt`, `log-corrupt`, or the signal's
+ * reason
  */
 export async function migrateData(given: MigrationOptions): Promise<void> {
   const options = { ...given, logger: given.logger.with({ caller: 'migrations/index.ts' }) }
@@ -70,7 +72,7 @@ interface OldData {
   readonly engine: ReplaceableEngine | undefined
   readonly segments: readonly string[]
   readonly stagingFolder: string
-  /** The size of the old data, which the converted data hardly exceeds. */
+  /** Size of the old data. The converted data is at most slightly larger. */
   readonly neededBytes: number
 }
 

@@ -3,7 +3,7 @@ import { readRows } from '../mvcc/rows/row-reader.js'
 import type { MigrationContext } from './context.js'
 import { appliedIndexOf, isRowFormat2, metaRow, RowConverter } from './rows-v2.js'
 
-/** The replacement syncs each batch, so small ones would make the disk the limit. */
+/** Each batch is synced, so small batches would make the migration disk-bound. */
 const batchBytes = 4 * 1024 * 1024
 const batchRows = 16_384
 

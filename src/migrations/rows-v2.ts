@@ -5,9 +5,9 @@ import { isTombstone, prefixOwnerRow } from '../mvcc/rows/rows.js'
 import { KeyValue } from '../wire/index.js'
 
 /**
- * Row format 2 has these rows that format 3 derives from the history: key counts (`b`), current records (`c`), the
- * revisions of each key (`i`) and lease attachments (`l`). Leases (`g`), members (`n`) and the metadata of an installed
- * snapshot (`o`) are the same in both.
+ * Format 2 rows that format 3 derives from the history: key counts (`b`), current records (`c`),
+ * per-key revisions (`i`) and lease attachments (`l`). Leases (`g`), members (`n`) and installed
+ * snapshot metadata (`o`) are unchanged.
  */
 const derivedPrefixes = 'bcil'
 const unchangedPrefixes = 'gno'
@@ -58,7 +58,10 @@ export class RowConverter {
     return converted
   }
 
-  /** The rows that follow all converted ones. cabc7d8 had no topics, so its keys under `__metastore/` are user keys. */
+  /**
+   * Rows to append after the converted ones. cabc7d8 had no topics, so its keys under
+   * `__metastore/` are user keys.
+   */
   get addedRows(): Row[] {
     return this.#prefix.hasKeys ? [{ key: prefixOwnerRow, value: Buffer.from('users') }] : []
   }

@@ -8,9 +8,9 @@ import { isRowFormat2, metaRow, RowConverter } from './rows-v2.js'
 const namePattern = /^[0-9a-f]{16}\.snapshot$/
 
 /**
- * Converts the snapshot files that hold row format 2, newest first. The file format itself has not changed. A damaged
- * snapshot stays as it is, and is skipped at the start as it was before.
- * @throws MetastoreError `data-corrupt` if all snapshots are damaged
+ * Converts snapshots in row format 2, newest first. The file format itself is unchanged. A corrupt
+ * snapshot is left in place and is still skipped at startup.
+ * @throws MetastoreError `data-corrupt` if all snapshots are corrupt
  */
 export async function stageSnapshots(
   folder: string,
@@ -21,7 +21,7 @@ export async function stageSnapshots(
   const damaged: Error[] = []
   for (const name of names.toReversed()) {
     const target = join(folder, name)
-    // A folder for each, because a snapshot store keeps only its newest files.
+    // Use one folder per snapshot, because a snapshot store keeps only its newest files.
     const stagingFolder = join(context.stagingFolder, name)
     try {
       if (!isRowFormat2(await readMeta(target, context))) continue
@@ -60,7 +60,7 @@ async function convertSnapshot(path: string, context: MigrationContext): Promise
     const { groupId, memberId, fromPeer, ...metadata } = reader.header
     const store = await SnapshotStore.open({ fileSystem, directory, groupId, memberId })
     const chunks = convertChunks(reader.source.chunks, context)
-    // The mark of a received snapshot lets the next start complete an interrupted installation.
+    // Preserve the `fromPeer` flag so that the next start can complete an interrupted install.
     if (fromPeer) await (await store.stage(metadata, chunks)).publish()
     else await store.save({ ...metadata, chunks, close: () => {} }, metadata)
   } finally {

@@ -69,8 +69,9 @@ function headerChecksum(bytes: Buffer): number {
 }
 
 /**
- * Yields the frame payloads of a format 1 segment, whose contents are `file`. `end` is where the next segment says that
- * the frames end. The last segment has none, and may end in a torn write, which is reported and dropped.
+ * Yields the frame payloads of the format 1 segment in `file`. `end` is the end offset recorded in
+ * the next segment's header. The last segment has none and may end in a torn write, which is
+ * reported and dropped.
  * @throws MetastoreError `log-corrupt`
  */
 export function* readPayloads(

@@ -73,14 +73,14 @@ export async function stageLog(
 
 interface SegmentConversion {
   readonly segment: Segment
-  /** Where the old frames end. Undefined for the last segment. */
+  /** End offset of the old frames. Undefined for the last segment. */
   readonly end: number | undefined
-  /** Where the converted frames of the previous segment end. */
+  /** End offset of the previous segment's converted frames. */
   readonly previousEnd: number
   readonly output: FileHandle
 }
 
-/** Returns where the converted frames end. */
+/** Returns the end offset of the converted frames. */
 async function convertSegment(
   { segment, end, previousEnd, output }: SegmentConversion,
   { fileSystem, logger, advance }: MigrationContext,
@@ -142,7 +142,7 @@ function convertEntry(entry: Entry): Entry {
   return { ...entry, data: Buffer.concat([data.subarray(0, proposalIdBytes), converted]) }
 }
 
-/** For a segment that an interrupted migration has installed already. */
+/** Finds the end offset in a segment already installed by an interrupted migration. */
 function endOfFrames({ header, headerBytes }: Segment, file: Buffer): number {
   for (let position = headerBytes; ; ) {
     const frame = parseFrameHeader(file.subarray(position), header.salt)

@@ -36,28 +36,28 @@ class RemoteEntry implements AppliedEntry {
 interface ApplierOptions {
   readonly stateMachine: StateMachine
   readonly applied: LogPosition
-  /** Finds the proposal of an entry that does not carry it as attachment. */
+  /** Looks up the proposal for an entry that has no attachment. */
   readonly proposalOf: (entry: Entry) => PendingProposal | undefined
   /**
-   * Applies the membership changes among the entries. It resolves when they are durable, before the
-   * state machine gets the entries.
+   * Applies any membership changes in `entries` and resolves once they are durable. Runs before the
+   * state machine applies the entries.
    */
   readonly applyConfigurationChanges: (entries: readonly Entry[]) => Promise<void>
   /** Called after each batch is applied. */
   readonly onApplied: (applied: LogPosition) => void
   /** Called whenever all committed entries are applied. */
   readonly onIdle: () => void
-  /** Called when applying has failed. Nothing is applied after that. */
+  /** Called if an apply fails. No further entries are applied. */
   readonly onFailure: (error: Error) => void
   readonly defer: (callback: () => void) => void
 }
 
-/** Applies committed entries to the state machine, in order and with one call at a time. */
+/** Applies committed entries to the state machine in order, one batch at a time. */
 export class Applier {
   private readonly queue: (readonly Entry[])[] = []
   private busy = false
   private stopped = false
-  /** Whether a promise of the state machine, or of a membership change, is pending. */
+  /** Whether an asynchronous apply or membership change is in progress. */
   private calling = false
   private last: LogPosition
   private onStopped: (() => void)[] = []
@@ -197,13 +197,13 @@ interface MembershipOptions {
   readonly memberId: MemberId
   readonly raft: Raft
   readonly log: LogStorage
-  /** Called when the applied state no longer has this member in its configuration. */
+  /** Called once this member's removal has been applied. */
   readonly onRemoved: () => void
 }
 
-/** Applies membership changes, and notices when this member is removed. */
+/** Applies membership changes and detects this member's removal. */
 export class Membership {
-  /** As of the last change that was made durable, before the state machine gets its entry. */
+  /** The latest durable configuration. Updated before the state machine applies the change. */
   configuration: Configuration
   private wasMember: boolean
   private removed = false
@@ -223,7 +223,7 @@ export class Membership {
     for (const entry of entries) {
       if (entry.kind !== 'configuration') continue
       configuration = raft.applyConfigurationChange(entry)
-      // After a crash, the stored configuration can be later than the entries that are applied again.
+      // After a crash, the stored configuration may be newer than the entries being replayed.
       this.wasMember ||= this.removesThisMember(entry)
     }
     this.update(configuration)

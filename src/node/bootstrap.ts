@@ -33,7 +33,7 @@ export interface BootstrappedNode {
 }
 
 interface StoredSnapshots {
-  /** Undefined if the state machine stores its state itself. */
+  /** Undefined if the state machine persists its own state. */
   readonly store: SnapshotStore | undefined
   /** The snapshot that the state machine was restored from. */
   readonly loaded: LoadedSnapshot | undefined
@@ -115,7 +115,7 @@ export async function createLogOfRestored(
   }
 }
 
-/** The snapshot of another member that was installed last, if nothing was applied after it. */
+/** Returns the last snapshot installed from a peer, if nothing has been applied since. */
 function installedSnapshot(
   { stateMachine }: RaftNodeOptions,
   loaded: LoadedSnapshot | undefined,
@@ -197,7 +197,7 @@ async function openLog(
   }
 }
 
-/** A single member does not keep applied entries for others. */
+/** A single-member group has no followers to retain applied entries for. */
 function withoutAppliedEntries(recovered: RecoveredLog): RecoveredLog {
   const { applied, previous, entries } = recovered
   return { ...recovered, previous: applied, entries: entries.slice(applied.index - previous.index) }

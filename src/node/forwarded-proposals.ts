@@ -28,9 +28,9 @@ interface ProposalIds {
  */
 export class ForwardedProposals {
   private readonly duplicates = new DuplicateFilter()
-  /** The term in which this member started. What it accepted before that is unknown. */
+  /** The term at startup. Proposals accepted before the restart are not remembered. */
   private readonly startTerm: number
-  /** The latest term that a message was sent for. */
+  /** The highest term seen in a message. */
   private seenTerm: number
 
   constructor(private readonly options: ForwardedProposalsOptions) {
@@ -62,7 +62,7 @@ export class ForwardedProposals {
     return undefined
   }
 
-  /** Whether this is certainly the first copy of the message. */
+  /** Whether the message is guaranteed not to be a duplicate. */
   private isFirst({ from, term }: ProposalsMessage, { run, counters }: ProposalIds): boolean {
     if (term <= this.startTerm || term < this.seenTerm) return false
     if (term > this.seenTerm) this.duplicates.clear()
@@ -115,7 +115,7 @@ const maxRemembered = 1024
 const maxSenders = 64
 
 interface Sender {
-  /** Numbers up to this one count as seen. */
+  /** Sequence numbers up to this one are treated as seen. */
   floor: number
   readonly seen: Set<number>
 }

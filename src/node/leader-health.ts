@@ -4,7 +4,7 @@ import { type MemberId, type Raft, reachedByQuorum } from '../raft/index.js'
 
 /** Maximum time charged for an isolated stall, unless two heartbeat intervals are longer. */
 const stallChargeMs = 200
-/** The same for a stall that directly follows another, so that time passes under sustained overload. */
+/** Maximum charge for a consecutive stall, so that time still advances under sustained overload. */
 const repeatedStallChargeMs = 500
 
 /**
@@ -15,7 +15,7 @@ const repeatedStallChargeMs = 500
 export class ServingClock implements Clock {
   readonly #clock: Clock
   readonly #intervalMs: number
-  /** When this clock stops, on the underlying clock. */
+  /** Underlying clock time at which this clock stops. */
   #stopsAtMs = 0
   #stoppedForMs = 0
 
@@ -79,7 +79,10 @@ export class LeaderHealth {
   /** On non-leaders, this clock stops only while the process is paused. */
   readonly clock: ServingClock
   readonly #options: LeaderHealthOptions
-  /** What a request would wait for if it had arrived when the leader was last seen to serve. */
+  /**
+   * Progress toward serving a hypothetical request that arrived when the leader was last known to
+   * be healthy.
+   */
   readonly #responded = new Set<MemberId>()
   #awaitedIndex = 0
   #stableIndex = 0

@@ -40,7 +40,7 @@ interface ForwardedRequest {
   wasSent: boolean
 }
 
-/** Forwards requests to the leader, and handles requests while this member leads. */
+/** Forwards requests to the leader, and handles them when this member is the leader. */
 export class LeaderRequests {
   private handler: RequestHandler | undefined
   private readonly forwarded = new Set<CancelSource>()
@@ -111,7 +111,7 @@ export class LeaderRequests {
     }
   }
 
-  /** Sends the request to one leader after another, until one handles it. */
+  /** Retries the request across leader changes until it is handled. */
   private async sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
     const { clock, retryMs } = this.options
     let rejectedBy = noMember

@@ -30,10 +30,7 @@ interface ElectionsOptions {
 export class Elections {
   private readonly reached = new Set<MemberId>()
   private mayAdvanceTicks: boolean
-  /**
-   * Whether this is the first election of the group, and this member has the lowest id of all
-   * voters.
-   */
+  /** Whether this is the group's first election and this member is the voter with the lowest ID. */
   private campaignsFirst = false
 
   constructor(private readonly options: ElectionsOptions) {
@@ -90,8 +87,8 @@ export class Elections {
   }
 
   /**
-   * Tries to hand leadership over to a follower, for one election timeout at most. Does nothing if
-   * this member does not lead.
+   * Tries to transfer leadership to a follower, for at most one election timeout. A no-op on
+   * non-leaders.
    */
   async tryTransfer(): Promise<void> {
     const { raft, tickMs, electionTicks } = this.options
@@ -160,7 +157,7 @@ type Condition = (status: BasicStatus) => boolean | MetastoreError
 interface ConditionOptions {
   readonly signal?: CancelSignal | undefined
   readonly deadlineMs: number
-  /** The error code when the deadline has passed. */
+  /** The error code to use on timeout. */
   readonly timeoutCode: 'no-leader' | 'request-timed-out'
 }
 
@@ -180,7 +177,7 @@ class ConditionWaiter extends PendingRequest<void> {
   }
 }
 
-/** Callers that wait until a condition on the leader holds. */
+/** Tracks callers waiting for a leadership condition. */
 export class LeaderConditions {
   private readonly pending = new PendingRequests<ConditionWaiter>({
     count: maxWaiters,
@@ -206,7 +203,7 @@ export class LeaderConditions {
     })
   }
 
-  /** Called with every tick, and when the role or the leader has changed. */
+  /** Called on every tick and on every role or leader change. */
   check(): void {
     if (this.pending.count === 0) return
     this.pending.expire(this.clock.nowMs())
@@ -234,7 +231,7 @@ export class RoleListeners {
     return this.role
   }
 
-  /** Calls `listener` with every new role. Returns a function that removes it. */
+  /** Calls `listener` on every role change. Returns an unsubscribe function. */
   add(listener: RoleListener): () => void {
     this.listeners.add(listener)
     return () => void this.listeners.delete(listener)

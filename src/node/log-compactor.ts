@@ -20,12 +20,12 @@ interface LogCompactorOptions {
 }
 
 /**
- * Limits the size of the log, in memory and on disk. Entries are removed when the state machine
- * has stored their effect and no follower is expected to need them. For a state machine in memory,
- * this writes the snapshots.
+ * Bounds the log in memory and on disk. Entries are removed once the state machine has persisted
+ * them and no follower is expected to need them. Also writes the snapshots of an in-memory state
+ * machine.
  */
 export class LogCompactor {
-  /** The effect of entries up to this index is stored outside the log. */
+  /** The state is persisted outside the log up to this index. */
   private durableIndex = 0
   private compactedIndex = 0
   private appendedAtSnapshot = 0
@@ -53,7 +53,7 @@ export class LogCompactor {
     if (this.snapshotIsDue) this.startSnapshot(applied)
   }
 
-  /** Called when a snapshot of the leader has replaced the state and the log. */
+  /** Called after a snapshot from the leader replaces the state and the log. */
   snapshotInstalled({ index }: LogPosition): void {
     const { log, snapshots, retention } = this.options
     retention.restart(index, log.appendedBytes)
@@ -116,8 +116,8 @@ export class LogCompactor {
   }
 
   /**
-   * Removes entries from the disk. Those that followers may need are kept there too, so that they
-   * are still available after a restart.
+   * Compacts the on-disk log, retaining entries that followers may need so that they survive a
+   * restart.
    */
   private compactStorage(): void {
     const { raft, log, retention } = this.options
@@ -138,11 +138,11 @@ export const maxRetainedBytes = 64 * 1024 * 1024
  * force another snapshot.
  */
 const maxBytesDuringSnapshot = 256 * 1024 * 1024
-/** Entries are removed in steps of this size, because removing them one by one would be slow. */
+/** Entries are removed in batches of this size to amortize the cost. */
 const maxStepEntries = 256
 const stepBytes = 1024 * 1024
 
-/** An index of the log, and how many bytes had been appended to the log when it was applied. */
+/** A log index and the total bytes appended at the time it was applied. */
 interface Mark {
   readonly index: number
   readonly appendedBytes: number
@@ -151,9 +151,8 @@ interface Mark {
 const emptyLog: StoredLog = { previous: { index: 0, term: 0 }, entries: [] }
 
 /**
- * Decides how many applied entries are retained for followers that lag behind: the last
- * `catchUpEntries`, but at most 64 MiB, and none in a group with a single member. Both limits can
- * be exceeded by one step.
+ * Decides how many applied entries to retain for lagging followers: the last `catchUpEntries`, up
+ * to 64 MiB, and none in a single-member group. Either limit may be exceeded by one step.
  */
 export class LogRetention {
   /**
@@ -161,15 +160,12 @@ export class LogRetention {
    * current one.
    */
   readonly #marks: Mark[] = []
-  /** Marks of entries that were in the log when it was opened, and are not applied yet. */
+  /** Marks for recovered entries that are not yet applied. */
   readonly #unappliedMarks: Mark[] = []
   readonly #catchUpEntries: number
   readonly #stepEntries: number
 
-  /**
-   * `stored` is what the log contained when it was opened. Entries up to `applied` were applied
-   * then.
-   */
+  /** `stored` is the recovered log, and `applied` is the applied index at startup. */
   constructor(catchUpEntries: number, stored: StoredLog = emptyLog, applied = 0) {
     this.#catchUpEntries = catchUpEntries
     this.#stepEntries = Math.max(1, Math.min(maxStepEntries, catchUpEntries >> 3))
@@ -192,10 +188,10 @@ export class LogRetention {
   }
 
   /**
-   * Called when entries up to `index` are applied. `appendedBytes` is
-   * {@link LogStorage.appendedBytes}. Entries after `oldestNeededIndex` are kept for a follower
-   * that receives a snapshot. Returns the new {@link compactIndex}, or undefined if there is not
-   * enough to remove yet.
+   * Called once entries up to `index` are applied. `appendedBytes` is
+   * {@link LogStorage.appendedBytes}. Entries after `oldestNeededIndex` are retained for a follower
+   * that is receiving a snapshot. Returns the new {@link compactIndex}, or undefined if there is
+   * too little to remove.
    */
   advance(
     index: number,

@@ -10,8 +10,8 @@ import type {
 /** The members of a group, after a membership change or a snapshot. */
 export interface LoggedConfiguration extends Configuration {
   /**
-   * The index of the change or snapshot. 0 for the first configuration, and for one that an earlier
-   * version logged without its index.
+   * Index of the change or snapshot. 0 for the initial configuration, or if an earlier release did
+   * not record the index.
    */
   readonly index: number
 }
@@ -35,7 +35,7 @@ export interface TornTail {
   readonly offset: number
 }
 
-/** What a log contained when it was opened. */
+/** The contents of a log after recovery. */
 export interface RecoveredLog {
   readonly hardState: HardState
   /** May come from an entry after the applied index. */
@@ -44,13 +44,13 @@ export interface RecoveredLog {
   readonly applied: LogPosition
   /** The entry just before `entries`; never after the applied one. */
   readonly previous: LogPosition
-  /** The retained applied entries, and all that are not applied yet, in order without gaps. */
+  /** The retained applied entries followed by all unapplied entries, without gaps. */
   readonly entries: readonly Entry[]
   /** Present if a crash interrupted the last write. Nothing in it was acknowledged. */
   readonly tornTail: TornTail | undefined
 }
 
-/** Stores entries and hard state of a Raft member. It has one owner. */
+/** Stores a Raft member's entries and hard state. Must not be shared. */
 export interface LogStorage {
   /**
    * Appends in order and resolves once the write is durable. Appends made during a write are
@@ -63,10 +63,7 @@ export interface LogStorage {
   append(write: LogWrite): Promise<void>
   /** Removes entries up to `index`. The state machine must be durable up to that index. */
   compact(index: number): Promise<void>
-  /**
-   * How much the log has grown: the bytes that were not applied at open, and all bytes written
-   * since.
-   */
+  /** Log growth: the unapplied bytes at startup plus all bytes written since. */
   readonly appendedBytes: number
   /** Waits for pending writes and closes the files. Idempotent. */
   close(): Promise<void>

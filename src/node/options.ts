@@ -8,7 +8,7 @@ import type { TornTail } from './log-storage.js'
 import type { StateMachine } from './state-machine.js'
 import type { PeerMessage, Transport } from './transport.js'
 
-/** Where a member stores its log, and the snapshots of a state machine in memory. */
+/** Storage for a member's log and, with an in-memory state machine, its snapshots. */
 export interface NodeStorage {
   readonly fileSystem: FileSystem
   /** The log is in `<directory>/log`, snapshots are in `<directory>/snapshots`. */
@@ -19,17 +19,11 @@ export interface NodeStorage {
   readonly snapshotThresholdBytes?: number
 }
 
-/**
- * Limits for proposals that are not applied yet. Above them, `propose` rejects with
- * `too-many-requests`.
- */
+/** Limits on unapplied proposals. When exceeded, `propose` rejects with `too-many-requests`. */
 export interface ProposalLimits {
   /** Default 32,768. */
   readonly count: number
-  /**
-   * Default 128 MiB. A follower that has more committed entries to apply than this accepts no new
-   * ones.
-   */
+  /** Default 128 MiB. A follower whose apply backlog exceeds this stops accepting entries. */
   readonly bytes: number
 }
 
@@ -56,9 +50,9 @@ export interface RaftNodeOptions {
   /** Ticks without a leader before a member starts an election. Default 10. */
   readonly electionTicks?: number
   /**
-   * Shortens the time until the first election after a start. When a member reaches a majority, it
-   * waits only as long as a heartbeat takes, and not a whole election timeout. In a new group, the
-   * voter with the lowest id campaigns immediately. Default true.
+   * Speeds up the first election after startup. Once a member can reach a majority, it waits one
+   * heartbeat interval instead of a full election timeout. In a new group, the voter with the
+   * lowest ID campaigns immediately. Default true.
    */
   readonly initialElectionTickAdvance?: boolean
   /** Ticks between heartbeats. Default 1. */
@@ -67,16 +61,16 @@ export interface RaftNodeOptions {
   readonly requestTimeoutMs?: number
   readonly proposalLimits?: ProposalLimits
   /**
-   * How many applied entries are kept, in memory and on disk, for followers that lag behind, up
-   * to 64 MiB. A follower that lacks more gets a snapshot. A single member keeps none. Default
-   * 10,000.
+   * Number of applied entries retained in memory and on disk for lagging followers, up to 64 MiB. A
+   * follower that is further behind receives a snapshot. A single-member group retains none.
+   * Default 10,000.
    */
   readonly catchUpEntries?: number
-  /** Called once when the node has failed and cannot continue. It is closed then. */
+  /** Called once on a fatal error. The node is then closed. */
   readonly onFatal?: (error: Error) => void
-  /** Called when a membership change has removed this member. The node is closed then. */
+  /** Called when this member is removed from the group. The node is then closed. */
   readonly onRemoved?: () => void
-  /** Called when the leader has changed; with 0n when there is none. */
+  /** Called on every leader change. `leaderId` is 0n if there is no leader. */
   readonly onLeaderChange?: (leaderId: MemberId, term: number) => void
   /** Called with the latency of each WAL write and fsync. */
   readonly onLogSynced?: (durationMs: number) => void
@@ -84,7 +78,7 @@ export interface RaftNodeOptions {
   readonly onDropped?: (message: PeerMessage, problem: string) => void
   /** Called on a background failure from which the node recovers automatically. */
   readonly onBackgroundError?: (what: string, error: unknown) => void
-  /** Called when the last write before a crash was incomplete, and was removed from the log. */
+  /** Called when recovery discards a torn write at the end of the log. */
   readonly onTornTail?: (tail: TornTail) => void
   /** Defers a callback until the end of the current event loop turn. Default `setImmediate`. */
   readonly defer?: (callback: () => void) => void
@@ -99,8 +93,8 @@ export interface ProposeOptions {
   /** Time limit for applying the proposal. Defaults to, and is capped at, `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
   /**
-   * Proposes only if this member leads in this term, and rejects with `not-leader` otherwise.
-   * Without it, the proposal goes to whichever member leads.
+   * Rejects with `not-leader` unless this member is the leader in the given term. By default, the
+   * proposal is forwarded to the current leader.
    */
   readonly onlyInTerm?: number | undefined
 }
@@ -118,13 +112,16 @@ export interface WaitOptions {
   readonly signal?: CancelSignal | undefined
   /** Default `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
-  /** A forwarded request changes state. Once sent, it never fails with `no-leader`, which promises no effect. */
+  /**
+   * Whether the forwarded request changes state. Once sent, a write never fails with `no-leader`,
+   * since that error guarantees it had no effect.
+   */
   readonly isWrite?: boolean
 }
 
 const mebibyte = 1024 * 1024
 
-/** The options of a node with all defaults filled in. */
+/** Node options with defaults applied. */
 export interface NodeSettings {
   readonly tickMs: number
   readonly electionTicks: number

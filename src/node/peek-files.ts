@@ -48,7 +48,10 @@ function formatAt(
   return original ?? found
 }
 
-/** The chunks of a snapshot file in the current format, last first. Stops at a damaged one. */
+/**
+ * Yields the chunks of a current-format snapshot in reverse order. Stops at the first corrupt
+ * chunk.
+ */
 export async function* snapshotChunksFromEnd(file: FileHandle): AsyncGenerator<Buffer, void> {
   const size = await file.size()
   const frames: { readonly at: number; readonly bytes: number; readonly seed: number }[] = []

@@ -7,8 +7,7 @@ export interface PendingRequestOwner {
 }
 
 /**
- * A request that a caller waits for. It is settled once: by a response, its deadline, its signal,
- * or when the node stops.
+ * An outstanding request. It settles exactly once: on a response, timeout, abort or node shutdown.
  */
 export class PendingRequest<T> implements Linked {
   linkedBefore: Linked | undefined = undefined
@@ -32,7 +31,7 @@ export class PendingRequest<T> implements Linked {
     this.refuse(this.canceledError(this.signal?.reason))
   }
 
-  /** The error for the caller when its signal aborted for `reason`. */
+  /** Maps an abort reason to the error returned to the caller. */
   protected canceledError(reason: unknown): MetastoreError {
     return readCanceledError(reason)
   }
@@ -66,9 +65,9 @@ interface PendingRequestLimits {
   readonly bytes: number
 }
 
-/** All pending requests of one kind, limited in number and size. */
+/** A set of pending requests, bounded by count and total size. */
 export class PendingRequests<P extends PendingRequest<never>> {
-  /** The error for every new request; undefined while they are accepted. */
+  /** If set, all new requests are rejected with this error. */
   private rejection: MetastoreError | undefined
   private readonly pending = new LinkedSet<P>()
   private bytes = 0
@@ -79,7 +78,7 @@ export class PendingRequests<P extends PendingRequest<never>> {
     return this.pending.size
   }
 
-  /** Why a new request cannot be accepted now; undefined if it can. */
+  /** Returns the error to reject a new request with, or undefined to admit it. */
   admissionError(sizeBytes: number): MetastoreError | undefined {
     if (this.rejection !== undefined) return this.rejection
     const { count, bytes } = this.limits

@@ -55,7 +55,7 @@ export class Proposals {
     this.pending = new PendingRequests(options.limits)
   }
 
-  /** Proposals whose caller still waits for the result. */
+  /** Number of pending proposals. */
   get count(): number {
     return this.pending.count
   }
@@ -99,7 +99,7 @@ export class Proposals {
     })
   }
 
-  /** Calls `submit` with the new proposal, unless there are too many. */
+  /** Creates a proposal and passes it to `submit`, unless a limit is exceeded. */
   private admit(
     envelope: Envelope,
     attachment: unknown,
@@ -150,9 +150,7 @@ export class Proposals {
     else this.forward(batch, leaderId, term)
   }
 
-  /**
-   * The proposal that a committed entry belongs to, if the entry does not carry it as attachment.
-   */
+  /** Looks up the proposal for a committed entry that has no attachment. */
   proposalOf(entry: Entry): PendingProposal | undefined {
     if (this.inFlight.isEmpty) return undefined
     const counter = this.options.encoder.ownCounter(proposalDataOf(entry))
@@ -170,7 +168,7 @@ export class Proposals {
     this.waiting = lost.concat(this.waiting)
   }
 
-  /** A snapshot has replaced the state, and the log up to `index`. */
+  /** Called after a snapshot replaces the state and the log up to `index`. */
   snapshotInstalled(index: number): void {
     this.inFlight.snapshotInstalled(index)
   }
@@ -229,7 +227,7 @@ export class Proposals {
     }
   }
 
-  /** Called with every tick. */
+  /** Called on every tick. */
   expire(nowMs: number): void {
     this.paused = false
     const { count } = this
@@ -308,17 +306,15 @@ export const changeRejections: Readonly<
   'change-invalid': 'too-few-started-members',
 }
 
-/** The estimated memory of a pending proposal, without its envelope. */
+/** Estimated memory overhead per pending proposal, excluding its envelope. */
 const proposalOverheadBytes = 48
 const noEnvelope: Envelope = { bytes: emptyBuffer }
 /** Fraction of the timeout that a proposal may spend waiting for submission. */
 const submitShare = 5 / 7
 
-/**
- * A proposal whose caller waits. Once it is committed, it is the entry that the state machine gets.
- */
+/** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
 export class PendingProposal extends PendingRequest<unknown> implements AppliedEntry {
-  /** The index in this member's log if it leads, and later the index at which it was committed. */
+  /** The local log index if appended as leader; later, the index at which it was committed. */
   index = 0
   term = 0
   /** The counter in the {@link ProposalId} that it was last submitted with. */
@@ -331,7 +327,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
    * included in a snapshot.
    */
   forwardedTerm: number | undefined = undefined
-  /** The leader that it was submitted to has lost its leadership, so the proposal may be lost. */
+  /** Set if the leader it was submitted to has stepped down, in which case it may be lost. */
   leaderFailed = false
   envelope: Envelope
   private readonly submitDeadlineMs: number
@@ -359,19 +355,19 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     return payloadOf(this.envelope.bytes)
   }
 
-  /** Frees the payload when it was applied. The log keeps this object for some time. */
+  /** Releases the payload after apply, because the log retains this object. */
   releasePayload(): void {
     this.envelope = noEnvelope
     this.attachment = undefined
   }
 
-  /** Whether this member may submit it in this term: a caller can ask for one term only. */
+  /** Whether the caller's `onlyInTerm` restriction, if any, allows submission. */
   mayBeSubmitted(term: number, leads: boolean): boolean {
     const only = this.onlyInTerm
     return only === undefined || (leads && only === term)
   }
 
-  /** Called when it was submitted. Now it waits to be committed and applied. */
+  /** Marks the proposal as submitted and waiting to be committed and applied. */
   submitted(): void {
     this.isSubmitted = true
     this.deadlineMs = this.submitDeadlineMs + this.timeoutMs * (1 - submitShare)
@@ -379,7 +375,8 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   /** Requeues a proposal that the leader rejected or lost. */
   resetToWaiting(): void {
-    // The next attempt gets a new id. A message that is not sent yet may hold the old envelope, which has to keep its id.
+    // The next attempt gets a new ID. An unsent message may still reference the old envelope, so
+    // its ID must not be overwritten.
     this.envelope = envelopeOf(this.payload)
     this.isSubmitted = false
     this.forwardedTo = noMember
@@ -399,8 +396,8 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 }
 
 /**
- * Submitted proposals that may come back from the log without their attachment: those that were
- * forwarded, and those of a leader that lost its leadership. They are found by their counter.
+ * Submitted proposals whose entries may be applied without an attachment, because they were
+ * forwarded or this member lost leadership. They are looked up by counter.
  */
 class InFlightProposals {
   private readonly byCounter = new Map<number, PendingProposal>()
@@ -419,7 +416,7 @@ class InFlightProposals {
     this.byCounter.set(proposal.counter, proposal)
   }
 
-  /** Adds proposals that this member appended while it led. It has lost its leadership. */
+  /** Adds the proposals that this member appended before losing leadership. */
   addAppended(proposals: readonly PendingProposal[]): void {
     for (const proposal of proposals) this.add(proposal)
     const open = this.appended.filter(({ settled }) => !settled)
@@ -430,9 +427,7 @@ class InFlightProposals {
     if (this.byCounter.get(proposal.counter) === proposal) this.byCounter.delete(proposal.counter)
   }
 
-  /**
-   * A proposal is lost when another entry was applied at its index: a later leader has replaced it.
-   */
+  /** A proposal is lost if a later leader's entry is applied at its index. */
   appliedTo(index: number): void {
     this.rejectAppended(index, 'leader-changed')
   }
@@ -492,7 +487,7 @@ export interface ProposalId {
   readonly counter: number
 }
 
-/** Puts the id of each proposal before its payload. */
+/** Prefixes each payload with its proposal ID. */
 export class ProposalEncoder {
   /** The last proposal's counter. Wraps at 32 bits. */
   counter = 0
@@ -500,14 +495,14 @@ export class ProposalEncoder {
 
   constructor(
     private readonly memberId: MemberId,
-    /** A random number that the process chooses when it starts. */
+    /** A random number chosen at startup. */
     readonly run: number,
   ) {
     this.id.writeBigUInt64LE(memberId, 0)
     this.id.writeUInt32LE(run, 8)
   }
 
-  /** Writes the next id into the envelope, which then is the data of an entry. */
+  /** Writes the next ID into the envelope and returns it as entry data. */
   encode({ bytes }: Envelope): Buffer {
     this.counter = (this.counter + 1) >>> 0
     this.id.writeUInt32LE(this.counter, 12)
@@ -533,7 +528,7 @@ export function proposalDataOf({ kind, data }: Entry): Buffer {
   return asBuffer(kind === 'configuration' ? decodeChange(data).context : data)
 }
 
-/** The id in an entry's data; undefined if it has no payload. */
+/** Returns the proposal ID in an entry's data, or undefined if there is no payload. */
 export function proposalIdOf(data: Uint8Array): ProposalId | undefined {
   const buffer = asBuffer(data)
   if (buffer.length <= proposalIdBytes) return undefined
@@ -544,7 +539,7 @@ export function proposalIdOf(data: Uint8Array): ProposalId | undefined {
   }
 }
 
-/** The payload in an entry's data, as a view; empty for entries without data. */
+/** Returns a view of the payload in an entry's data. Empty if the entry has no data. */
 export function payloadOf(data: Buffer): Buffer {
   if (data.length === 0) return data
   if (data.length > proposalIdBytes) return data.subarray(proposalIdBytes)

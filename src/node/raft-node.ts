@@ -46,15 +46,14 @@ import { SnapshotSender } from './snapshots/snapshot-sender.js'
 import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
 
 /**
- * One member of a Raft group. It connects the Raft core with the log on disk, the state machine
- * and the other members.
+ * One member of a Raft group. Connects the Raft core to the WAL, the state machine and the peers.
  */
 export class RaftNode {
   /**
-   * Opens log and snapshots, restores the state machine from the newest snapshot, and starts. A
-   * single voter becomes leader immediately.
+   * Opens the log and snapshots, restores the state machine from the newest snapshot, and starts
+   * the node. A single voter becomes leader immediately.
    * @throws MetastoreError `log-corrupt`, `data-corrupt`, `data-directory-unusable`, `no-space`,
-   *   `disk-failed`
+   * `disk-failed`
    */
   static async open(options: RaftNodeOptions): Promise<RaftNode> {
     const settings = settingsOf(options)
@@ -86,13 +85,13 @@ export class RaftNode {
   }
 
   /**
-   * Proposes an entry. Every change of the replicated state goes through this method. It resolves
-   * with the response of the state machine when a quorum has stored the entry and this member has
-   * applied it. The payload must not be empty. The envelope belongs to the node from now on.
+   * Proposes an entry. All changes to the replicated state go through this method. Resolves with
+   * the state machine's response once the entry is committed and applied locally. The payload must
+   * not be empty. The node takes ownership of the envelope.
    *
-   * Rejects with the error of the state machine, or with `no-leader`, `not-leader`,
-   * `leader-changed`, `leader-failed`, `too-many-requests`, `request-timed-out`,
-   * `request-canceled`, `no-space` or `server-stopped`.
+   * Rejects with the state machine's error, or with `no-leader`, `not-leader`, `leader-changed`,
+   * `leader-failed`, `too-many-requests`, `request-timed-out`, `request-canceled`, `no-space` or
+   * `server-stopped`.
    */
   propose(envelope: Envelope, attachment: unknown, options: ProposeOptions = {}): Promise<unknown> {
     invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
@@ -106,8 +105,8 @@ export class RaftNode {
   }
 
   /**
-   * Resolves when this member has applied everything that was acknowledged before the call. A read
-   * after that is linearizable.
+   * Resolves once this member has applied every write acknowledged before the call, so that a
+   * subsequent read is linearizable.
    */
   readIndex(options: ReadIndexOptions = {}): Promise<void> {
     if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
@@ -157,17 +156,17 @@ export class RaftNode {
     return { nodeId, term, leaderId, state: role, applied, commit }
   }
 
-  /** The same as in {@link status}. */
+  /** The current term. */
   get term(): number {
     return this.stopped ? 0 : this.raft.term
   }
 
-  /** A clock that stops while this member leads but cannot serve linearizable requests. */
+  /** A clock that stops while this member is the leader but cannot serve linearizable requests. */
   get servingClock(): Clock {
     return this.components.health.clock
   }
 
-  /** The index of the last entry in this member's log, whether it is committed or not. */
+  /** Index of the last local log entry, committed or not. */
   get lastIndex(): number {
     return this.raft.logStatus.lastIndex
   }
@@ -199,15 +198,14 @@ export class RaftNode {
     return this.stopped ? [] : this.raft.progress()
   }
 
-  /** The members of the group, as of the last entry that was applied here. */
+  /** The group's membership as of the last locally applied entry. */
   get configuration(): Configuration {
     return this.components.membership.configuration
   }
 
   /**
-   * Whether another member is known to have stored or proposed entries. This looks only at what is
-   * not applied yet: at the follower's progress if this member leads, and at the proposals in the
-   * log.
+   * Whether another member is known to have stored or proposed entries. Considers only the
+   * follower's progress (on the leader) and the unapplied proposals in the log.
    */
   hasTakenPart(id: MemberId): boolean {
     const { raft } = this
@@ -223,7 +221,7 @@ export class RaftNode {
     return { pending: count, failed: failedCount }
   }
 
-  /** The number of proposals and reads whose callers still wait. */
+  /** Number of pending proposals and reads. */
   get pendingCount(): number {
     return this.components.proposals.count + this.components.reads.count
   }
@@ -329,7 +327,7 @@ export class RaftNode {
   }
 }
 
-/** The state of a Raft node at one moment. */
+/** A point-in-time view of a Raft node's state. */
 export interface RaftStatus {
   readonly nodeId: MemberId
   readonly term: number
@@ -342,9 +340,8 @@ export interface RaftStatus {
 }
 
 /**
- * Calls `onTick` at a regular interval. The next tick is scheduled only when the last one is due.
- * So a process that was suspended gets one late tick, and not a burst, which would look like a
- * missing leader.
+ * Calls `onTick` at a regular interval. Each tick schedules the next, so a suspended process sees
+ * one late tick instead of a burst, which would look like a lost leader.
  */
 export class Ticker {
   #timer: Timer | undefined
@@ -372,14 +369,14 @@ export class Ticker {
 }
 
 interface NodeEvents {
-  /** Called with the error when the node cannot continue. */
+  /** Called on a fatal error. */
   readonly onFailure: (cause: unknown) => void
   readonly onRemoved: () => void
 }
 
 type CommonOptions = ReturnType<typeof commonOptions>
 
-/** Creates the components of a node and connects them. The node starts them. */
+/** Creates and wires up a node's components. The node starts them. */
 class NodeComponents {
   readonly proposals: Proposals
   readonly reads: LinearizableReads
@@ -480,7 +477,7 @@ class NodeComponents {
   }
 }
 
-/** Options of a node that more than one component needs. */
+/** Options shared by several components. */
 function commonOptions(
   options: RaftNodeOptions,
   settings: NodeSettings,

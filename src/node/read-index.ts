@@ -14,11 +14,11 @@ type PendingRead = PendingRequest<void>
 
 interface LinearizableReadsOptions {
   readonly memberId: MemberId
-  /** The run of this process. Responses to an earlier run are ignored. */
+  /** Identifies this process run. Responses to an earlier run are ignored. */
   readonly run: number
   readonly clock: Clock
   readonly timeoutMs: number
-  /** A leader that does not respond is asked again after this many ticks. */
+  /** Ticks to wait before retrying an unanswered request. */
   readonly electionTicks: number
   readonly transport: Transport | undefined
   /** Returns a new id for each round. */
@@ -47,7 +47,7 @@ export class LinearizableReads {
 
   constructor(private readonly options: LinearizableReadsOptions) {}
 
-  /** Reads whose caller still waits. */
+  /** Number of pending reads. */
   get count(): number {
     return this.pending.count
   }
@@ -115,8 +115,8 @@ export class LinearizableReads {
   }
 
   /**
-   * Called with every tick. Also drops reads that are settled, because a round, or applying, may
-   * take long.
+   * Called on every tick. Also drops settled reads, because a round or an apply may take a long
+   * time.
    */
   expire(nowMs: number): void {
     this.pending.expire(nowMs)
@@ -144,7 +144,7 @@ export class LinearizableReads {
     this.ticksSinceRequest = undefined
   }
 
-  /** Asks the leader to do a round. Returns false if there is none. */
+  /** Asks the leader to run a round. Returns false if no leader is known. */
   private askLeader(raft: Raft, requestId: number): boolean {
     const { memberId, run, transport } = this.options
     const { role, leaderId } = raft.status()
@@ -175,7 +175,7 @@ export class ForwardedReads {
 
   constructor(private readonly options: ForwardedReadsOptions) {}
 
-  /** Does nothing if this member does not lead: the follower asks again. */
+  /** A no-op on non-leaders; the follower will retry. */
   start(request: ReadIndexRequest): void {
     const { raft, nextId } = this.options
     const id = nextId()

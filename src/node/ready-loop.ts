@@ -34,20 +34,20 @@ interface ReadyLoopOptions {
   readonly snapshotSender: SnapshotSender
   readonly snapshotReceiver: SnapshotReceiver
   readonly onLeaderChange: RaftNodeOptions['onLeaderChange']
-  /** Called when the state machine has installed a snapshot of the leader. */
+  /** Called after the state machine installs a snapshot from the leader. */
   readonly onSnapshotInstalled: (snapshot: LogPosition) => void
-  /** Called after that, when the snapshot has replaced the log durably too. */
+  /** Called after `onSnapshotInstalled`, once the log has also been durably replaced. */
   readonly onLogReplaced: () => void
   readonly defer: (callback: () => void) => void
   /** Called when a write failed because the disk is full. */
   readonly onOutOfSpace: () => void
-  /** Called with the error when the node cannot continue. */
+  /** Called on a fatal error. */
   readonly onFailure: (cause: unknown) => void
 }
 
 /**
- * Drives Raft: takes one Ready after another, stores its entries, sends its messages, and applies
- * what is committed.
+ * Drives Raft: for each Ready, persists its entries, sends its messages and applies its committed
+ * entries.
  */
 export class ReadyLoop {
   private readonly commitUpdates: CommitUpdateTimer
@@ -63,7 +63,7 @@ export class ReadyLoop {
     this.commitUpdates = new CommitUpdateTimer(raft, clock, () => this.schedule())
   }
 
-  /** Runs a step, unless the node has stopped. If it throws, the node cannot continue. */
+  /** Runs `step` unless the node has stopped. Any exception is fatal. */
   guard(step: () => void): void {
     if (this.stopped) return
     try {
@@ -86,7 +86,7 @@ export class ReadyLoop {
     })
   }
 
-  /** Processes every Ready that Raft has. */
+  /** Processes all pending Readys. */
   run(): void {
     if (this.running || this.installing) return
     const { applier, snapshotReceiver } = this.options
@@ -186,8 +186,8 @@ export class ReadyLoop {
   }
 
   /**
-   * Installs a snapshot in the state machine, and then replaces the log. After a crash in between,
-   * the next start finds that the log ends before the state, and replaces it then.
+   * Installs a snapshot in the state machine, then replaces the log. After a crash between the two
+   * steps, recovery finds the log behind the state and replaces it.
    */
   private install(ready: Ready, install: () => Promise<void>): void {
     const { snapshot } = ready
@@ -235,7 +235,7 @@ export class CommitUpdateTimer {
   #expectsEntries = false
   #stopped = false
 
-  /** `onDue` is called when Raft has something to send. */
+  /** `onDue` is called when Raft has messages to send. */
   constructor(
     raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>,
     clock: Clock,
@@ -264,7 +264,7 @@ export class CommitUpdateTimer {
     this.#timer = undefined
   }
 
-  /** Waits for more entries only if the last ones followed each other closely. */
+  /** Waits for more entries only if recent ones arrived in quick succession. */
   #sendOrWait(): void {
     const leftMs = this.#lastAppendMs + maxDelayMs - this.#clock.nowMs()
     if (!this.#expectsEntries || leftMs <= 0) this.#raft.sendCommitUpdate()

@@ -1,4 +1,4 @@
-/** A committed entry, as the state machine gets it. */
+/** A committed entry as passed to the state machine. */
 export interface AppliedEntry {
   readonly index: number
   readonly term: number
@@ -9,7 +9,7 @@ export interface AppliedEntry {
   readonly payload: Buffer
   /** The proposer's attachment. Undefined unless proposed by this process. */
   readonly attachment: unknown
-  /** Resolves the proposer's promise, if it waits in this process. */
+  /** Resolves the proposer's promise, if the proposer is in this process. */
   respond(result: unknown): void
   /** Rejects the proposer's promise. The entry still counts as applied. */
   refuse(error: Error): void
@@ -22,15 +22,15 @@ export interface AppliedEntry {
  */
 export interface StateMachine {
   /**
-   * `on-disk`: the state machine stores its state itself, up to {@link durableIndex}. `in-memory`:
-   * the node writes snapshots of the state, if it has a data directory.
+   * `on-disk`: the state machine persists its own state, up to {@link durableIndex}. `in-memory`:
+   * the node snapshots the state, if it has a data directory.
    */
   readonly persistence: 'on-disk' | 'in-memory'
   /** The last applied index, or 0. At startup, the stored value. */
   readonly appliedIndex: number
-  /** The last index whose effect is stored durably. The log is needed from there on. */
+  /** The last durably applied index. Later log entries must be retained. */
   readonly durableIndex: number
-  /** Calls `listener` whenever {@link durableIndex} has changed. There is one listener. */
+  /** Calls `listener` whenever {@link durableIndex} changes. Only one listener is supported. */
   onDurable(listener: (index: number) => void): void
   /**
    * Applies entries. Afterwards `appliedIndex` must be the index of the last one, even if its
@@ -46,22 +46,19 @@ export interface StateMachine {
   /** Captures the current state synchronously. Later calls to `apply` do not affect the capture. */
   capture(): SnapshotCapture
   /**
-   * Reads a state from a snapshot, without changing the current one. The bytes may come from
-   * another member: if they are invalid, this rejects and leaves nothing behind.
-   * @throws MetastoreError `data-corrupt`, `no-space`, `disk-failed`, and errors of `source`
+   * Builds a state from a snapshot without changing the current one. The data may come from a peer;
+   * if it is invalid, this rejects and cleans up.
+   * @throws MetastoreError `data-corrupt`, `no-space`, `disk-failed`, or an error from `source`
    */
   restore(source: SnapshotSource): Promise<RestoredState>
   /**
-   * The {@link SnapshotSource.metadata} of the snapshot that was installed last. A state machine on
-   * the disk must store it together with the state. Undefined if no snapshot of another member was
-   * installed.
+   * The {@link SnapshotSource.metadata} of the last installed snapshot. An on-disk state machine
+   * must persist it with the state. Undefined if no snapshot from a peer has been installed.
    */
   readonly snapshotMetadata?: Buffer | undefined
 }
 
-/**
- * A state that was read from a snapshot and is not in use yet. Its owner always calls `discard`.
- */
+/** A state restored from a snapshot but not yet in use. The owner must call `discard`. */
 export interface RestoredState {
   /**
    * Replaces the current state. A state machine on disk does so durably: after a crash it has
@@ -73,7 +70,7 @@ export interface RestoredState {
   discard(): Promise<void>
 }
 
-/** A state at one moment, to be written to a snapshot. Its owner always calls `close`. */
+/** A point-in-time view of the state, for writing a snapshot. The owner must call `close`. */
 export interface SnapshotCapture {
   /** The last index that was applied to it. */
   readonly index: number

@@ -9,17 +9,19 @@ interface NodeMessageBase {
   readonly to: MemberId
 }
 
-/** Messages between nodes that are not Raft's own. They too can be lost, repeated or reordered. */
+/**
+ * Node-level messages outside the Raft protocol. They may also be lost, duplicated or reordered.
+ */
 export type NodeMessage =
   /**
-   * A follower forwards proposals to the leader. Each payload is an entry's data: the id of the
-   * proposal, and what was proposed.
+   * Proposals forwarded from a follower to the leader. Each payload is entry data: the proposal ID
+   * followed by the proposed bytes.
    */
   | (NodeMessageBase & {
       readonly type: 'proposals'
       /**
-       * The term of the leader that may accept them. In a later term this message is out of date,
-       * because its sender may have forwarded the proposals to the next leader.
+       * The only term in which the leader may accept them. In a later term the message is stale,
+       * because the sender may have forwarded the proposals to the new leader.
        */
       readonly term: number
       readonly payloads: readonly Uint8Array[]
@@ -27,7 +29,7 @@ export type NodeMessage =
   /** The leader has not accepted the proposals with these counters, and will not. */
   | (NodeMessageBase & {
       readonly type: 'proposals-refused'
-      /** The run of the process that proposed them, as in their ids. */
+      /** The proposer's run, as in the proposal IDs. */
       readonly run: number
       readonly counters: readonly number[]
       readonly reason: 'no-leader' | 'too-many-requests'
@@ -73,23 +75,21 @@ export function isNodeMessage(message: PeerMessage): message is NodeMessage {
 
 /** Handles a member's incoming traffic. */
 export interface PeerReceiver {
-  /** Handles a message. Returns without waiting for anything. */
+  /** Handles a message without blocking. */
   receive(message: PeerMessage): void
   /** Called when `peer` appears reachable, which lets a newly started member campaign sooner. */
   connected(peer: MemberId): void
   /**
-   * Receives a snapshot. Resolves when it is installed durably, or no longer needed, and rejects if
-   * it was not accepted. May stop reading `chunks` before their end. Installing can take minutes
-   * after the last chunk; `onProgress` is called every few seconds until then.
+   * Receives a snapshot. Resolves once it is durably installed or no longer needed, and rejects if
+   * it is not accepted. May stop reading `chunks` early. Installation can take minutes after the
+   * last chunk; `onProgress` is called every few seconds until it completes.
    */
   receiveSnapshot(
     request: SnapshotRequest,
     chunks: AsyncIterable<Buffer>,
     onProgress?: () => void,
   ): Promise<void>
-  /**
-   * Handles a request of another member. An error reaches that member with its code and message.
-   */
+  /** Handles a request from a peer. Errors are returned to the peer with their code and message. */
   handleRequest(from: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer>
 }
 
@@ -98,16 +98,14 @@ export interface Transport {
   /** Starts delivering incoming traffic to `receiver`. Called once. */
   start(receiver: PeerReceiver): void
   /**
-   * Sends messages, and returns without waiting. The buffers are limited: what does not fit is
-   * dropped. Each message can be lost, repeated or reordered. A `snapshot-request` is sent by
-   * {@link sendSnapshot}.
+   * Sends messages without blocking, dropping them if the buffers are full. Messages may be lost,
+   * duplicated or reordered. Use {@link sendSnapshot} for a `snapshot-request`.
    */
   send(messages: readonly PeerMessage[]): void
   /**
-   * Sends a snapshot to `request.to`. Resolves and rejects as the receiver's `receiveSnapshot`
-   * does, and also rejects when the connection fails. Reads `chunks` only as fast as the receiver,
-   * who may get the same bytes in buffers of other sizes. `onProgress` is called when the receiver
-   * calls its own.
+   * Sends a snapshot to `request.to`. Settles with the result of the receiver's `receiveSnapshot`,
+   * and also rejects if the connection fails. `chunks` is read with backpressure, and chunk
+   * boundaries are not preserved. `onProgress` relays the receiver's progress reports.
    */
   sendSnapshot(
     request: SnapshotRequest,

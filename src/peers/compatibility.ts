@@ -7,7 +7,10 @@ import { PeerService } from './generated/services.js'
 /** Sent in acknowledgements since 0.2.0. Earlier releases send none, which decodes as 0. */
 export const peerProtocolVersion = 1
 
-/** Logged about a peer that runs the first release, whose log entries and snapshots differ from those of all later ones. */
+/**
+ * Logged when a peer runs the first release, whose log entries and snapshots are incompatible with
+ * later releases.
+ */
 export const incompatiblePeer =
   'peer runs metastore 0.1.0 (cabc7d8), which cannot be mixed with this release; stop all members, upgrade them, then start them again'
 

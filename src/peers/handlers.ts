@@ -28,7 +28,7 @@ export interface PeerHandlersOptions {
   readonly callers: KnownCallers
   /** Returns a group's receiver, or undefined if the group does not run here. */
   readonly receiverOf: (groupId: bigint) => PeerReceiver | undefined
-  /** A peer has opened a stream of messages. */
+  /** Called when a peer opens a message stream. */
   readonly onStreamOpened: (id: MemberId) => void
 }
 
@@ -37,7 +37,7 @@ const acknowledgeEveryBytes = 64 * 1024
 
 interface IncomingCall {
   readonly from: MemberId
-  /** Undefined for a stream with messages of all groups. */
+  /** Undefined for a stream shared by all groups. */
   readonly groupId: bigint | undefined
 }
 
@@ -144,7 +144,7 @@ export class PeerHandlers {
     const receiver = this.#options.receiverOf(groupId)
     this.#calls.set(context, { from, groupId })
     try {
-      // A new member retries `no-leader` until this one has heard of it.
+      // A new member retries on `no-leader` until this member learns of it.
       if (receiver === undefined || this.#rejectsUntrusted(from))
         throw new MetastoreError('no-leader')
       const response = await receiver.handleRequest(from, payload, context.signal)
@@ -203,7 +203,10 @@ export class PeerHandlers {
     }
   }
 
-  /** An unexpected error is a fault of this member, so it is logged here. The peer only gets its text. */
+  /**
+   * Unexpected errors are local faults, so they are logged here. The peer receives only the
+   * message.
+   */
   #errorFor(error: unknown, from: MemberId): PeerError {
     if (error instanceof MetastoreError) return { code: error.code, text: error.message }
     this.#warnings.warn('failed to handle a peer request', { from: toHexId(from), error })
@@ -231,8 +234,8 @@ const receivedBatch: Codec<ReceivedBatch> = {
 }
 
 /**
- * The entries of a batch are views of its bytes, and stay in memory for long. If the bytes are a small part of a larger
- * buffer, they are copied, so that the rest of the buffer can be freed.
+ * Entries are long-lived views into their batch. If the batch is a small slice of a larger buffer,
+ * it is copied so that the buffer can be freed.
  */
 function withoutSlack(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? Buffer.from(bytes) : bytes

@@ -4,7 +4,7 @@ import type { MemberId } from '../raft/index.js'
 import type { CallContext } from '../rpc/call-context.js'
 import { incompatibleCaller } from './compatibility.js'
 
-/** The metadata of each call between members. */
+/** Metadata keys sent with every peer RPC. */
 const keys = {
   cluster: 'metastore-cluster-id',
   from: 'metastore-from-member',
@@ -30,7 +30,7 @@ export interface KnownCallers {
   readonly admits: (id: MemberId, urls: readonly string[]) => boolean
 }
 
-/** The metadata for a call from this member to `peer`. */
+/** Returns the metadata for an RPC to `peer`. */
 export function callMetadata(own: Identity, peer: MemberId): Readonly<Record<string, string>> {
   return {
     [keys.cluster]: toHexId(own.clusterId),

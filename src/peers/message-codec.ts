@@ -15,7 +15,10 @@ import {
 
 type OfType<Type extends PeerMessage['type']> = Extract<PeerMessage, { type: Type }>
 
-/** The protobuf form of a message. Sender and receiver are not in it: the stream has them. Data is not copied. */
+/**
+ * Converts a message to its protobuf form without copying data. The stream identifies the sender
+ * and receiver, so they are omitted.
+ */
 export function toWire(message: PeerMessage): WireMessage {
   const wire = WireMessage.create('term' in message ? { term: message.term } : undefined)
   switch (message.type) {
@@ -116,7 +119,7 @@ interface Route {
   readonly to: MemberId
 }
 
-/** The message that a peer sent; undefined when it is invalid, or of a type that this version does not know. */
+/** Decodes a peer's message. Returns undefined if it is invalid or of an unknown type. */
 export function fromWire(wire: WireMessage, from: MemberId, to: MemberId): PeerMessage | undefined {
   const { term } = wire
   if (!isSafe(term)) return undefined
@@ -205,7 +208,7 @@ function appendRequestFromWire(
     if (name === undefined) return undefined
     entries.push({ index, term: entryTerm, kind: name, data })
   }
-  // Both only grow, so the last ones are the largest.
+  // Both are monotonic, so checking the last values is enough.
   if (!isSafe(index) || !isSafe(entryTerm)) return undefined
   return { type: 'append-request', ...route, term, previousIndex, previousTerm, entries, commit }
 }
@@ -247,7 +250,7 @@ function isSafe(value: number): boolean {
   return value <= Number.MAX_SAFE_INTEGER
 }
 
-/** The first piece of a snapshot, with all but its data. */
+/** Returns the header that precedes a snapshot's data. */
 export function snapshotHeaderOf(request: SnapshotRequest, groupId: bigint): PeerSnapshotHeader {
   const { index, term, configuration } = request.snapshot
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration

@@ -11,13 +11,13 @@ import {
 import { toWire } from './message-codec.js'
 
 export interface MessageStreamOptions {
-  /** Bytes that may be queued. Messages beyond that are dropped. */
+  /** Maximum queued bytes. Further messages are dropped. */
   readonly maxQueuedBytes: number
   readonly maxBatchBytes: number
   /** Maximum unacknowledged bytes. The batch that reaches the limit is still sent. */
   readonly windowBytes: number
   readonly defer: (callback: () => void) => void
-  /** The peer accepts messages from this member. None is sent before {@link MessageStream.start}. */
+  /** Called when the peer accepts the stream. Nothing is sent until {@link MessageStream.start}. */
   readonly onAccepted: (protocolVersion: number) => void
   /** Called with the size of each batch sent. */
   readonly onSent: (bytes: number) => void
@@ -70,7 +70,7 @@ export class MessageStream implements ClientCallListener {
     return true
   }
 
-  /** Sends through `call` from now on, after {@link start}. */
+  /** Attaches the stream to `call`. Sending begins after {@link start}. */
   open(call: ClientCall): void {
     this.#call = call
   }
@@ -209,7 +209,7 @@ export function maxEncodedBytes(message: PeerMessage): number {
   }
 }
 
-/** Splits proposals that together are larger than one message may be. Other messages are returned as they are. */
+/** Splits a proposals message that exceeds `maxBytes`. Other messages are returned unchanged. */
 export function splitMessage(message: PeerMessage, maxBytes: number): PeerMessage[] {
   if (message.type !== 'proposals' || maxEncodedBytes(message) <= maxBytes) return [message]
   const parts: PeerMessage[] = []

@@ -19,7 +19,7 @@ export type PeerUrls = ReadonlyMap<MemberId, readonly string[]>
 export interface PeerNetworkOptions {
   readonly memberId: MemberId
   readonly clusterId: bigint
-  /** May include this member, which is left out. */
+  /** May include this member, which is ignored. */
   readonly peers: PeerUrls
   readonly clock: Clock
   readonly random: Random
@@ -32,8 +32,8 @@ export interface PeerNetworkOptions {
   /** Whether the member was removed, in which case it is rejected. Defaults to false. */
   readonly isRemoved?: (id: MemberId) => boolean
   /**
-   * Whether the caller's requests and proposals are rejected. Its Raft messages still pass, because it may be a leader that
-   * this member has not heard of yet. Default: all callers are trusted.
+   * Whether to reject the caller's requests and proposals. Its Raft messages are still delivered,
+   * because it may be a leader unknown to this member. By default, all callers are trusted.
    */
   readonly isUntrusted?: (id: MemberId) => boolean
   /** Called when a peer reports that this member was removed. */
@@ -47,7 +47,7 @@ export interface PeerNetworkOptions {
   readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
   /** Called when a message for a peer was dropped, or the connection to it failed. */
   readonly onSendFailed?: (peer: MemberId) => void
-  /** Called with the size of each batch of messages that goes to a peer or has come from it. */
+  /** Called with the size of each message batch sent to or received from a peer. */
   readonly onSent?: (peer: MemberId, bytes: number) => void
   readonly onReceived?: (peer: MemberId, bytes: number) => void
   /**
@@ -57,13 +57,15 @@ export interface PeerNetworkOptions {
 }
 
 export interface PeerLimits {
-  /** A larger message is neither sent nor received. Default 16 MiB. */
+  /** Maximum size of a sent or received message. Default 16 MiB. */
   readonly maxMessageBytes: number
-  /** Bytes of appends and proposals that may be queued for one peer. More are dropped. Default 64 MiB. */
+  /**
+   * Maximum queued bytes of appends and proposals per peer. The excess is dropped. Default 64 MiB.
+   */
   readonly maxQueuedDataBytes: number
-  /** The same for all other messages. Default 4 MiB. */
+  /** Maximum queued bytes of all other messages per peer. Default 4 MiB. */
   readonly maxQueuedControlBytes: number
-  /** Messages are sent together up to this size. A single one may be larger. Default 256 KiB. */
+  /** Maximum batch size. A single message may be larger. Default 256 KiB. */
   readonly maxBatchBytes: number
   /**
    * Maximum unacknowledged bytes of appends and proposals, behind which heartbeats may queue in the
@@ -74,7 +76,7 @@ export interface PeerLimits {
   readonly maxPendingRequests: number
   /** How long a peer may take to accept a connection. Default 1,000. */
   readonly connectTimeoutMs: number
-  /** The delay after the first failed attempt to connect. It doubles with each further one. Default 50. */
+  /** Initial reconnect delay, doubled after each failure. Default 50. */
   readonly minReconnectDelayMs: number
   /** Default 2,000. */
   readonly maxReconnectDelayMs: number

@@ -20,8 +20,9 @@ import { OutgoingSnapshot } from './snapshot-transfer.js'
 const maxIntroduced = 16
 
 /**
- * Connects this process to its peers. There is one connection to each peer, which all Raft groups share, so that many
- * groups need no more sockets than one. The calls of peers arrive through a host that serves {@link PeerNetwork.routes}.
+ * Connects this process to its peers. All Raft groups share one connection per peer, so the socket
+ * count is independent of the number of groups. Incoming RPCs arrive through a host that serves
+ * {@link PeerNetwork.routes}.
  */
 export class PeerNetwork {
   readonly #settings: PeerSettings
@@ -108,12 +109,12 @@ export class PeerNetwork {
     return this.#peers.get(id)?.isLate ?? false
   }
 
-  /** Whether the last attempt to connect to the member found a release that cannot be mixed with this one. */
+  /** Whether the last connection attempt found an incompatible release. */
   isIncompatible(id: MemberId): boolean {
     return this.#peers.get(id)?.isIncompatible ?? false
   }
 
-  /** Closes all transports and connections. The host has to be closed by its owner. Idempotent. */
+  /** Closes all transports and connections, but not the host. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true
     for (const group of [...this.#groups.values()]) await group.close()
@@ -152,7 +153,7 @@ interface GroupTransportOptions {
   readonly onClose: () => void
 }
 
-/** Sends and receives for one Raft group, over the connections that all groups share. */
+/** One Raft group's transport over the shared connections. */
 class GroupTransport implements Transport {
   readonly #options: GroupTransportOptions
   /** Cancels the requests and snapshots that are being sent. */
@@ -252,7 +253,10 @@ class GroupTransport implements Transport {
   }
 }
 
-/** @throws MetastoreError `configuration-invalid` when `url` is not like `http://host:port` or `https://host:port` */
+/**
+ * @throws MetastoreError `configuration-invalid` unless `url` has the form `http://host:port` or
+ * `https://host:port`
+ */
 export function parsePeerUrl(url: string): PeerAddress {
   if (!isPeerUrl(url)) {
     throw new MetastoreError(

@@ -28,7 +28,7 @@ const unreachable = 'cannot reach peer'
 export class Peer {
   /** Whether the last connection attempt timed out. */
   isLate = false
-  /** Whether the last attempt to connect found a release that cannot be mixed with this one. */
+  /** Whether the last connection attempt found an incompatible release. */
   isIncompatible = false
   readonly id: MemberId
   readonly #settings: PeerSettings
@@ -96,7 +96,9 @@ export class Peer {
     return this.#connection?.call(path, callMetadata(this.#settings, this.id), listener)
   }
 
-  /** Calls `listener` when the current attempt to connect has succeeded or failed, or immediately when there is none. */
+  /**
+   * Calls `listener` when the current connection attempt finishes, or immediately if there is none.
+   */
   afterConnecting(listener: () => void): void {
     if (this.#state === 'connecting') this.#attemptListeners.push(listener)
     else listener()
@@ -290,7 +292,7 @@ const mismatches: ReadonlyMap<string, string> = new Map([
 
 /** An outstanding request to a peer. */
 export class OutgoingRequest implements ClientCallListener {
-  /** @throws MetastoreError what the peer threw; `no-leader` when it cannot be reached */
+  /** @throws MetastoreError the peer's error, or `no-leader` if it is unreachable */
   readonly response: Promise<Buffer>
   readonly #peer: Peer
   readonly #signal: CancelSignal
@@ -362,7 +364,7 @@ export class OutgoingRequest implements ClientCallListener {
   }
 }
 
-/** The error that another member threw. */
+/** Reconstructs an error thrown by a peer. */
 export function errorOf({ code, text }: PeerError): MetastoreError {
   // After an unexpected error the outcome is unknown, as with a timeout.
   return Object.hasOwn(errorCatalogue, code)

@@ -17,8 +17,8 @@ import { errorOf } from './peer.js'
 const maxPieceBytes = 256 * 1024
 
 /**
- * Sends one snapshot to a peer. It has a connection of its own, so that messages do not wait behind it, and so that a
- * slow receiver does not hold them up.
+ * Sends one snapshot to a peer over a dedicated connection, so that neither the transfer nor a slow
+ * receiver delays other messages.
  */
 export class OutgoingSnapshot implements ClientCallListener {
   readonly #connection: ClientConnection
@@ -32,7 +32,10 @@ export class OutgoingSnapshot implements ClientCallListener {
   #checksum = 0
   #totalBytes = 0
 
-  /** Begins to connect. `onProgress` is called every few seconds while the receiver works on the snapshot. */
+  /**
+   * Starts connecting. `onProgress` is called every few seconds while the receiver processes the
+   * snapshot.
+   */
   constructor(
     settings: PeerSettings,
     to: MemberId,

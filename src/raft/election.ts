@@ -16,7 +16,7 @@ export function campaign(member: RaftState): void {
   else requestVotes(member, false)
 }
 
-/** The leader has asked this member to take over. */
+/** Campaigns at the leader's request. */
 export function campaignForTransfer(member: RaftState): void {
   if (mayCampaign(member)) requestVotes(member, true)
 }
@@ -155,8 +155,8 @@ function countPreVotes(member: RaftState): void {
 }
 
 /**
- * A new leader appends an empty entry. Entries of earlier terms are committed only together with one of its own term
- * (Raft paper, 5.4.2), so without it they might wait for the next proposal.
+ * A new leader appends an empty entry. Entries from earlier terms commit only along with one from
+ * the current term (Raft paper, 5.4.2), so they would otherwise wait for the next proposal.
  */
 function becomeLeader(member: RaftState): void {
   const leaderState = member.becomeLeader()

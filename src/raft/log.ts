@@ -9,14 +9,13 @@ const entryOverheadBytes = 128
 const smallestCapacity = 64
 
 /**
- * The replicated log in memory, and how far each part of the work on it has come. These always hold:
+ * The in-memory replicated log and its progress cursors.
  *
- *     previous <= applied <= applying <= commit <= last
- *                  stable <= writing <= last
+ * Invariants: `previous <= applied <= applying <= commit <= last` and `stable <= writing <= last`.
  *
- * Entries up to `writing` were given to the driver to store, and those up to `stable` are durable. Committed entries
- * up to `applying` were given to the driver to apply, which it does only with stable entries, and those up to
- * `applied` are applied.
+ * Entries up to `writing` have been passed to the driver for storage, and those up to `stable` are
+ * durable. Entries up to `applying`, which are always stable, have been passed to the driver to
+ * apply, and those up to `applied` are applied.
  */
 export class RaftLog {
   readonly #entries: EntryRing
@@ -31,7 +30,10 @@ export class RaftLog {
   #uncommittedBytes = 0
   #unappliedBytes = 0
 
-  /** @throws MetastoreError `log-corrupt` when the stored log, the commit index and `applied` contradict each other */
+  /**
+   * @throws MetastoreError `log-corrupt` if the stored log, commit index and `applied` are
+   * inconsistent
+   */
   constructor(stored: StoredLog, commit: number, applied: number) {
     this.#previous = stored.previous
     this.#entries = new EntryRing(stored.previous.index + 1)
@@ -154,7 +156,7 @@ export class RaftLog {
     return found
   }
 
-  /** Does nothing when `index` is committed already. */
+  /** A no-op if `index` is already committed. */
   commitTo(index: number): void {
     invariant(index <= this.lastIndex, 'the commit index is within the log')
     while (this.#commit < index) {
@@ -382,7 +384,7 @@ class WritesInFlight {
     this.#writes.push({ index, term, stable: index })
   }
 
-  /** The entries from `index` on were replaced. */
+  /** Records that the entries from `index` onward were replaced. */
   truncateFrom(index: number): void {
     for (const write of this.#writes) write.stable = Math.min(write.stable, index - 1)
   }

@@ -22,15 +22,17 @@ export interface StoredLog {
 export interface RaftLimits {
   /** Proposals are rejected beyond this many uncommitted bytes. A single proposal may be larger. */
   readonly maxUncommittedBytes: number
-  /** Bytes of data in one append request. A single entry may be larger. */
+  /** Maximum data bytes per append request. A single entry may be larger. */
   readonly maxAppendBytes: number
   /** Unacknowledged append requests per member. */
   readonly maxAppendsInFlight: number
-  /** Bytes of data in those requests. The request that reaches the limit is still sent. */
+  /**
+   * Maximum unacknowledged data bytes per member. The request that reaches the limit is still sent.
+   */
   readonly maxBytesInFlight: number
-  /** Bytes of data in the `committedEntries` of one Ready. A single entry may be larger. */
+  /** Maximum data bytes in one Ready's `committedEntries`. A single entry may be larger. */
   readonly maxCommittedBytes: number
-  /** Reads that wait for ReadIndex. */
+  /** Maximum number of pending ReadIndex requests. */
   readonly maxWaitingReads: number
 }
 

@@ -18,7 +18,7 @@ export class Progress {
   state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   /** In `probe`, whether an append is awaiting a response. */
   probeSent = false
-  /** Send an append even if there is nothing new in it, because an earlier one may be lost. */
+  /** Forces an append even without new entries, because an earlier one may have been lost. */
   mustSendAppend = false
   /** The commit index in the last append. */
   sentCommit = 0
@@ -39,7 +39,7 @@ export class Progress {
     this.inflights = new Inflights(limits)
   }
 
-  /** `lastIndex`: the end of the leader's log. `commit`: the commit index that the member should know. */
+  /** `lastIndex` is the leader's last index, and `commit` is the commit index to propagate. */
   shouldSendAppend(lastIndex: number, commit: number): boolean {
     if (this.state === 'snapshot') return false
     if (this.state === 'probe') return !this.probeSent
@@ -64,7 +64,10 @@ export class Progress {
     this.mustSendAppend = false
   }
 
-  /** The member has everything up to `index`. `firstIndex`: the first entry that the leader still has. */
+  /**
+   * Records that the member has all entries up to `index`. `firstIndex` is the leader's first
+   * uncompacted index.
+   */
   accepted(index: number, firstIndex: number): void {
     if (index < this.match) return
     this.match = index
@@ -79,7 +82,7 @@ export class Progress {
   }
 
   /**
-   * The member rejected an append after `index`. `hint`: no later entry can match. Rejections of old appends are
+   * Records a rejected append after `index`. No entry after `hint` can match. Stale rejections are
    * ignored.
    */
   rejected(index: number, hint: number, firstIndex: number): void {
@@ -165,7 +168,7 @@ class Inflights {
     this.#bytes += bytes
   }
 
-  /** The member has everything up to `index`. */
+  /** Frees the appends acknowledged up to `index`. */
   freeTo(index: number): void {
     while (true) {
       const [oldest] = this.#appends
@@ -230,7 +233,7 @@ export class ProgressTracker {
     return this.#progress.get(id)
   }
 
-  /** The leader's own log is durable up to `index`. */
+  /** Records that the leader's own log is durable up to `index`. */
   ownLogStable(index: number): void {
     this.#own.accepted(index, 0)
   }

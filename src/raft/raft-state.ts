@@ -159,7 +159,7 @@ export class RaftState {
     return this.#leaderState
   }
 
-  /** A message from the leader of this term has arrived. */
+  /** Called on a message from the current term's leader. */
   followLeader(leaderId: MemberId): void {
     if (this.#role !== 'follower') this.becomeFollower(this.#term, leaderId)
     invariant(
@@ -232,11 +232,11 @@ interface ReadRound {
 export class LeaderState {
   readonly tracker: ProgressTracker
   readonly commitUpdates: CommitUpdates
-  /** The index of the empty entry with which this leader began its term. */
+  /** Index of the empty entry that started this leader's term. */
   readonly termStartIndex: number
   /**
-   * The last entry that may be a configuration change: one of this leader, or any entry from before its term. The
-   * next change has to wait until it is applied.
+   * The last index that may hold a configuration change: either this leader's latest change or the
+   * last entry from earlier terms. The next change must wait until it is applied.
    */
   pendingChangeIndex: number
   /** Index of the entry that removes this leader from the voters, or 0. */
@@ -254,7 +254,7 @@ export class LeaderState {
   /** The leadership transfer in progress. */
   transfer: { readonly to: MemberId; ticks: number } | undefined
 
-  /** `lastIndex`: the end of the log when the member was elected. */
+  /** `lastIndex` is the last log index at election time. */
   constructor(tracker: ProgressTracker, lastIndex: number, deferCommitUpdates: boolean) {
     this.tracker = tracker
     this.termStartIndex = lastIndex + 1

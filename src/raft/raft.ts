@@ -54,7 +54,9 @@ export class Raft {
   #lastHardState: HardState
   #lastSoftState: SoftState = { role: 'follower', leaderId: noMember }
 
-  /** @throws MetastoreError `log-corrupt` when hard state, log and applied index contradict each other */
+  /**
+   * @throws MetastoreError `log-corrupt` if the hard state, log and applied index are inconsistent
+   */
   constructor(options: RaftOptions) {
     this.#member = new RaftState(options)
     this.#lastHardState = options.hardState
@@ -198,8 +200,8 @@ export class Raft {
   }
 
   /**
-   * The entries or the snapshot of a Ready are durable. `index` and `term` are those of the last entry, or of the
-   * snapshot. Called once for each such Ready, in their order.
+   * Reports that a Ready's entries or snapshot are durable. `index` and `term` identify the last
+   * entry or the snapshot. Call once per such Ready, in order.
    */
   persisted(index: number, term: number): void {
     const { log, leaderState } = this.#member
@@ -341,7 +343,10 @@ export class Raft {
   }
 }
 
-/** The leader steps down when it has not heard from a quorum for an election timeout: another may lead by now. */
+/**
+ * Steps down after an election timeout without hearing from a quorum, since another leader may have
+ * been elected.
+ */
 function checkQuorum(member: RaftState, leaderState: LeaderState): void {
   leaderState.ticksSinceQuorumCheck += 1
   if (leaderState.ticksSinceQuorumCheck < member.electionTicks) return

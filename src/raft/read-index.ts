@@ -17,8 +17,8 @@ export function addRead(member: RaftState, leaderState: LeaderState, requestId: 
 }
 
 /**
- * Reads wait until the leader has committed an entry of its own term. Before that, it may not know of entries that
- * earlier leaders have committed.
+ * Reads wait until the leader has committed an entry in its own term. Until then, its commit index
+ * may be stale.
  */
 export function mayBeginReadRound(member: RaftState, leaderState: LeaderState): boolean {
   return leaderState.newReads.length > 0 && member.log.commit >= leaderState.termStartIndex

@@ -58,7 +58,7 @@ export function hasAppendsToSend(member: RaftState, leaderState: LeaderState): b
   return lacksAppend(member, leaderState, leaderState.commitUpdates.indexToSend(member.log.commit))
 }
 
-/** Whether some member does not know the commit index yet, because updates are deferred. */
+/** Whether a deferred commit update is pending for any member. */
 export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderState): boolean {
   const { commit } = member.log
   const sent = leaderState.commitUpdates.indexToSend(commit)
@@ -205,7 +205,7 @@ export function advanceCommit(member: RaftState, leaderState: LeaderState): void
 export function sendHeartbeats(member: RaftState, leaderState: LeaderState): void {
   leaderState.ticksSinceHeartbeat = 0
   const readRound = leaderState.readRounds.length > 0 ? leaderState.lastReadRound : 0
-  // Heartbeats must not wait for the disk, so they leave out a commit that has to be durable first.
+  // Heartbeats must not wait for the disk, so they omit a commit that must be durable first.
   const commit = member.isCommittingChange ? member.log.applied : member.log.commit
   for (const [to, progress] of leaderState.tracker.others()) {
     member.outbox.send({
@@ -262,7 +262,7 @@ export function takeSnapshotTargets({ tracker }: LeaderState): MemberId[] {
   return targets
 }
 
-/** Does nothing when the member does not need a snapshot any more. */
+/** A no-op if the member no longer needs a snapshot. */
 export function sendSnapshot(
   member: RaftState,
   { tracker }: LeaderState,

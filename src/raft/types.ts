@@ -11,12 +11,12 @@ export interface Entry {
   readonly index: number
   readonly term: number
   /**
-   * A `configuration` entry holds an encoded {@link ConfigurationChange}. A `normal` entry without data is the
-   * one with which a new leader begins its term.
+   * A `configuration` entry holds an encoded {@link ConfigurationChange}. An empty `normal` entry
+   * marks the start of a leader's term.
    */
   readonly kind: 'normal' | 'configuration'
   readonly data: Uint8Array
-  /** Anything the proposer wants back when the entry is applied. It is never stored or sent. */
+  /** An opaque value returned to the proposer when the entry is applied. Never stored or sent. */
   readonly attachment?: unknown
 }
 
@@ -83,8 +83,8 @@ export interface Ready {
   /** False if only the commit index changed and it can safely be lost in a crash. */
   readonly mustSync: boolean
   /**
-   * A snapshot from the leader, which replaces the whole log and the state machine. Earlier `committedEntries` that are
-   * not applied yet need not be applied any more.
+   * A snapshot from the leader that replaces the entire log and state. Any unapplied
+   * `committedEntries` from earlier Readys may be discarded.
    */
   readonly snapshot: SnapshotMetadata | undefined
   /** Entries to append. They replace any stored entries from the first one's index onward. */
@@ -112,7 +112,10 @@ export type Message =
       readonly type: 'vote-request'
       readonly lastIndex: number
       readonly lastTerm: number
-      /** The leader asked the sender to campaign, so members vote although they still hear from that leader. */
+      /**
+       * Set if the leader asked the sender to campaign. Members then vote even if the leader is
+       * still active.
+       */
       readonly transfer: boolean
     })
   | (MessageBase & { readonly type: 'vote-response'; readonly reject: boolean })
@@ -133,10 +136,13 @@ export type Message =
     })
   | (MessageBase & {
       readonly type: 'append-response'
-      /** The last index that matches the leader's log; on a reject, the `previousIndex` that did not match. */
+      /**
+       * The last index that matches the leader's log or, on rejection, the `previousIndex` that did
+       * not match.
+       */
       readonly index: number
       readonly reject: boolean
-      /** On a reject: the last entry of the follower that may match. */
+      /** On rejection, the follower's last entry that may match. */
       readonly hintIndex: number
       readonly hintTerm: number
     })
@@ -147,7 +153,7 @@ export type Message =
       readonly readRound: number
     })
   | (MessageBase & { readonly type: 'heartbeat-response'; readonly readRound: number })
-  /** The leader hands leadership over: the receiver campaigns immediately. */
+  /** Sent during a leadership transfer to make the receiver campaign immediately. */
   | (MessageBase & { readonly type: 'timeout-now' })
   | (MessageBase & { readonly type: 'snapshot-request'; readonly snapshot: SnapshotMetadata })
 
@@ -158,7 +164,7 @@ export type ProposalRejection =
   /** See `RaftLimits.maxUncommittedBytes`. */
   | { readonly outcome: 'too-much-uncommitted' }
 
-/** `accepted`: the proposals have the indexes from `firstIndex` on, in order. */
+/** If `accepted`, the proposals have consecutive indexes starting at `firstIndex`. */
 export type ProposeResult =
   | { readonly outcome: 'accepted'; readonly firstIndex: number; readonly term: number }
   | ProposalRejection
@@ -198,7 +204,7 @@ export interface MemberProgress {
   readonly id: MemberId
   /** See `Progress`. */
   readonly state: 'probe' | 'replicate' | 'snapshot'
-  /** The last index known to be durable there. */
+  /** The last index known to be durable on the member. */
   readonly match: number
   readonly next: number
   readonly appendsInFlight: number

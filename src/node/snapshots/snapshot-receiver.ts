@@ -18,7 +18,7 @@ interface SnapshotReceiverOptions {
   /** Present if the state machine is in memory and the member has a data directory. */
   readonly snapshots: SnapshotStore | undefined
   readonly onDropped: RaftNodeOptions['onDropped']
-  /** Gives Raft a `snapshot-request` whose data it does not need. */
+  /** Passes a `snapshot-request` to Raft without its data. */
   readonly step: (request: SnapshotRequest) => void
   /**
    * Called when a snapshot can be submitted to Raft. {@link SnapshotReceiver.submitStaged} must
@@ -44,7 +44,7 @@ interface Staged {
  */
 export class SnapshotReceiver {
   private current: IncomingSnapshot | undefined
-  /** Cancels the request that waits until the current one has ended. */
+  /** Cancels the request queued behind the current one. */
   private waiting: CancelSource | undefined
   private staged: Staged | undefined
   private submitted: Staged | undefined
@@ -81,7 +81,7 @@ export class SnapshotReceiver {
     await processing
   }
 
-  /** Called with every tick. Reports progress to the sender. */
+  /** Called on every tick. Reports progress to the sender. */
   tick(nowMs: number): void {
     this.current?.tick(nowMs)
   }
@@ -103,9 +103,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Called with the snapshot of every Ready. Returns what installs the submitted snapshot, or
-   * undefined if there is none. A Ready without a snapshot means that Raft did not need the one
-   * that was submitted.
+   * Called with each Ready's snapshot. Returns a function that installs the submitted snapshot, or
+   * undefined if there is none. A Ready without a snapshot means that Raft did not need it.
    */
   installerOf(snapshot: SnapshotMetadata | undefined): (() => Promise<void>) | undefined {
     const { submitted } = this
@@ -125,14 +124,14 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Called when the snapshot is installed and has replaced the log, durably. */
+  /** Called once the snapshot is installed and has durably replaced the log. */
   installed(): void {
     this.submitted?.resolve()
     this.submitted = undefined
     this.installing = undefined
   }
 
-  /** Cancels what was not submitted, and resolves when nothing is pending. Idempotent. */
+  /** Cancels any unsubmitted snapshot and waits for pending work. Idempotent. */
   async close(): Promise<void> {
     this.stopped = true
     const error = new MetastoreError('server-stopped')
@@ -235,7 +234,7 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Stages the snapshot, and resolves when it is installed or not needed any more. */
+  /** Stages the snapshot and resolves once it is installed or no longer needed. */
   private waitForInstallation(incoming: IncomingSnapshot, state: RestoredState): Promise<void> {
     if (incoming.source.aborted) throw incoming.source.reason
     return new Promise((resolve, reject) => {
@@ -248,8 +247,8 @@ export class SnapshotReceiver {
 /** How often progress is reported. The sender's timeout is a multiple of this. */
 const reportIntervalMs = 5_000
 /**
- * Progress is no longer reported when no chunk or step was finished for this long. Syncing a large
- * file can take minutes.
+ * Progress reports stop if no chunk or step completes for this long. Syncing a large file can take
+ * minutes.
  */
 const maxStepMs = 600_000
 
@@ -259,10 +258,10 @@ class IncomingSnapshot {
   readonly source = new CancelSource()
   /** Whether all chunks have arrived, after which the sender is no longer needed. */
   isComplete = false
-  /** Whether it was submitted to Raft. It cannot be canceled then. */
+  /** Whether it has been submitted to Raft, after which it cannot be canceled. */
   isSubmitted = false
   ended: Promise<void> = Promise.resolve()
-  /** When a chunk or step was finished last; undefined while waiting for the sender. */
+  /** When the last chunk or step completed. Undefined while waiting for the sender. */
   private progressAtMs: number | undefined
   private reportedAtMs: number
 
@@ -315,7 +314,7 @@ class IncomingSnapshot {
     }
   }
 
-  /** The chunks of the same snapshot, read again from the disk. */
+  /** Yields the same chunks, read back from disk. */
   async *stored(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       if (this.source.aborted) throw this.source.reason

@@ -7,15 +7,14 @@ import type { PeerMessage, SnapshotRequest, Transport } from '../transport.js'
 import { encodeSnapshotStream } from './snapshot-store.js'
 
 /**
- * How many snapshots are sent at the same time. Each keeps a view of the state open, and uses disk
- * and network.
+ * Maximum number of concurrent transfers. Each holds a view of the state open and uses disk and
+ * network bandwidth.
  */
 const maxTransfers = 2
 /** Delay before resending a rejected snapshot, for example after a full disk. */
 const retryDelayMs = 1_000
 /**
- * A transfer is canceled when the receiver has not read a chunk, or reported progress, for this
- * long.
+ * A transfer is canceled if the receiver neither reads a chunk nor reports progress for this long.
  */
 const progressTimeoutMs = 60_000
 
@@ -26,9 +25,9 @@ interface SnapshotSenderOptions {
   readonly clock: Clock
   /** The last applied entry; undefined while entries are being applied. */
   readonly applied: () => LogPosition | undefined
-  /** Called when a transfer has ended. Raft may have something to do then. */
+  /** Called when a transfer finishes, after which Raft may have pending work. */
   readonly onEnded: () => void
-  /** Called when a transfer has failed. It is repeated if the member still needs a snapshot. */
+  /** Called when a transfer fails. It is retried if the member still needs a snapshot. */
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
@@ -39,10 +38,7 @@ interface Transfer {
   progressAtMs: number
 }
 
-/**
- * Sends snapshots to followers while this member leads: one at a time to each, and
- * {@link maxTransfers} in all.
- */
+/** Sends snapshots from the leader: at most one per follower and {@link maxTransfers} in total. */
 export class SnapshotSender {
   private readonly waiting = new Set<MemberId>()
   private readonly transfers = new Map<MemberId, Transfer>()
@@ -72,9 +68,7 @@ export class SnapshotSender {
     this.startTransfersIfIdle()
   }
 
-  /**
-   * Called between two calls of the state machine. `applied` is the last entry that it has applied.
-   */
+  /** Called between apply batches. `applied` is the last applied entry. */
   startTransfers(applied: LogPosition): void {
     if (this.waiting.size === 0 || this.stopped) return
     const nowMs = this.options.clock.nowMs()
@@ -86,10 +80,7 @@ export class SnapshotSender {
     }
   }
 
-  /**
-   * Sends the snapshots whose `snapshot-request` is among these messages. Returns the other
-   * messages.
-   */
+  /** Starts sending the snapshot for each `snapshot-request` and returns the remaining messages. */
   sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
     if (this.transfers.size === 0) return messages
     const others: Message[] = []
@@ -100,9 +91,7 @@ export class SnapshotSender {
     return others
   }
 
-  /**
-   * Called with every tick. Cancels transfers without progress, and starts those that had to wait.
-   */
+  /** Called on every tick. Cancels stalled transfers and starts queued ones. */
   tick(nowMs: number): void {
     for (const { source, progressAtMs } of this.transfers.values()) {
       if (nowMs - progressAtMs < progressTimeoutMs) continue
@@ -121,7 +110,7 @@ export class SnapshotSender {
     for (const { source } of this.transfers.values()) source.abort(reason)
   }
 
-  /** Cancels all transfers, and resolves when they have ended. Idempotent. */
+  /** Cancels all transfers and waits for them to finish. Idempotent. */
   async close(): Promise<void> {
     this.stopped = true
     this.leadershipLost()
@@ -194,7 +183,7 @@ export class SnapshotSender {
 const recoveryTimeoutMs = 10_000
 
 interface RecoveringFollower {
-  /** The last index that it is known to have. */
+  /** The last index the follower is known to have. */
   matchIndex: number
   progressAtMs: number
   /** The last index of the log at the previous tick. */

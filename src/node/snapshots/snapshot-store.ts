@@ -9,8 +9,7 @@ import type { SnapshotCapture, SnapshotSource } from '../state-machine.js'
 import { ByteReader, ByteWriter, putSnapshot, takeSnapshot } from '../wal/format.js'
 
 /**
- * How many snapshots are kept, in case the newest one is damaged. The log is kept from the oldest
- * on.
+ * Number of snapshots kept, in case the newest is corrupt. The log is retained back to the oldest.
  */
 const retainedCount = 2
 const temporaryName = 'next.tmp'
@@ -19,7 +18,7 @@ const namePattern = /^([0-9a-f]{16})\.snapshot$/
 
 interface SnapshotStoreOptions {
   readonly fileSystem: FileSystem
-  /** Created when it is missing. Holds nothing but snapshots. */
+  /** Created if missing. Must contain only snapshots. */
   readonly directory: string
   readonly groupId: bigint
   readonly memberId: MemberId
@@ -41,7 +40,7 @@ export interface StagedSnapshot {
    */
   load(restore: (source: SnapshotSource) => Promise<void>): Promise<LoadedSnapshot>
   /**
-   * Makes it the newest snapshot of this member, durably.
+   * Durably installs it as this member's newest snapshot.
    * @throws MetastoreError `disk-failed`
    */
   publish(): Promise<void>
@@ -51,7 +50,7 @@ export interface StagedSnapshot {
 
 /** The snapshot files of a member. Only one call of each method may be pending. */
 export class SnapshotStore {
-  /** The errors of newer snapshots that {@link load} has skipped because they are damaged. */
+  /** Errors for the newer, corrupt snapshots that {@link load} skipped. */
   readonly damaged: MetastoreError[] = []
   /** The indexes of the snapshots, oldest first. */
   private indexes: number[] = []
@@ -74,15 +73,15 @@ export class SnapshotStore {
   }
 
   /**
-   * The log can be removed up to this index: two snapshots contain its effect. 0 if there are fewer
-   * than two.
+   * The log can be compacted up to this index, which two snapshots cover. 0 if there are fewer than
+   * two.
    */
   get compactIndex(): number {
     const { indexes } = this
     return indexes.length < retainedCount ? 0 : (indexes.at(-retainedCount) ?? 0)
   }
 
-  /** The size of the snapshot that was published last; 0 if there was none. */
+  /** Size of the most recently published snapshot, or 0. */
   get newestBytes(): number {
     return this.newestSize
   }
@@ -244,7 +243,7 @@ class SequentialFile {
   }
 }
 
-/** Reads and checks a snapshot file. Its owner closes it. */
+/** Reads and verifies a snapshot file. The caller must close it. */
 export class SnapshotReader {
   /** @throws MetastoreError `data-corrupt` with file and offset; `data-directory-unusable` */
   static async open(fileSystem: FileSystem, path: string): Promise<SnapshotReader> {
@@ -313,7 +312,7 @@ export class SnapshotReader {
     }
   }
 
-  /** The bytes of the next frame. `headerOf` computes the header that they must have. */
+  /** Returns the next frame's data. `headerOf` computes the expected header. */
   private async frame(headerOf: (bytes: Buffer) => Buffer): Promise<Buffer> {
     const header = await this.file.read(this.position, frameHeaderBytes)
     if (header.length < frameHeaderBytes) throw this.corrupt('unexpected end of file')
@@ -409,7 +408,7 @@ function unknownVersion(version: number): MetastoreError {
   return new MetastoreError('data-directory-unusable', message)
 }
 
-/** Computes the headers of the chunks, and the end frame, for writing and for checking. */
+/** Computes chunk headers and the end frame, for both writing and verification. */
 class ChecksumChain {
   #checksum: number
   #chunks = 0
@@ -439,7 +438,7 @@ class ChecksumChain {
   }
 }
 
-/** The header of a frame, and its checksum. `seed` is the checksum of the frame before. */
+/** Returns a frame's header and checksum. `seed` is the previous frame's checksum. */
 function frameHeader(bytes: Buffer, seed: number): { header: Buffer; checksum: number } {
   const header = Buffer.allocUnsafe(frameHeaderBytes)
   header.writeUInt32LE(bytes.length, 0)
@@ -490,9 +489,7 @@ function checksumChain(metadata: SnapshotMetadata): ChecksumChain {
   return new ChecksumChain(crc32c(encodeSnapshotMetadata(metadata)))
 }
 
-/**
- * Splits the bytes into frames. A damaged length makes a frame too large, or one that never ends.
- */
+/** Splits the bytes into frames. A corrupt length shows up as an oversized or incomplete frame. */
 async function* framesIn(buffers: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let gathered: Buffer[] = []
   let gatheredBytes = 0

@@ -56,10 +56,7 @@ export function writeConfiguration(writer: ByteWriter, configuration: LoggedConf
   putConfiguration(writer, configuration)
 }
 
-/**
- * Reads all records of a payload whose checksum was valid. The data of entries are views into the
- * payload, not copies.
- */
+/** Reads all records in a verified payload. Entry data is a view into the payload, not a copy. */
 export function readRecords(reader: ByteReader, visitor: RecordVisitor): void {
   while (reader.remaining > 0) {
     const kind = reader.uint8()
@@ -125,12 +122,13 @@ function takeIds(reader: ByteReader): bigint[] {
 }
 
 /**
- * A frame is one write to a segment. Little-endian 32-bit fields: mark, position, synced, payload
- * length, payload checksum, header checksum. Then the payload, padding with zeros, and an end mark.
+ * A frame is one write to a segment. Its header has six little-endian 32-bit fields: mark,
+ * position, synced, payload length, payload checksum and header checksum. The payload, zero padding
+ * and an end mark follow.
  *
- * `position` is the frame's own offset. Everything before `synced` was on disk before this
- * frame was written. Both checksums start with the segment's salt, so that no value of a client can
- * look like a frame. The end mark is never zero: zeros in its place mean that the write was torn.
+ * `position` is the frame's own offset. Everything before `synced` was on disk before this frame
+ * was written. Both checksums are seeded with the segment's salt, so client data cannot imitate a
+ * frame. The end mark is never zero, so zeros in its place indicate a torn write.
  */
 export const frameHeaderBytes = 24
 const frameMark = 0x4c57_534d
@@ -178,7 +176,7 @@ export function endFrame(writer: ByteWriter, salt: number, position: number, syn
   writer.uint32At(20, checksum(writer.view(), salt, 0, 20))
 }
 
-/** The frame header at the start of `bytes`; undefined if there is none with a valid checksum. */
+/** Parses the frame header at the start of `bytes`. Returns undefined if it is invalid. */
 export function parseFrameHeader(bytes: Buffer, salt: number): FrameHeader | undefined {
   if (bytes.length < frameHeaderBytes || bytes.readUInt32LE(0) !== frameMark) return undefined
   if (checksum(bytes, salt, 0, 20) !== bytes.readUInt32LE(20)) return undefined
@@ -190,7 +188,7 @@ export function parseFrameHeader(bytes: Buffer, salt: number): FrameHeader | und
   }
 }
 
-/** The payload of a complete frame; undefined if any part of it is damaged. */
+/** Returns the payload of a complete frame, or undefined if the frame is corrupt. */
 export function framePayload(frame: Buffer, header: FrameHeader, salt: number): Buffer | undefined {
   const end = frame.length - endMarkBytes
   if (frame.length !== frameBytes(header.payloadBytes)) return undefined
@@ -248,7 +246,7 @@ function lacksEnd(rest: Buffer, bytes: number, isWhole: boolean): boolean {
   return rest[bytes - 1] === 0 && (isWhole || isZero(rest.subarray(bytes)))
 }
 
-/** Whether one sector has nothing but zeros where a part of the first `bytes` should be. */
+/** Whether any sector is all zeros within the first `bytes` bytes. */
 function lacksSector(rest: Buffer, bytes: number, position: number): boolean {
   let start = 0
   while (start < bytes) {
@@ -261,7 +259,6 @@ function lacksSector(rest: Buffer, bytes: number, position: number): boolean {
 
 const zeros = Buffer.alloc(64 * 1024)
 
-/** Whether every byte is zero. */
 export function isZero(bytes: Buffer): boolean {
   for (let start = 0; start < bytes.length; start += zeros.length) {
     const part = bytes.subarray(start, start + zeros.length)
@@ -274,13 +271,13 @@ const smallestCapacity = 64 * 1024
 /** Buffers that grow beyond this size are released on reset. */
 const largestKept = 16 * 1024 * 1024
 
-/** Writes little-endian values into one buffer, which grows and is reused. */
+/** Writes little-endian values into a growable, reusable buffer. */
 export class ByteWriter {
   length = 0
   private buffer = Buffer.allocUnsafeSlow(smallestCapacity)
   private dataView = viewOf(this.buffer)
 
-  /** Starts over. Buffers that {@link view} returned before are overwritten. */
+  /** Clears the writer, invalidating buffers returned by {@link view}. */
   reset(): void {
     this.length = 0
     if (this.buffer.length > largestKept) this.replace(smallestCapacity)
@@ -302,7 +299,7 @@ export class ByteWriter {
     this.length += 4
   }
 
-  /** Eight bytes for a safe integer: 0 to 2^53 - 1. */
+  /** Writes a safe integer (0 to 2^53 - 1) as eight bytes. */
   uint53(value: number): void {
     this.reserve(8)
     this.dataView.setUint32(this.length, value >>> 0, true)

@@ -25,11 +25,11 @@ import {
 
 const headerUnitBytes = 4096
 
-/** What was found in the segments of a log. */
+/** The result of replaying a log's segments. */
 export interface ReplayedSegments {
   /** All segments, oldest first; at least one. */
   readonly segments: readonly Segment[]
-  /** Where the frames of the last segment end. */
+  /** End offset of the last segment's frames. */
   readonly end: number
   readonly tornTail: TornTail | undefined
   /** The last whole frame of the last segment. */
@@ -85,7 +85,7 @@ export async function replayLog(
 type PayloadReader = (payload: Buffer) => string | undefined
 
 /**
- * Reads all frames of at least one segment, and changes nothing.
+ * Reads all frames without modifying the files. Requires at least one segment.
  * @throws MetastoreError `log-corrupt` with file and offset
  */
 export async function replaySegments(
@@ -204,7 +204,7 @@ export class Replay implements RecordVisitor {
   lastIndex: number
   currentHardState: HardState
   currentConfiguration: LoggedConfiguration
-  /** Set when an entry did not follow the one before it. */
+  /** Set if entry indexes are not consecutive. */
   gap: { readonly expected: number; readonly found: number } | undefined
   /** The index before the first entry that the log contains. */
   private firstIndex: number
@@ -231,7 +231,7 @@ export class Replay implements RecordVisitor {
     return this.replayed.previous
   }
 
-  /** The retained applied entries, and all that are not applied yet. */
+  /** The retained applied entries followed by all unapplied entries. */
   get entries(): Entry[] {
     return this.replayed.toArray()
   }
@@ -248,16 +248,13 @@ export class Replay implements RecordVisitor {
     return { index: this.lastIndex, term: this.lastTerm }
   }
 
-  /**
-   * Whether the log does not contain a snapshot of the applied index: it ends earlier, or has
-   * another term there.
-   */
+  /** Whether the log lacks this position: it ends earlier or has a different term at that index. */
   lacks({ index, term }: LogPosition): boolean {
     if (index !== this.applied) return false
     return this.lastIndex < index || (this.appliedTerm !== undefined && this.appliedTerm !== term)
   }
 
-  /** The indexes from which a state machine can continue with this log, for error messages. */
+  /** The range of applied indexes that this log can resume from, for error messages. */
   get indexRange(): string {
     return `${this.firstIndex} to ${this.lastIndex}`
   }
@@ -293,20 +290,20 @@ export class Replay implements RecordVisitor {
   }
 }
 
-/** How many applied entries to keep: the last ones, as many as both limits allow. */
+/** Limits on retained applied entries. The newest entries that fit both limits are kept. */
 export interface RetentionLimits {
   readonly entries: number
   /** Total size of the entry data. */
   readonly bytes: number
 }
 
-/** The entries that are kept while a log is replayed: the last applied ones, and all after them. */
+/** Entries retained during replay: the most recently applied ones and all later ones. */
 class ReplayedEntries {
   readonly #applied: number
   readonly #limits: RetentionLimits
   #previous: LogPosition
   #entries: Entry[] = []
-  /** Where the kept entries begin in the array. Dropped ones are removed from it many at a time. */
+  /** Array offset of the first retained entry. Dropped entries are removed in batches. */
   #start = 0
   #appliedBytes = 0
 
@@ -326,11 +323,11 @@ class ReplayedEntries {
     return this.#entries.slice(this.#start)
   }
 
-  /** Adds the next entry. An index that is there already replaces that entry and all after it. */
+  /** Appends an entry. If its index already exists, the log is truncated there first. */
   push(entry: Entry): void {
     const { index, term } = entry
     if (index <= this.#previous.index) {
-      // The term before this entry is not known any more, so only what follows it can be kept.
+      // The preceding term is no longer known, so only later entries can be retained.
       this.restart({ index, term })
       return
     }
@@ -368,7 +365,7 @@ class ReplayedEntries {
   }
 }
 
-/** The error for damage in a file. Nothing was changed. */
+/** Creates the error for a corrupt file, which is left unmodified. */
 export function corruptAt(file: string, offset: number, reason: string): MetastoreError {
   const message = `write-ahead log is damaged: ${file} at offset ${offset}: ${reason}`
   return new MetastoreError('log-corrupt', message)

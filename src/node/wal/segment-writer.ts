@@ -16,7 +16,7 @@ import {
 const mebibyte = 1024 * 1024
 const blockBytes = 4096
 const defaultSegmentBytes = 64 * mebibyte
-/** Small, so that a new member does not wait until a large file is filled with zeros. */
+/** Kept small so that a new member does not wait for a large file to be zero-filled. */
 const firstSegmentBytes = 4 * mebibyte
 
 export interface SegmentWriterOptions {
@@ -26,7 +26,7 @@ export interface SegmentWriterOptions {
   readonly clock?: Clock | undefined
   /** Called with the latency of each write and fsync, measured on `clock`. */
   readonly onSynced?: ((durationMs: number) => void) | undefined
-  /** 8 KiB to 2 GiB. A larger segment is made for a write that would not fit. Default 64 MiB. */
+  /** 8 KiB to 2 GiB. An oversized write gets a larger segment. Default 64 MiB. */
   readonly segmentBytes?: number | undefined
   /**
    * Skips zero-filling new segments. Writes are slightly slower, but a high-volume log never waits
@@ -38,7 +38,7 @@ export interface SegmentWriterOptions {
 /** The preceding log state, recorded in a new segment's header. */
 export type LogStart = Pick<SegmentHeader, 'previous' | 'hardState' | 'configuration'>
 
-/** Writes frames into segment files, each with a sync, and removes old segments. */
+/** Writes and syncs frames to segment files, and removes old segments. */
 export class SegmentWriter {
   /**
    * Set until a later frame confirms that the last one was synced. Until then, corruption could be
@@ -52,7 +52,7 @@ export class SegmentWriter {
     /** Full segments, oldest first. */
     private readonly sealed: Segment[],
     private current: OpenSegment,
-    /** Where the frames of the current segment end. All of them are on disk. */
+    /** End offset of the current segment's frames, all of which are on disk. */
     private position: number,
   ) {
     this.allocator = newAllocator(options)
@@ -76,7 +76,7 @@ export class SegmentWriter {
     return new SegmentWriter(options, [], current, current.headerBytes)
   }
 
-  /** Continues a log after what was read. */
+  /** Reopens a replayed log for appending. */
   static async continue(
     options: SegmentWriterOptions,
     read: ReplayedSegments,
@@ -105,14 +105,14 @@ export class SegmentWriter {
     return this.sealed.reduce((sum, { header }) => sum + header.segmentBytes, 0)
   }
 
-  /** The bytes that still fit into the current segment. */
+  /** Bytes remaining in the current segment. */
   get room(): number {
     return this.current.header.segmentBytes - this.position
   }
 
   /**
-   * Completes the frame in `frame`, and writes and syncs it. `before` is the state of the log
-   * without it, for the header of a new segment. One call at a time. Returns the frame's size.
+   * Completes, writes and syncs `frame`, and returns its size. `before` is the preceding log state,
+   * used if a new segment header is needed. Calls must not overlap.
    */
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
@@ -198,9 +198,9 @@ function sizedFor(header: SegmentHeader, neededBytes: number): SegmentHeader {
 }
 
 /**
- * Opens the last segment to continue it. A torn write at its end is overwritten with zeros. The
- * last whole frame may be in the page cache only, if just the process crashed. So it is written
- * again and synced: after a failed sync, the system may believe that cached pages are on disk.
+ * Opens the last segment for appending and zeroes any torn tail. After a process crash, the last
+ * complete frame may exist only in the page cache. It is rewritten and synced, because after a
+ * failed fsync the kernel may mark unwritten pages as clean.
  */
 async function openForWriting(
   fileSystem: FileSystem,

@@ -44,7 +44,7 @@ const fixedBytes = 20
 const headerUnitBytes = 4096
 
 /**
- * The header of a segment. It has all that is needed to start from this segment when older ones are
+ * A segment header. Holds the state needed to recover from this segment once older ones are
  * removed.
  */
 export interface SegmentHeader {
@@ -52,11 +52,11 @@ export interface SegmentHeader {
   readonly salt: number
   readonly groupId: bigint
   readonly memberId: bigint
-  /** Counts segments from 1 without gaps. It is also the file's name. */
+  /** Consecutive segment number, starting at 1. Also used as the file name. */
   readonly sequence: number
   /** The size of the whole file. */
   readonly segmentBytes: number
-  /** Where the frames of the previous segment end; 0 in the first segment. */
+  /** End offset of the previous segment's frames, or 0 in the first segment. */
   readonly previousEnd: number
   /** The entry, or snapshot, just before the first entry of this segment. */
   readonly previous: LogPosition
@@ -138,7 +138,7 @@ const temporaryName = 'next.tmp'
  * and 33 us with this size.
  */
 const zeroingBytes = 64 * 1024
-/** How many zeros are written before each sync. */
+/** Bytes to zero-fill between syncs. */
 const syncedBytes = 256 * 1024
 
 interface ZeroedFile {
@@ -161,7 +161,7 @@ export class SegmentAllocator {
     private readonly isSparse: boolean,
   ) {}
 
-  /** Starts to fill the next file with zeros in the background, unless there is one already. */
+  /** Starts zero-filling the next file in the background, unless one already exists. */
   preallocate(sizeBytes: number): void {
     if (this.preallocated !== undefined || this.stopping) return
     this.preallocated = this.zeroedFile(sizeBytes)

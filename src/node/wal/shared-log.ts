@@ -36,10 +36,10 @@ const emptyStart: LogStart = {
   },
 }
 
-/** A frame is a list of these, each with the id of a group and its length. */
+/** A frame is a list of sections, each with a group ID and a length. */
 const sectionKind = { records: 1, checkpoint: 2, replacement: 3, removal: 4 } as const
 
-/** What a group's state machine holds durably. Its log is needed only after that. */
+/** A group's durable state machine position. Only later log entries are needed. */
 export interface GroupCheckpoint {
   readonly snapshot: SnapshotMetadata
   /** Opaque data with which the state machine locates its state. */
@@ -68,7 +68,7 @@ export interface RecoveredGroup {
 
 /** Callbacks used to reclaim log space. */
 export interface SharedLogUser {
-  /** Brings these groups' checkpoints up to date, as far as that can be done now. */
+  /** Advances these groups' checkpoints as far as currently possible. */
   makeCheckpoints(groupIds: readonly bigint[]): Promise<void>
   /** The entries after the last checkpoint that was written. */
   entriesAfterCheckpoint(groupId: bigint): readonly Entry[]
@@ -76,7 +76,7 @@ export interface SharedLogUser {
 
 export interface SharedLogOptions extends SegmentWriterOptions {
   readonly memberId: MemberId
-  /** Full segments are removed when they take more than this. Default 128 MiB. */
+  /** Full segments are removed once their total size exceeds this. Default 128 MiB. */
   readonly maxSealedBytes?: number | undefined
 }
 
@@ -102,7 +102,7 @@ export class SharedLog {
   /** The second buffer; batches alternate between the two. */
   #spare = new ByteWriter()
   #writing: Promise<void> | undefined
-  /** Resolves when all that was appended so far is durable. */
+  /** Resolves once all appends so far are durable. */
   #lastWritten: Promise<void> = Promise.resolve()
   #reclaiming: Promise<void> | undefined
   #user: SharedLogUser | undefined
@@ -166,8 +166,9 @@ export class SharedLog {
   }
 
   /**
-   * Appends to a group's log, and resolves when it is durable. A group begins with a checkpoint. When an append fails, it
-   * and all later ones reject: with `no-space` if nothing was written, or with `disk-failed`.
+   * Appends to a group's log and resolves once the write is durable. A group's first write must be
+   * a checkpoint. After a failure, this and all later appends reject with `no-space` if nothing was
+   * written, or with `disk-failed`.
    */
   append(groupId: bigint, write: GroupWrite): Promise<void> {
     const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
@@ -186,7 +187,7 @@ export class SharedLog {
     return this.#written()
   }
 
-  /** Forgets a group. Resolves when that is durable. */
+  /** Removes a group and resolves once the removal is durable. */
   remove(groupId: bigint): Promise<void> {
     const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
     if (rejection !== undefined) return Promise.reject(rejection)
@@ -325,7 +326,7 @@ class GroupState {
   }
 }
 
-/** Writes that go to the disk together, as one frame. */
+/** Writes that are flushed together as one frame. */
 class Batch {
   readonly frame: ByteWriter
   readonly written: Promise<void>
@@ -398,7 +399,7 @@ class Replay {
   readonly groups = new Map<bigint, ReplayedGroup>()
   readonly removed = new Set<bigint>()
 
-  /** Returns what is wrong with a payload, or throws `log-corrupt`. */
+  /** Returns a description of any problem with the payload, or throws `log-corrupt`. */
   read(payload: Buffer): string | undefined {
     const reader = new ByteReader(payload)
     while (reader.remaining > 0) {
@@ -430,7 +431,7 @@ class ReplayedGroup {
   #hardState = initialHardState
   #entries: Entry[] = []
 
-  /** Undefined when something is missing. */
+  /** Returns undefined if the group's data is incomplete. */
   recovered(): RecoveredGroup | undefined {
     const checkpoint = this.#checkpoint
     const first = this.#entries[0]?.index

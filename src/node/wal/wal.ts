@@ -123,8 +123,8 @@ export class WriteAheadLog implements LogStorage {
   }
 
   /**
-   * Writes and syncs what the encoder holds. `before` is the state without it, for the header of a
-   * new segment.
+   * Writes and syncs the encoded batch. `before` is the preceding log state, used if a new segment
+   * header is needed.
    */
   private async writeBatch({ last: previous, ...before }: LogState): Promise<void> {
     const { encoder, segments } = this
@@ -153,7 +153,7 @@ export class WriteAheadLog implements LogStorage {
   }
 }
 
-/** The state of the log after everything that was given to the encoder. */
+/** The log state including all encoded writes. */
 export interface LogState {
   last: LogPosition
   hardState: HardState
@@ -162,14 +162,14 @@ export interface LogState {
 
 /** Encodes a batch of writes as one frame, in a buffer that is reused. */
 class FrameEncoder {
-  /** The frame with all that was added, for {@link SegmentWriter.write}. */
+  /** The frame being built, for {@link SegmentWriter.write}. */
   readonly frame = new ByteWriter()
 
   begin(): void {
     beginFrame(this.frame)
   }
 
-  /** The size of the frame with all that was added so far. */
+  /** The current frame size. */
   get sizeBytes(): number {
     return frameBytes(this.frame.length - frameHeaderBytes)
   }
@@ -200,15 +200,15 @@ class FrameEncoder {
   }
 }
 
-/** The directory is created when it is missing. It holds nothing but the log. */
+/** The directory is created if missing and must contain only the log. */
 export interface WriteAheadLogOptions extends SegmentWriterOptions {
   readonly groupId: bigint
   readonly memberId: MemberId
   /** The configuration of a new log. */
   readonly configuration: Configuration
-  /** The last index that the state machine holds. */
+  /** The state machine's applied index. */
   readonly applied: number
-  /** How many applied entries are returned, for members that lag behind. */
+  /** Limits the applied entries returned for lagging followers. */
   readonly retain: RetentionLimits
   /**
    * The last installed snapshot, if nothing has been applied since. If a crash left the log without
