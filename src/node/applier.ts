@@ -30,7 +30,7 @@ class RemoteEntry implements AppliedEntry {
 
   respond(): void {}
 
-  refuse(): void {}
+  reject(): void {}
 }
 
 interface ApplierOptions {
@@ -171,7 +171,7 @@ export class Applier {
       if (!(entry instanceof PendingProposal)) continue
       entry.releasePayload()
       if (entry.settled) continue
-      entry.refuse(new MetastoreError('invariant-violated', 'the state machine did not respond'))
+      entry.reject(new MetastoreError('invariant-violated', 'the state machine did not respond'))
     }
     this.options.onApplied(this.last)
     this.busy = this.queue.length > 0

@@ -49,7 +49,7 @@ export class ForwardedProposals {
     const problem = leads ? this.validate(message) : undefined
     if (problem !== undefined) return problem
     const rejection = leads ? this.propose(message) : 'no-leader'
-    if (rejection !== undefined) this.refuse(message, ids, rejection)
+    if (rejection !== undefined) this.reject(message, ids, rejection)
     return undefined
   }
 
@@ -81,7 +81,7 @@ export class ForwardedProposals {
     return outcome === 'too-much-uncommitted' ? 'too-many-requests' : 'no-leader'
   }
 
-  private refuse(
+  private reject(
     { from }: ProposalsMessage,
     { run, counters }: ProposalIds,
     reason: RejectionReason,

@@ -173,7 +173,7 @@ class ConditionWaiter extends PendingRequest<void> {
   }
 
   override expire(): void {
-    this.refuse(new MetastoreError(this.options.timeoutCode))
+    this.reject(new MetastoreError(this.options.timeoutCode))
   }
 }
 
@@ -210,7 +210,7 @@ export class LeaderConditions {
     const status = this.raft.status()
     for (const waiter of this.pending) {
       const outcome = waiter.condition(status)
-      if (outcome instanceof MetastoreError) waiter.refuse(outcome)
+      if (outcome instanceof MetastoreError) waiter.reject(outcome)
       else if (outcome) waiter.respond()
     }
   }

@@ -28,7 +28,7 @@ export class PendingRequest<T> implements Linked {
 
   /** Called by the signal when it aborts. */
   handleEvent(): void {
-    this.refuse(this.canceledError(this.signal?.reason))
+    this.reject(this.canceledError(this.signal?.reason))
   }
 
   /** Maps an abort reason to the error returned to the caller. */
@@ -38,14 +38,14 @@ export class PendingRequest<T> implements Linked {
 
   /** Called when the deadline has passed. */
   expire(): void {
-    this.refuse(new MetastoreError('request-timed-out'))
+    this.reject(new MetastoreError('request-timed-out'))
   }
 
   respond(value: T): void {
     if (this.release()) this.fulfill(value)
   }
 
-  refuse(error: Error): void {
+  reject(error: Error): void {
     if (this.release()) this.fail(error)
   }
 
@@ -111,6 +111,6 @@ export class PendingRequests<P extends PendingRequest<never>> {
   /** Rejects all pending and future requests with this error. */
   rejectAll(error: MetastoreError): void {
     this.rejectFurther(error)
-    for (const request of this.pending) request.refuse(error)
+    for (const request of this.pending) request.reject(error)
   }
 }

@@ -82,7 +82,7 @@ export class Proposals {
     return this.admit(envelope, attachment, options, (proposal) => {
       const { term, role } = raft.status()
       if (!proposal.mayBeSubmitted(term, role === 'leader')) {
-        proposal.refuse(new MetastoreError('not-leader'))
+        proposal.reject(new MetastoreError('not-leader'))
         return
       }
       const { data: context } = this.encode(proposal)
@@ -94,7 +94,7 @@ export class Proposals {
         proposal.index = result.firstIndex
         proposal.submitted()
       } else {
-        proposal.refuse(new MetastoreError(changeRejections[result.outcome]))
+        proposal.reject(new MetastoreError(changeRejections[result.outcome]))
       }
     })
   }
@@ -140,7 +140,7 @@ export class Proposals {
     for (const proposal of this.waiting) {
       if (proposal.settled) continue
       if (proposal.mayBeSubmitted(term, leads)) batch.push(proposal)
-      else proposal.refuse(new MetastoreError('not-leader'))
+      else proposal.reject(new MetastoreError('not-leader'))
     }
     this.waiting = []
     if (batch.length === 0) return
@@ -182,7 +182,7 @@ export class Proposals {
       if (proposal === undefined || proposal.forwardedTo !== from) continue
       this.inFlight.delete(proposal)
       if (reason === 'too-many-requests') {
-        proposal.refuse(new MetastoreError(reason))
+        proposal.reject(new MetastoreError(reason))
       } else {
         proposal.resetToWaiting()
         returned.push(proposal)
@@ -209,7 +209,7 @@ export class Proposals {
 
   /** Rejects unsubmitted proposals, which will never take effect. */
   rejectWaiting(error: MetastoreError): void {
-    for (const proposal of this.waiting) proposal.refuse(error)
+    for (const proposal of this.waiting) proposal.reject(error)
     this.waiting = []
   }
 
@@ -223,7 +223,7 @@ export class Proposals {
     const unknown = isSingleMember ? error : new MetastoreError('leader-failed')
     for (const proposal of this.pending) {
       const isCommitted = proposal.index > 0 && proposal.index <= commit
-      if (!isCommitted) proposal.refuse(unknown)
+      if (!isCommitted) proposal.reject(unknown)
     }
   }
 
@@ -260,7 +260,7 @@ export class Proposals {
       this.waiting = batch
     } else {
       this.failedCount += batch.length
-      for (const proposal of batch) proposal.refuse(new MetastoreError('too-many-requests'))
+      for (const proposal of batch) proposal.reject(new MetastoreError('too-many-requests'))
     }
   }
 
@@ -391,7 +391,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   override expire(): void {
     const late = this.leaderFailed ? 'leader-failed' : 'request-timed-out'
-    this.refuse(new MetastoreError(this.isSubmitted ? late : 'no-leader'))
+    this.reject(new MetastoreError(this.isSubmitted ? late : 'no-leader'))
   }
 }
 
@@ -455,7 +455,7 @@ class InFlightProposals {
       const [oldest] = this.appended
       if (oldest === undefined || oldest.index > index) return
       this.appended.shift()
-      oldest.refuse(new MetastoreError(code))
+      oldest.reject(new MetastoreError(code))
     }
   }
 }

@@ -12,7 +12,7 @@ export interface AppliedEntry {
   /** Resolves the proposer's promise, if the proposer is in this process. */
   respond(result: unknown): void
   /** Rejects the proposer's promise. The entry still counts as applied. */
-  refuse(error: Error): void
+  reject(error: Error): void
 }
 
 /**
@@ -34,7 +34,7 @@ export interface StateMachine {
   onDurable(listener: (index: number) => void): void
   /**
    * Applies entries. Afterwards `appliedIndex` must be the index of the last one, even if its
-   * payload is empty. Must call `respond` or `refuse` once for every entry with a payload. If this
+   * payload is empty. Must call `respond` or `reject` once for every entry with a payload. If this
    * throws, the node stops.
    */
   apply(entries: readonly AppliedEntry[]): void | Promise<void>

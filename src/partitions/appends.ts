@@ -47,12 +47,12 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
     const { producerId, sequence } = append.origin
     if (this.#last.get(producerId) === sequence) this.#last.delete(producerId)
     if (typeof outcome === 'number') append.respond(outcome)
-    else append.refuse(outcome)
+    else append.reject(outcome)
   }
 
   /** After a leader change, the outcome of pending appends is unknown. */
   leaderChanged(): void {
     this.#last.clear()
-    for (const append of this) append.refuse(new MetastoreError('leader-changed'))
+    for (const append of this) append.reject(new MetastoreError('leader-changed'))
   }
 }

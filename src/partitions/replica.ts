@@ -240,7 +240,7 @@ export class Replica {
       const data = encodeRecords(records, origin, Math.floor(this.#options.dateMs()))
       const error = this.#errorOf(this.#raft.propose([{ data, attachment: pending }]))
       if (error !== undefined) {
-        pending.refuse(error)
+        pending.reject(error)
         return
       }
       this.#appends.add(pending)
@@ -330,7 +330,7 @@ export class Replica {
   /** Leaves Raft as if crashed, but remains readable. */
   retire(error: MetastoreError): void {
     this.#retired = error
-    for (const append of this.#appends) append.refuse(error)
+    for (const append of this.#appends) append.reject(error)
     this.#leadership.conditions.rejectAll(new MetastoreError('leader-changed'))
     this.#sender.stopAll()
   }

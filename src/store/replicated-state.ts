@@ -271,7 +271,7 @@ export class ReplicatedState implements StateMachine {
       const { response, compaction } = outcome
       if (compaction !== undefined) this.#compactionListener(compaction, entry.index)
       if (response instanceof MetastoreError) {
-        entry.refuse(response)
+        entry.reject(response)
         continue
       }
       if (entry.attachment !== undefined) this.#complete(response)

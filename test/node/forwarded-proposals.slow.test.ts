@@ -54,7 +54,7 @@ test('oversized batches are split across messages, and state machine errors reac
   const answers = texts.map((text) => propose(group, follower?.id ?? 0n, text))
   expect(await group.clock.complete(Promise.all(answers))).toEqual(texts)
   if (follower !== undefined) {
-    follower.machine.onEntry = (entry) => entry.refuse(new Error('not so'))
+    follower.machine.onEntry = (entry) => entry.reject(new Error('not so'))
     await expect(group.clock.complete(propose(group, follower.id, 'no'))).rejects.toThrow('not so')
   }
   await group.close()

@@ -32,7 +32,7 @@ test('an applied proposal retained in the log releases its abort signal', async 
 
 test('a proposal rejects with the error of the state machine', async () => {
   const { node, clock, machine } = await startLeader()
-  machine.onEntry = (entry) => entry.refuse(new Error('not so'))
+  machine.onEntry = (entry) => entry.reject(new Error('not so'))
   await expect(clock.complete(node.propose(envelopeOf(payload), undefined))).rejects.toThrow(
     'not so',
   )

@@ -9,7 +9,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
     await using foreign = await TestPeer.start({ kind, id: 2n, clusterId: 0xbadn })
     ours.network.setPeers(new Map([[2n, ['http://127.0.0.1:1']]]))
     foreign.network.setPeers(new Map([[1n, [ours.url]]]))
-    const [line] = await refusedRepeatedly(ours, 'cluster ID mismatch')
+    const [line] = await rejectedRepeatedly(ours, 'cluster ID mismatch')
     expect(line?.fields).toMatchObject({
       claimedCluster: '0000000000000bad',
       clusterId: '00000000000000c1',
@@ -26,7 +26,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
     await using seeker = await TestPeer.start({ kind, id: 2n })
     here.network.setPeers(new Map([[2n, ['http://127.0.0.1:1']]]))
     seeker.network.setPeers(new Map([[3n, [here.url]]]))
-    const [line] = await refusedRepeatedly(here, 'member ID mismatch')
+    const [line] = await rejectedRepeatedly(here, 'member ID mismatch')
     expect(line?.fields).toMatchObject({ wantedMember: '0000000000000003' })
     expect(seeker.warnings('cannot reach').map(({ fields }) => fields?.reason)).toEqual([
       'member ID mismatch',
@@ -37,7 +37,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
     await using here = await TestPeer.start({ kind, id: 1n })
     await using stranger = await TestPeer.start({ kind, id: 2n })
     stranger.network.setPeers(new Map([[1n, [here.url]]]))
-    await refusedRepeatedly(here, 'not a peer')
+    await rejectedRepeatedly(here, 'not a peer')
     stranger.transport.send([heartbeat(2n, 1n, 1)])
     here.network.setPeers(new Map([[2n, [stranger.url]]]))
     await waitFor('it is accepted', () => stranger.network.isConnected(1n))
@@ -65,8 +65,8 @@ test.each(['nonsense', 'ftp://127.0.0.1:1', 'http://'])('%s is not a peer URL', 
 })
 
 /** Waits until `peer` has rejected a few calls. Returns what it logged. */
-async function refusedRepeatedly(peer: TestPeer, reason: string) {
-  await waitFor('several calls are refused', () => peer.refusedCalls >= 3)
+async function rejectedRepeatedly(peer: TestPeer, reason: string) {
+  await waitFor('several calls are refused', () => peer.rejectedCalls >= 3)
   const lines = peer.warnings(reason)
   expect(lines).toHaveLength(1)
   return lines

@@ -100,7 +100,7 @@ export class TestPeer {
   }
 
   /** The number of calls to this peer that ended with an error. */
-  get refusedCalls(): number {
+  get rejectedCalls(): number {
     return this.countErrors()
   }
 

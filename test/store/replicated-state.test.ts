@@ -11,7 +11,7 @@ import { putOp, rangeOp } from '../support/requests.js'
 function txnEntry(success: RequestOp[]): AppliedEntry {
   const command = Command.create({ txn: TxnRequest.create({ success }) })
   const payload = Command.encode(command)
-  return { index: 1, term: 1, payload, attachment: { command }, respond() {}, refuse() {} }
+  return { index: 1, term: 1, payload, attachment: { command }, respond() {}, reject() {} }
 }
 
 test('reads waiting for an entry fail if that entry fails', async () => {

@@ -35,7 +35,7 @@ function entry(index: number, command: Partial<Command>): AppliedEntry {
     payload: Command.encode(Command.create(command)),
     attachment: undefined,
     respond: () => {},
-    refuse: (error) => {
+    reject: (error) => {
       throw error
     },
   }

@@ -106,7 +106,7 @@ export class SegmentWriter {
   }
 
   /** Bytes remaining in the current segment. */
-  get room(): number {
+  get remainingBytes(): number {
     return this.current.header.segmentBytes - this.position
   }
 
@@ -116,7 +116,7 @@ export class SegmentWriter {
    */
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
-    if (sizeBytes > this.room) await this.startSegment(before, sizeBytes)
+    if (sizeBytes > this.remainingBytes) await this.startSegment(before, sizeBytes)
     endFrame(frame, this.current.header.salt, this.position, this.position)
     const { clock, onSynced } = this.options
     const startedMs = clock?.nowMs() ?? 0

@@ -265,10 +265,10 @@ export class SharedLog {
     await this.#segments.close(async () => {
       // An empty frame confirms that earlier frames are synced, so corruption is never mistaken for
       // a torn write.
-      const { lastWriteUnconfirmed, room } = this.#segments
+      const { lastWriteUnconfirmed, remainingBytes } = this.#segments
       const last = new Batch(this.#spare)
       const isWanted = this.#failure === undefined && lastWriteUnconfirmed
-      if (isWanted && room > 2 * frameHeaderBytes) {
+      if (isWanted && remainingBytes > 2 * frameHeaderBytes) {
         await this.#segments.write(last.frame, emptyStart)
       }
     })

@@ -149,7 +149,7 @@ export class WriteAheadLog implements LogStorage {
     if (!this.segments.lastWriteUnconfirmed && !this.hardStateChanged) return
     this.encoder.begin()
     this.hardStateChanged = true
-    if (this.segments.room >= lastWriteBytes) await this.writeBatch(this.state)
+    if (this.segments.remainingBytes >= lastWriteBytes) await this.writeBatch(this.state)
   }
 }
 

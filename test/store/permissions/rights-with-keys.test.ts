@@ -22,7 +22,7 @@ function entry(index: number, command: Partial<Command>): AppliedEntry {
     payload: Command.encode(Command.create({ header, ...command })),
     attachment: undefined,
     respond: () => {},
-    refuse: (error) => {
+    reject: (error) => {
       throw error
     },
   }
