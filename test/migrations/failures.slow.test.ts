@@ -16,7 +16,7 @@ const changingSteps = [
   ...['replacement', 'add', 'finish', 'replaceBy'],
 ]
 
-/** Migrates with a failure at one step of the file system or the engine. */
+/** Runs a migration with a failure injected at one file system or engine step. */
 async function failAt(engine: string, directory: string, failingStep: number, failure: Failure) {
   const outcome = { hasFailed: false, isSwitching: false, error: undefined }
   let steps = 0
@@ -67,7 +67,7 @@ describe.each([
   ['memory', 'installing'],
 ])('a migration (%s, %s)', (engine, name) => {
   test.each<Failure>(['full disk', 'kill'])(
-    'loses nothing to a %s at any step',
+    'loses no data after a %s at any step',
     async (failure) => {
       await using folder = await temporaryFolder('migration')
       unpackCluster(engine, folder.path, [name])

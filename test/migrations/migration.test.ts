@@ -74,7 +74,7 @@ describe.each(['level', 'memory'])('a crashed cabc7d8 cluster (%s)', (engine) =>
     }
   })
 
-  test('is migrated once', async () => {
+  test('is migrated only once', async () => {
     const directory = await oldMember(engine)
     const lines: string[] = []
     const logger = { ...silentLogger, info: (line: string) => lines.push(line), with: () => logger }
@@ -89,7 +89,7 @@ describe.each(['level', 'memory'])('a crashed cabc7d8 cluster (%s)', (engine) =>
     ])
   })
 
-  test('stays unchanged when the start is aborted', async () => {
+  test('is left unchanged if startup is aborted', async () => {
     const directory = await oldMember(engine)
     const before = await digestsOf(engine, directory)
     const signal = AbortSignal.abort(new Error('stopped'))
@@ -116,7 +116,7 @@ describe('a log in format 1', () => {
   test.each([
     ['a full segment', 0],
     ['the last segment, before other writes', -1],
-  ])('is rejected unchanged if a write in %s is damaged', async (_, at) => {
+  ])('is rejected and left unchanged if a write in %s is corrupt', async (_, at) => {
     const directory = await oldMember('memory')
     editFile(filesOf(directory, 'log').at(at), (bytes) => bytes.fill(0, 4096, 4096 + 64))
     const before = await digestsOf('memory', directory)
@@ -131,7 +131,7 @@ describe('a log in format 1', () => {
   })
 })
 
-test('a damaged snapshot is skipped, unless there is no other', async () => {
+test('a corrupt snapshot is skipped unless it is the only one', async () => {
   const damage = (path: string) => editFile(path, (bytes) => bytes.fill(7, 200, 210))
   const [one, all] = [await oldMember('memory'), await oldMember('memory')]
   const [older, newer] = filesOf(one, 'snapshots')
@@ -145,7 +145,7 @@ test('a damaged snapshot is skipped, unless there is no other', async () => {
   await expect(migrateMember('memory', all)).rejects.toMatchObject({ code: 'data-corrupt' })
 })
 
-test('a database that lacks a change is rejected unchanged', async () => {
+test('a database with a missing change is rejected and left unchanged', async () => {
   const directory = await oldMember('level')
   const level = await ReplaceableLevelEngine.open({ folder: join(directory, 'level') })
   const view = level.view()

@@ -26,7 +26,7 @@ export function filesOf(directory: string, folder: 'log' | 'snapshots'): string[
   return names.sort().map((name) => join(directory, folder, name))
 }
 
-/** Digests of everything that a member has stored: each segment, each snapshot and the rows. */
+/** Digests of a member's segments, snapshots and rows. */
 export async function digestsOf(engine: string, directory: string): Promise<string[]> {
   const parts = [...filesOf(directory, 'log'), ...filesOf(directory, 'snapshots')].map((path) =>
     readFileSync(path),

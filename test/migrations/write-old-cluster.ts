@@ -12,7 +12,7 @@ const { RaftNode } = await load('node/raft-node.js')
 const { FileLog } = await load('node/log/file-log.js')
 const { Sweeper } = await load('mvcc/sweeping/sweeper.js')
 
-// Small limits, so that little data makes several segments and snapshots.
+// Use small limits so that a little data produces several segments and snapshots.
 const { open } = RaftNode
 RaftNode.open = (options) => {
   const storage = { ...options.storage, segmentBytes: 8192, snapshotThresholdBytes: 4096 }

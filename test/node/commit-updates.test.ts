@@ -37,7 +37,7 @@ test("followers learn of a single write's commit immediately", async () => {
   await group.close()
 })
 
-test('the commit of a write is sent with the next one when writes follow each other', async () => {
+test('back-to-back writes piggyback the commit index on the next append', async () => {
   const { group, updates } = await startCounting()
   const { node } = await group.leader()
   await group.clock.complete(node.propose(envelopeOf(Buffer.from('first')), undefined))
@@ -54,7 +54,7 @@ test('the commit of a write is sent with the next one when writes follow each ot
   await group.close()
 })
 
-test('a write that a follower forwards is applied there immediately', async () => {
+test('a forwarded write is applied on the follower immediately', async () => {
   const { group } = await startCounting()
   const { node } = await group.leader()
   const [follower] = group.followers()

@@ -11,7 +11,7 @@ function propose(group: RaftGroup, id: bigint, text: string, options = {}): Prom
   return group.member(id).node.propose(envelopeOf(Buffer.from(text)), undefined, options)
 }
 
-test('a proposal on any member resolves when it is applied there', async () => {
+test('a proposal on any member resolves once it is applied locally', async () => {
   const group = await RaftGroup.start()
   await group.leader()
   for (const { id, machine } of group.members.values()) {
@@ -26,7 +26,7 @@ test('a proposal on any member resolves when it is applied there', async () => {
   await group.close()
 })
 
-test('the attachment of a proposal is seen only by the member that proposed it', async () => {
+test("a proposal's attachment is visible only to the proposing member", async () => {
   const group = await RaftGroup.start()
   await group.leader()
   const [follower] = group.followers()
@@ -86,7 +86,7 @@ test('during a leadership transfer, proposals on every member wait for the next 
   }
 })
 
-test('a proposal for one term is not forwarded', async () => {
+test('a proposal restricted to one term is not forwarded', async () => {
   const group = await RaftGroup.start()
   const { node } = await group.leader()
   const { term } = node.status()
@@ -134,7 +134,7 @@ test('without a quorum, proposals fail on every member within their timeout', as
   await group.close()
 })
 
-test('a proposal that the next leader has replaced in the log is reported as lost', async () => {
+test('a proposal overwritten by the next leader is reported as lost', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   group.network.isolate(first.id)
@@ -150,7 +150,7 @@ test('a proposal that the next leader has replaced in the log is reported as los
   await group.close()
 })
 
-test('a proposal that the next leader commits resolves where it was proposed', async () => {
+test('a proposal committed by the next leader resolves on the original member', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   await group.clock.complete(propose(group, first.id, 'before'))
@@ -166,7 +166,7 @@ test('a proposal that the next leader commits resolves where it was proposed', a
   await group.close()
 })
 
-test('a proposal that was lost with the leader goes to the next one', async () => {
+test('a proposal lost with the leader is resent to the next leader', async () => {
   const group = await RaftGroup.start()
   await group.kill((await group.leader()).id)
   const answers = group.followers().map(({ id }) => propose(group, id, `of ${id}`))
@@ -175,7 +175,7 @@ test('a proposal that was lost with the leader goes to the next one', async () =
   await group.close()
 })
 
-test('the message to the old leader keeps its id when the proposal goes to the next one', async () => {
+test('resending a proposal does not change the ID in the message to the old leader', async () => {
   const group = await RaftGroup.start({}, 1, 3, [1n, 2n])
   await group.leader()
   const sent: PeerMessage[] = []
@@ -187,7 +187,7 @@ test('the message to the old leader keeps its id when the proposal goes to the n
   await group.close()
 })
 
-test('a proposal that may be part of a snapshot does not go to the next leader', async () => {
+test('a proposal that may be included in a snapshot is not resent', async () => {
   const group = new SnapshotGroup('on-disk')
   const first = await group.start()
   await group.write(1)

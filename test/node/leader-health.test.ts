@@ -5,7 +5,7 @@ import { FakeClock } from '../support/fake-clock.js'
 
 const intervalMs = 100
 
-/** How far the serving clock moves when it is served after each of these gaps. */
+/** Returns how far the serving clock advances when `served` is called after each gap. */
 async function chargedFor(gapsMs: readonly number[], heartbeatMs = intervalMs): Promise<number> {
   const real = new FakeClock()
   const clock = new ServingClock(real, heartbeatMs)

@@ -28,7 +28,7 @@ test('a request reaches the leader from every member, and waits until one is ele
   await group.close()
 })
 
-test('a request goes to the next leader when the first one is lost', async () => {
+test('a request is resent to the next leader if the first one fails', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   handleOnAll(group)

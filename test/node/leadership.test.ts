@@ -13,7 +13,7 @@ import { RaftGroup } from './raft-group.js'
 
 const electionTimeoutMs = 1000
 
-test('in a new group, the voter with the lowest id leads as soon as the members reach each other', async () => {
+test('a new group elects the voter with the lowest ID as soon as the members connect', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const group = await RaftGroup.start({}, seed)
     const { id } = await group.leader()
@@ -23,7 +23,7 @@ test('in a new group, the voter with the lowest id leads as soon as the members 
   }
 })
 
-test('in a new group without that voter, the others elect a leader within an election timeout', async () => {
+test('a new group without its lowest-ID voter elects a leader within an election timeout', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const group = await RaftGroup.start({}, seed, 3, [2n, 3n])
     await group.leader()
@@ -58,7 +58,7 @@ test('a full restart elects a leader quickly, and a single restart does not disr
   await group.close()
 })
 
-test('a process that was suspended gets one tick, not all that it missed', () => {
+test('a suspended process gets one tick instead of a burst', () => {
   let now = 0
   let due = () => {}
   let ticks = 0
@@ -77,7 +77,7 @@ test('a process that was suspended gets one tick, not all that it missed', () =>
   expect(ticks).toBe(2)
 })
 
-test('leadership is transferred to the given member, and proposals continue there', async () => {
+test('leadership is transferred to the given member, which then accepts proposals', async () => {
   const group = await RaftGroup.start()
   const { node } = await group.leader()
   const [target] = group.followers()
@@ -114,7 +114,7 @@ test('a transfer to an ineligible member is rejected, and a stalled one times ou
   await group.close()
 })
 
-test('a leader that closes transfers its leadership first, so that no election timeout is needed', async () => {
+test('a closing leader transfers leadership first to avoid an election timeout', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   await group.settled()
@@ -212,7 +212,7 @@ function startOf(memberId: bigint) {
   return { raft, elections, asked, tick }
 }
 
-test('the first voter of a new group sends its vote requests again with every tick', () => {
+test('the first voter of a new group resends its vote requests on every tick', () => {
   const { raft, elections, asked, tick } = startOf(1n)
   elections.connected(2n)
   expect(asked()).toEqual([2n, 3n])

@@ -5,10 +5,7 @@ import { type Persistence, SnapshotGroup } from './snapshot-group.js'
 
 const mib = 1024 * 1024
 
-/**
- * Applies `count` entries of `bytes` each, one by one. Returns up to which index the log can be
- * compacted.
- */
+/** Applies `count` entries of `bytes` each, one at a time, and returns the compact index. */
 function keptFrom(retention: LogRetention, count: number, bytes: number, isAlone: boolean): number {
   let compacted = 0
   for (let index = 1; index <= count; index++) {
@@ -17,33 +14,33 @@ function keptFrom(retention: LogRetention, count: number, bytes: number, isAlone
   return compacted
 }
 
-describe('the retained part of the applied log', () => {
-  test('is at most one step of entries in a group with a single member', () => {
+describe('log retention', () => {
+  test('keeps at most one step of entries in a single-member group', () => {
     expect(keptFrom(new LogRetention(10_000), 20_000, 100, true)).toBeGreaterThanOrEqual(
       20_000 - 256,
     )
   })
 
-  test('is at most 1 MiB of large entries in a group with a single member', () => {
+  test('keeps at most 1 MiB of large entries in a single-member group', () => {
     expect(keptFrom(new LogRetention(10_000), 10, mib, true)).toBe(10)
   })
 
-  test('is the last 10,000 entries for followers that lag behind', () => {
+  test('keeps the last 10,000 entries for lagging followers', () => {
     const begin = keptFrom(new LogRetention(10_000), 50_000, 100, false)
     expect(50_000 - begin).toBeGreaterThan(10_000 - 2 * 256)
     expect(50_000 - begin).toBeLessThanOrEqual(10_000 + 256)
   })
 
-  test('is at most 64 MiB of large entries', () => {
+  test('keeps at most 64 MiB of large entries', () => {
     const begin = keptFrom(new LogRetention(10_000), 1000, mib, false)
     expect(1000 - begin).toBe(64)
   })
 
-  test('is all of a short log', () => {
+  test('keeps a short log in full', () => {
     expect(keptFrom(new LogRetention(10_000), 9000, 100, false)).toBe(0)
   })
 
-  test('starts after a snapshot in flight, up to a limit', () => {
+  test('keeps the entries after an in-flight snapshot, up to a limit', () => {
     const retention = new LogRetention(10_000)
     let begin = 0
     for (let index = 1; index <= 1000; index++) {
@@ -54,7 +51,7 @@ describe('the retained part of the applied log', () => {
     expect(begin).toBe(1000 - 256)
   })
 
-  test('is empty after a snapshot was installed', () => {
+  test('keeps nothing after a snapshot is installed', () => {
     const retention = new LogRetention(10_000)
     retention.advance(300, 300, false)
     retention.restart(50_000, 300)
@@ -62,7 +59,7 @@ describe('the retained part of the applied log', () => {
     expect(retention.advance(70_000, 900, false)).toBeGreaterThan(50_000)
   })
 
-  test('includes applied entries that the log had when it was opened', () => {
+  test('includes applied entries recovered at startup', () => {
     const data = Buffer.alloc(100)
     const entries = Array.from({ length: 12_000 }, (_, at) => {
       return { index: 5001 + at, term: 1, kind: 'normal', data } as const
@@ -77,7 +74,7 @@ describe('the retained part of the applied log', () => {
     expect(retention.compactIndex).toBe(begin)
   })
 
-  test('counts the bytes of entries that the log had when it was opened', () => {
+  test('counts the size of entries recovered at startup', () => {
     const data = Buffer.alloc(mib)
     const entries = Array.from({ length: 150 }, (_, at) => {
       return { index: 1 + at, term: 1, kind: 'normal', data } as const
@@ -90,7 +87,7 @@ describe('the retained part of the applied log', () => {
     expect(retention.advance(160, 110 * mib, false)).toBe(150 - 54)
   })
 
-  test('does not grow backwards when other members join', () => {
+  test('never moves the compact index back when members join', () => {
     const retention = new LogRetention(10_000)
     const alone = keptFrom(retention, 5000, 100, true)
     expect(retention.advance(5300, 530_000, false)).toBeUndefined()
@@ -121,7 +118,7 @@ function groupOf(persistence: Persistence, catchUpEntries: number) {
 describe.each(['on-disk', 'in-memory'] as const)(
   'members whose state machine is %s',
   (persistence) => {
-    test('send a lagging follower just the entries that it lacks, also after all were restarted', async () => {
+    test('send a lagging follower only its missing entries, even after a full restart', async () => {
       const { group, seen } = groupOf(persistence, 100)
       await group.start()
       await group.write(150, entryBytes)
@@ -140,7 +137,7 @@ describe.each(['on-disk', 'in-memory'] as const)(
       await group.close()
     })
 
-    test('send a snapshot to a follower that lacks more than they retain, also after all were restarted', async () => {
+    test('send a snapshot to a follower that is behind the retained log, even after a full restart', async () => {
       const { group, seen } = groupOf(persistence, 16)
       await group.start()
       const late = await group.follower()
@@ -155,7 +152,7 @@ describe.each(['on-disk', 'in-memory'] as const)(
   },
 )
 
-test('the log on disk does not grow over restarts', async () => {
+test('the on-disk log does not grow across restarts', async () => {
   const { group } = groupOf('on-disk', 50)
   await group.start()
   const counts: number[] = []

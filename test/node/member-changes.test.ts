@@ -36,7 +36,7 @@ test("the state machine receives a change's payload in the same entry", async ()
   for (const { node } of group.members.values()) expect(node.configuration.learners).toEqual([4n])
 })
 
-test('a new member replays the log from the start, replicates and is promoted', async () => {
+test('a new member replays the log from the start, catches up and is promoted', async () => {
   await propose('before', 2n)
   await change('add 4', { kind: 'add-learner', id: 4n })
   const { node } = await group.open(4n)

@@ -38,7 +38,7 @@ async function startFollower() {
   return { ...started, transport, append, removed }
 }
 
-test('a membership change takes effect when it is applied, and is known after a restart', async () => {
+test('a membership change takes effect when applied and survives a restart', async () => {
   const { node, clock, append, machine, options } = await startFollower()
   append({ index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) }, change(2, 'add-voter', 10n))
   await clock.until(() => node.status().applied === 2, 500)
@@ -55,7 +55,7 @@ test('a membership change takes effect when it is applied, and is known after a 
   await clock.complete(again.close())
 })
 
-test('after a restart, membership changes that the log has applied are not applied twice', async () => {
+test('applied membership changes are not reapplied after a restart', async () => {
   const { node, clock, append, options } = await startFollower()
   append(
     { index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) },
@@ -92,7 +92,7 @@ test('a membership change is durable before the state machine applies its entry'
   const released = new Promise<void>((resolve) => {
     release = resolve
   })
-  // The entry itself is synced, and what comes after it is not.
+  // The entry is synced, but later writes are not.
   disk.failure = (operation) => {
     if (operation === 'sync') disk.hung = released
     return undefined
@@ -107,7 +107,7 @@ test('a membership change is durable before the state machine applies its entry'
   await clock.complete(node.close())
 })
 
-test('a removed member reports it, rejects pending proposals, and stops', async () => {
+test('a removed member reports its removal, rejects pending proposals and stops', async () => {
   const { node, clock, append, removed, transport } = await startFollower()
   append({ index: 1, term: 2, kind: 'normal', data: Buffer.alloc(0) })
   await clock.until(() => node.status().applied === 1, 500)

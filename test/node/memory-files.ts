@@ -11,8 +11,8 @@ export class MemoryFiles implements FileSystem {
   /** All operations in order, such as `write /log/a.log 4096 120`. */
   readonly trace: string[] = []
   /**
-   * Called before each operation, as {@link trace} shows it. If it returns an error, the operation
-   * fails.
+   * Called with each operation's {@link trace} line before it runs. Return an error to fail the
+   * operation.
    */
   failure: (step: string) => Error | undefined = () => undefined
   private readonly files = new Map<string, MemoryFile>()
@@ -22,7 +22,7 @@ export class MemoryFiles implements FileSystem {
     return [...this.files.keys()].sort()
   }
 
-  /** The bytes of the file itself, so that a test can damage them. */
+  /** Returns the file's backing buffer, so that a test can corrupt it. */
   bytes(path: string): Buffer {
     return this.file(path).bytes
   }

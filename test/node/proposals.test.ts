@@ -9,7 +9,7 @@ import { RaftGroup } from './raft-group.js'
 
 const payload = Buffer.from('a payload')
 
-test('a proposal resolves with the response of the state machine', async () => {
+test("a proposal resolves with the state machine's response", async () => {
   const { node, clock, machine } = await startLeader()
   const attachment = { known: true }
   const seen: unknown[] = []
@@ -30,7 +30,7 @@ test('an applied proposal retained in the log releases its abort signal', async 
   expect(reachableFrom({ entry }, new Set([signal]))).toBe(false)
 })
 
-test('a proposal rejects with the error of the state machine', async () => {
+test("a proposal rejects with the state machine's error", async () => {
   const { node, clock, machine } = await startLeader()
   machine.onEntry = (entry) => entry.reject(new Error('not so'))
   await expect(clock.complete(node.propose(envelopeOf(payload), undefined))).rejects.toThrow(
@@ -47,7 +47,7 @@ test('a proposal resolves only after its entry is on disk', async () => {
   expect(disk.trace.map((step) => step.split(' ')[0])).toEqual(['write', 'sync'])
 })
 
-test('all proposals of one turn of the event loop share one write and one call of the state machine', async () => {
+test('proposals from one event loop turn share one write and one apply call', async () => {
   const { node, clock, disk, machine } = await startLeader({}, true)
   await clock.advance(50)
   disk.trace.length = 0
@@ -74,7 +74,7 @@ test('a proposal waits for a leader that is elected in time', async () => {
   expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
-test('a proposal for one term is rejected in every other term, and does not wait', async () => {
+test('a proposal restricted to one term is rejected immediately in any other term', async () => {
   const { node, clock } = await startLeader()
   const { term } = node.status()
   expect(
@@ -127,7 +127,7 @@ test('aborting rejects a proposal immediately, and leaves no listener on the sig
   )
 })
 
-test('a proposal that is aborted before it was submitted never takes effect', async () => {
+test('a proposal aborted before submission never takes effect', async () => {
   const { node, clock, machine } = await startLeader()
   const controller = new AbortController()
   const pending = node.propose(envelopeOf(payload), undefined, { signal: controller.signal })
@@ -168,7 +168,7 @@ test('closing rejects all pending proposals and reads', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('a proposal of a leader that loses its leadership fails within its timeout', async () => {
+test('a proposal on a deposed leader fails within its timeout', async () => {
   const transport = new TestTransport()
   const { node, clock, machine } = await startLeader({ transport })
   machine.held = never
@@ -189,7 +189,7 @@ test('a proposal of a leader that loses its leadership fails within its timeout'
   expect(node.pendingCount).toBe(0)
 })
 
-test('with more than 5,000 committed entries to apply, new proposals are rejected', async () => {
+test('new proposals are rejected when the apply backlog exceeds 5,000 entries', async () => {
   const { node, clock, machine } = await startLeader()
   let release = () => {}
   machine.held = new Promise((resolve) => {
@@ -208,7 +208,7 @@ test('with more than 5,000 committed entries to apply, new proposals are rejecte
   expect(await clock.complete(propose())).toBe('a payload')
 })
 
-test('a follower that cannot apply keeps a limited part of the log in memory, and gets the rest later', async () => {
+test('a follower with a stalled apply bounds its in-memory log and catches up later', async () => {
   const proposalLimits = { count: 1000, bytes: 256 * 1024 }
   const group = await RaftGroup.start({ proposalLimits })
   const { node } = await group.leader()
@@ -234,7 +234,7 @@ test('a follower that cannot apply keeps a limited part of the log in memory, an
   await group.close()
 })
 
-test('a few large committed entries to apply are enough to reject new proposals', async () => {
+test('new proposals are rejected when a few large entries fill the apply backlog', async () => {
   const proposalLimits = { count: 1000, bytes: 256 * 1024 }
   const { node, clock, machine } = await startLeader({ proposalLimits })
   let release = () => {}

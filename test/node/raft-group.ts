@@ -50,7 +50,7 @@ export class RaftGroup {
     return group
   }
 
-  /** Starts a member with the disk that it had before. */
+  /** Starts a member on its existing disk. */
   async open(id: bigint, options: Partial<RaftNodeOptions> = {}): Promise<GroupMember> {
     const { clock, random } = this
     const disk = this.disks.get(id) ?? new SimulatedDisk(clock, random)
@@ -83,7 +83,7 @@ export class RaftGroup {
     return member
   }
 
-  /** Stops a member without a transfer of leadership. */
+  /** Stops a member without transferring leadership. */
   async kill(id: bigint): Promise<void> {
     const { node } = this.member(id)
     this.network.isolate(id)
@@ -102,7 +102,7 @@ export class RaftGroup {
     return [...this.members.values()].filter(({ node }) => node.status().state !== 'leader')
   }
 
-  /** Waits until all running members have applied the same entries, and returns those. */
+  /** Waits until all running members have applied the same entries, and returns them. */
   async settled(): Promise<string[]> {
     const texts = () => [...this.members.values()].map(({ machine }) => machine.texts.join('\n'))
     const commits = () => [...this.members.values()].map(({ node }) => node.status())
@@ -147,7 +147,7 @@ export async function startWithRepeatedMessages(seed: number, random: Random): P
   return group
 }
 
-/** Repeats some messages, and delays others. */
+/** Duplicates some messages and delays others. */
 function repeating(inner: Transport, clock: SimulatedClock, random: Random): Transport {
   let closed = false
   const later = (message: PeerMessage, bound: number) =>

@@ -8,7 +8,7 @@ import { RaftGroup } from './raft-group.js'
 const payload = Buffer.from('a payload')
 const unknown = { nodeId: 7n, term: 0, leaderId: 0n, state: 'unknown', applied: 0, commit: 0 }
 
-test('a single voter leads immediately, and its status is exact at every moment', async () => {
+test('a single voter becomes leader immediately and always reports an accurate status', async () => {
   const { node, clock } = await startNode({}, true)
   expect(node.status()).toMatchObject({ leaderId: 0n, state: 'candidate' })
   await clock.until(() => node.status().state === 'leader', 50)
@@ -25,7 +25,7 @@ test('a single voter leads immediately, and its status is exact at every moment'
   expect(node.status()).toEqual(unknown)
 })
 
-test('a role listener is called with the current role and every new one, until it is removed', async () => {
+test('a role listener receives the current role and every change until it is removed', async () => {
   const transport = new TestTransport()
   const { node, clock } = await startLeader({ transport })
   const heard: string[] = []
@@ -98,7 +98,7 @@ test('a proposal is rejected if the state machine does not respond to it', async
   )
 })
 
-test('closing twice is safe, also during a write', async () => {
+test('closing twice is safe, even during a write', async () => {
   const transport = new TestTransport()
   const { node, clock } = await startLeader({ transport }, true)
   node.propose(envelopeOf(payload), undefined).catch(() => {})
@@ -164,7 +164,7 @@ test('all members apply the proposals in the same order', async () => {
   await group.close()
 })
 
-test('a crashed leader is replaced, and follows with the whole log when it comes back', async () => {
+test('a crashed leader is replaced, then rejoins as a follower and catches up', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   await group.clock.complete(first.node.propose(envelopeOf(Buffer.from('before')), undefined))
@@ -247,7 +247,7 @@ test('a follower with a full or broken disk does not acknowledge entries', async
   }
 })
 
-test('invalid messages are ignored and reported, and the member continues', async () => {
+test('invalid messages are dropped and reported without stopping the member', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   const [other, third] = group.followers()
@@ -277,7 +277,7 @@ test('invalid messages are ignored and reported, and the member continues', asyn
   await group.close()
 })
 
-test('a leader knows which members have stored entries', async () => {
+test('a leader tracks which members have stored entries', async () => {
   const group = await RaftGroup.start()
   const leader = await group.leader()
   await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('entry')), undefined))
@@ -288,7 +288,7 @@ test('a leader knows which members have stored entries', async () => {
   await group.close()
 })
 
-test('a restarted member knows from its log which members have proposed', async () => {
+test('a restarted member determines from its log which members have made proposals', async () => {
   const group = await RaftGroup.start()
   const leader = await group.leader()
   await group.clock.complete(leader.node.propose(envelopeOf(Buffer.from('first')), undefined))

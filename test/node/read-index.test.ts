@@ -12,7 +12,7 @@ import { recording } from './transports.js'
 const electionTimeoutMs = 1000
 const payload = Buffer.from('a payload')
 
-test('a read on any member sees everything that was acknowledged before it', async () => {
+test('a read on any member sees all previously acknowledged writes', async () => {
   const group = await RaftGroup.start()
   await group.leader()
   for (let count = 1; count <= 30; count++) {
@@ -25,7 +25,7 @@ test('a read on any member sees everything that was acknowledged before it', asy
   await group.close()
 })
 
-test('concurrent reads of a follower share one request to the leader', async () => {
+test('concurrent reads on a follower share one request to the leader', async () => {
   const group = await RaftGroup.start()
   const { id } = await group.leader()
   const [follower] = group.followers()
@@ -41,7 +41,7 @@ test('concurrent reads of a follower share one request to the leader', async () 
   await group.close()
 })
 
-test('a read waits for the next leader, and is confirmed by it', async () => {
+test('a pending read is confirmed by the next leader', async () => {
   const group = await RaftGroup.start()
   const first = await group.leader()
   const [reader] = group.followers()
@@ -54,7 +54,7 @@ test('a read waits for the next leader, and is confirmed by it', async () => {
   await group.close()
 })
 
-test('a lost request is repeated within an election timeout', async () => {
+test('a lost request is retried within an election timeout', async () => {
   const group = await RaftGroup.start()
   const { id } = await group.leader()
   const [reader] = group.followers()
@@ -66,7 +66,7 @@ test('a lost request is repeated within an election timeout', async () => {
   await group.close()
 })
 
-test('a late response to an earlier request confirms no later read', async () => {
+test('a late response to an earlier request does not confirm a later read', async () => {
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   const [reader] = group.followers()
@@ -109,7 +109,7 @@ test('without a quorum, reads fail on every member within their timeout', async 
   await group.close()
 })
 
-test('under random faults, a read never misses what was acknowledged before it', async () => {
+test('under random faults, a read never misses an acknowledged write', async () => {
   let reads = 0
   for (let seed = 1; seed <= 8; seed++) {
     const random = seededRandom(seed)
@@ -155,7 +155,7 @@ test('under random faults, a read never misses what was acknowledged before it',
   expect(reads).toBeGreaterThan(300)
 })
 
-test('concurrent reads share a round, and see what was acknowledged', async () => {
+test('concurrent reads share a round and see acknowledged writes', async () => {
   const { node, clock, machine } = await startLeader({}, true)
   const proposal = node.propose(envelopeOf(payload), undefined)
   const reads = Array.from({ length: 100 }, () => node.readIndex())
@@ -165,7 +165,7 @@ test('concurrent reads share a round, and see what was acknowledged', async () =
   expect(node.pendingCount).toBe(0)
 })
 
-test('a read waits until the state machine has applied what was committed', async () => {
+test('a read waits until committed entries are applied', async () => {
   const { node, clock, machine } = await startLeader()
   let release = () => {}
   machine.held = new Promise((resolve) => {
@@ -193,7 +193,7 @@ test('a read fails on timeout, abort or missing leader', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('reads that were aborted are not kept in memory while nothing is applied', async () => {
+test('aborted reads are released while apply is stalled', async () => {
   const { node, clock, machine } = await startLeader()
   machine.held = never
   const { commit } = node.status()

@@ -82,7 +82,7 @@ test('entries from an earlier run are not mistaken for current proposals', async
   await second.node.close()
 })
 
-test('a damaged snapshot is replaced by the one before and the log; if both are damaged, the start fails and names them', async () => {
+test('startup falls back to the previous snapshot and the log, and fails naming the files if both snapshots are corrupt', async () => {
   const stored = { rows: [], index: 0 }
   const { node, machine } = await open('in-memory', stored)
   for (let count = 0; count < 900; count += 30) {

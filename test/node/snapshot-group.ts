@@ -39,9 +39,9 @@ export class SnapshotGroup {
   readonly errors: unknown[] = []
   /** Lets a test change what a member receives. */
   receiver: (id: bigint, receiver: PeerReceiver) => PeerReceiver = (_, receiver) => receiver
-  /** More options for every member. */
+  /** Extra options for every member. */
   options: Partial<RaftNodeOptions> = {}
-  /** Lets a test send snapshots in another way than over the network. */
+  /** Overrides how snapshots are sent. */
   send: SendSnapshot | undefined
   readonly disks = new Map<bigint, SimulatedDisk>()
   private readonly stored = new Map<bigint, StoredRows>()
@@ -66,7 +66,7 @@ export class SnapshotGroup {
     return this.leader()
   }
 
-  /** Starts a member with the disk that it had before. */
+  /** Starts a member on its existing disk. */
   async open(id: bigint, options: Partial<RaftNodeOptions> = {}): Promise<RunningMember> {
     const clock = new SimulatedProcess(this.clock, Number(id))
     const { random } = this
@@ -121,14 +121,14 @@ export class SnapshotGroup {
     for (const id of this.disks.keys()) await this.open(id)
   }
 
-  /** Stops a member immediately. Its disk loses what was not synced. */
+  /** Crashes a member, discarding unsynced writes. */
   async crash(id: bigint): Promise<void> {
     const { clock, transport } = this.member(id)
     this.members.delete(id)
     clock.end()
     await transport.close()
     this.disk(id).losePower()
-    // The old state machine may still write to the object that it has.
+    // Copy, because the old state machine may still write to its object.
     this.stored.set(id, { ...(this.stored.get(id) as StoredRows) })
   }
 
@@ -143,7 +143,7 @@ export class SnapshotGroup {
     return leading() as RunningMember
   }
 
-  /** The id of a member that does not lead. */
+  /** Returns the ID of a follower. */
   async follower(): Promise<bigint> {
     const { id } = await this.leader()
     return [...this.members.keys()].find((other) => other !== id) as bigint
@@ -180,7 +180,7 @@ export class SnapshotGroup {
     if (this.fatal.length > 0) throw this.fatal[0]
   }
 
-  /** Sends a snapshot over the network, also when {@link send} is set. */
+  /** Sends a snapshot over the network, even if {@link send} is set. */
   readonly sendOverNetwork: SendSnapshot = (request, ...rest) => {
     return (this.directSends.get(request.from) as SendSnapshot)(request, ...rest)
   }

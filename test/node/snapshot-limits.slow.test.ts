@@ -7,9 +7,7 @@ const tickMs = 100
 /** More entries than a leader of these groups retains. */
 const manyEntries = 100
 
-/**
- * Starts `count` members, of which `lateCount` followers lack more entries than the leader retains.
- */
+/** Starts `count` members, with `lateCount` followers behind the leader's retained log. */
 async function groupWithLate(count: number, lateCount: number, send: SendSnapshot) {
   const group = new SnapshotGroup('volatile', 1, count)
   const leader = await group.start()
@@ -28,7 +26,7 @@ async function groupWithLate(count: number, lateCount: number, send: SendSnapsho
   return { group, leader, late, captures }
 }
 
-/** Never makes progress, and ends when the sender cancels it. */
+/** Hangs until the sender cancels it. */
 const silent: SendSnapshot = (_request, _pieces, signal) =>
   new Promise((_resolve, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason))
@@ -170,7 +168,7 @@ describe('a follower', () => {
     const to = await group.follower()
     const snapshot = { index: 1000, term: 1, configuration: configurationOf([1n, 2n, 3n]) }
     const { term: present } = leader.node.status()
-    /** Starts to receive a snapshot. Its term is `later` terms after the current one. */
+    /** Starts receiving a snapshot whose term is `later` terms ahead. */
     const take = (later: number) => {
       const term = present + later
       const request: SnapshotRequest = {
@@ -186,7 +184,7 @@ describe('a follower', () => {
     return { group, to, take }
   }
 
-  test('receives one snapshot at a time: a newer one cancels it, an older one is rejected', async () => {
+  test('receives one snapshot at a time, preferring the newer one', async () => {
     const { group, take } = await started()
     const first = take(2)
     await group.clock.advance(tickMs)
@@ -286,10 +284,10 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
       await group.close()
     })
 
-    test('installs a complete snapshot although the leader has canceled it, and gets the rest from the log', async () => {
+    test('installs a complete snapshot even if the leader cancels it, then catches up from the log', async () => {
       const { group, work, requests } = await groupWithSlow(persistence, slowMs, (inner) => ({
         ...inner,
-        // As a member that reports no progress.
+        // Simulate a member that reports no progress.
         receiveSnapshot: (request, chunks) => inner.receiveSnapshot(request, chunks),
       }))
       await group.settled(limitMs)
@@ -299,7 +297,7 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
       await group.close()
     })
 
-    test('installs a complete snapshot when the connection breaks, and needs no newer one for a few entries', async () => {
+    test('installs a complete snapshot after a disconnect, and needs no second one when only a few entries behind', async () => {
       const { group, slow, work, requests } = await groupWithSlow(persistence)
       for (let sent = 2; sent <= 4; sent++) {
         group.network.isolate(slow)
@@ -327,7 +325,7 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
       await group.close()
     })
 
-    test('gets another snapshot when the log no longer has the entries after the first one', async () => {
+    test('gets a second snapshot if the entries after the first were compacted', async () => {
       const { group, slow, work, requests } = await groupWithSlow(persistence)
       group.network.isolate(slow)
       await group.write(100)
@@ -351,7 +349,7 @@ describe.each(['on-disk', 'in-memory', 'volatile'] as const)(
   },
 )
 
-test('a leader cancels a transfer when installing makes no progress, and no longer keeps the log for it', async () => {
+test('a leader cancels a stalled install and stops retaining the log for it', async () => {
   const { group, slow, work } = await groupWithSlow('on-disk', Number.POSITIVE_INFINITY)
   const beganMs = group.clock.nowMs()
   await group.clock.until(() => group.errors.length > 0, limitMs)

@@ -47,13 +47,13 @@ test('the newest snapshot is restored chunk by chunk, and two are kept', async (
   })
 })
 
-test('with a single snapshot the log may not be compacted', async () => {
+test('the log cannot be compacted while there is only one snapshot', async () => {
   const store = await openStore(new MemoryFiles())
   await save(store, 5)
   expect(store.compactIndex).toBe(0)
 })
 
-test('a snapshot is synced before it is renamed, and the directory after that', async () => {
+test('a snapshot is synced before the rename, and its directory afterwards', async () => {
   const files = new MemoryFiles()
   const store = await openStore(files)
   files.trace.length = 0
@@ -66,7 +66,7 @@ test('a snapshot is synced before it is renamed, and the directory after that', 
   ])
 })
 
-test('damage to any byte, or a missing end, is reported, and the older snapshot is restored', async () => {
+test('any corrupt byte or truncation is reported, and the older snapshot is restored', async () => {
   const files = new MemoryFiles()
   const store = await openStore(files)
   await save(store, 5)
@@ -87,7 +87,7 @@ test('damage to any byte, or a missing end, is reported, and the older snapshot 
   }
 })
 
-test('when all snapshots are damaged, the newest one is reported', async () => {
+test('the newest snapshot is reported if all are corrupt', async () => {
   const files = new MemoryFiles()
   const store = await openStore(files)
   await save(store, 5)
@@ -96,7 +96,7 @@ test('when all snapshots are damaged, the newest one is reported', async () => {
   await expect(load(await openStore(files))).rejects.toThrow(/0009\.snapshot at offset/)
 })
 
-test('a damaged snapshot is replaced by the next one', async () => {
+test('a corrupt snapshot is replaced by the next one', async () => {
   const files = new MemoryFiles()
   const store = await openStore(files)
   await save(store, 5)

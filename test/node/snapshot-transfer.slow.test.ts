@@ -11,7 +11,7 @@ import { type Persistence, SnapshotGroup } from './snapshot-group.js'
 
 const kinds: readonly Persistence[] = ['on-disk', 'in-memory', 'volatile']
 
-/** Records the snapshots that members receive, and lets a test damage them. */
+/** Records received snapshots and lets a test corrupt them. */
 function watched(group: SnapshotGroup) {
   const seen: SnapshotRequest[] = []
   const tampering: { with: (chunks: AsyncIterable<Buffer>) => AsyncIterable<Buffer> } = {
@@ -30,7 +30,7 @@ function watched(group: SnapshotGroup) {
 }
 
 describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
-  test('gets a snapshot when it lacks more entries than the leader retains', async () => {
+  test("receives a snapshot when it is behind the leader's retained log", async () => {
     const group = new SnapshotGroup(persistence)
     const { seen } = watched(group)
     await group.start()
@@ -49,7 +49,7 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
     await group.close()
   })
 
-  test('gets entries when it lacks fewer than the leader retains', async () => {
+  test("receives entries when it is within the leader's retained log", async () => {
     const group = new SnapshotGroup(persistence)
     const { seen } = watched(group)
     await group.start()
@@ -117,7 +117,7 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
     await group.close()
   })
 
-  test('ignores an old snapshot, and acknowledges it', async () => {
+  test('acknowledges but ignores a stale snapshot', async () => {
     const group = new SnapshotGroup(persistence)
     const receivers = new Map<bigint, PeerReceiver>()
     group.receiver = (id, receiver) => {
@@ -212,7 +212,7 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
 describe.each(['on-disk', 'in-memory'] as const)(
   'a follower whose state machine is %s',
   (persistence) => {
-    test('has the old state or the new one after a crash at any moment of a snapshot', async () => {
+    test('has either the old or the new state after a crash at any point in a snapshot transfer', async () => {
       const states = new Set<string>()
       for (const crashAtMs of places(60)) {
         const group = new SnapshotGroup(persistence, crashAtMs + 1)

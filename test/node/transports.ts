@@ -12,7 +12,7 @@ export function withOverrides(inner: Transport, own: Partial<Transport>): Transp
   }
 }
 
-/** Returns `inner`, and adds all messages that are sent to `sent`. */
+/** Wraps `inner` to record outgoing messages in `sent`. */
 export function recording(inner: Transport, sent: PeerMessage[]): Transport {
   return withOverrides(inner, {
     send: (messages) => {

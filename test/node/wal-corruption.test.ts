@@ -23,7 +23,7 @@ async function smallLog(): Promise<MemoryFiles> {
 const expected = plain(entries(1, count, 2, 700))
 
 /**
- * Opens a damaged log. Returns undefined if all acknowledged entries are there, or if the error
+ * Opens a corrupt log. Returns undefined if all acknowledged entries are recovered or the error
  * names the file and offset.
  */
 async function problemOf(image: MemoryFiles, path: string): Promise<string | undefined> {
@@ -40,7 +40,7 @@ async function problemOf(image: MemoryFiles, path: string): Promise<string | und
   }
 }
 
-test('no acknowledged entry is lost silently when any one bit is damaged', async () => {
+test('no single-bit flip silently loses an acknowledged entry', async () => {
   const files = await smallLog()
   const problems: string[] = []
   for (const path of files.paths) {
@@ -98,7 +98,7 @@ async function recoveredWith(image: MemoryFiles) {
   return recovered
 }
 
-test('a torn write at the end is removed and reported, and the log continues there', async () => {
+test('a torn tail is discarded and reported, and appends resume from there', async () => {
   const { before, path, start, written } = await withLastWrite()
   for (const length of places(written.length).slice(1)) {
     const image = before.copy()
@@ -108,7 +108,7 @@ test('a torn write at the end is removed and reported, and the log continues the
   }
 })
 
-test('a write is recognized as torn, whichever of its sectors are on disk', async () => {
+test('a torn write is detected regardless of which sectors reached the disk', async () => {
   const { before, path, start, written } = await withLastWrite()
   const first = Math.floor(start / sectorBytes)
   const last = Math.floor((start + written.length - 1) / sectorBytes)
@@ -126,7 +126,7 @@ test('a write is recognized as torn, whichever of its sectors are on disk', asyn
   }
 })
 
-test('missing sectors of a write that a later frame confirms are corruption, not a torn write', async () => {
+test('missing sectors in a confirmed write are reported as corruption, not as a torn write', async () => {
   const files = await smallLog()
   const path = segmentName(2)
   const bytes = files.bytes(path)
@@ -136,7 +136,7 @@ test('missing sectors of a write that a later frame confirms are corruption, not
   )
 })
 
-test('after a normal close, even the loss of the last entry is detected', async () => {
+test('after a clean shutdown, even the loss of the last entry is detected', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 1) }))

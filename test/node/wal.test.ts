@@ -22,7 +22,7 @@ test('a reopened log returns the entries after the applied index', async () => {
   expect(recovered.tornTail).toBeUndefined()
 })
 
-test('an entry at an existing index replaces that entry and all after it, also after a restart', async () => {
+test('an entry at an existing index truncates the log there, even across a restart', async () => {
   const files = new MemoryFiles()
   const first = await openLog(files)
   await first.log.append(write({ entries: entries(1, 5) }))
@@ -74,7 +74,7 @@ test('applied entries are returned up to the retention limits', async () => {
   }
 })
 
-test('entries that a snapshot has replaced are not returned', async () => {
+test('entries replaced by a snapshot are not returned', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   const configuration = configurationOf([7n, 9n])
@@ -89,7 +89,7 @@ test('entries that a snapshot has replaced are not returned', async () => {
   expect(plain(recovered.entries)).toEqual(plain(entries(91, 95, 4)))
 })
 
-test('appends during a write are written together afterwards', async () => {
+test('appends made during a write are batched into the next one', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   files.trace.length = 0
@@ -100,7 +100,7 @@ test('appends during a write are written together afterwards', async () => {
   expect(steps).toEqual([`write ${path}`, `sync ${path}`, `write ${path}`, `sync ${path}`])
 })
 
-test('a new commit index alone is written with the next entries, or at close', async () => {
+test('a commit-only update is deferred until the next entries or close', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 2), hardState }))
@@ -132,7 +132,7 @@ test('a segment is created as a temporary file, synced and renamed before it is 
   await log.close()
 })
 
-test('a write that is larger than a segment gets a larger one', async () => {
+test('an oversized write gets a larger segment', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   await log.append(write({ entries: entries(1, 2, 1, 50_000) }))
@@ -163,7 +163,7 @@ test('compaction removes whole segments, oldest first, and the log can be opened
   await expect(openLog(files, { applied: 3 })).rejects.toThrow(/the applied index is 3/)
 })
 
-test('a log can be opened when entries of a removed segment had been replaced', async () => {
+test('a log opens after compacting a segment whose entries were overwritten', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   for (let index = 1; index <= 12; index++) {
@@ -223,7 +223,7 @@ test('a log that ends before the applied index is rejected', async () => {
   })
 })
 
-test('the log of another member or group is rejected and not changed', async () => {
+test("another member's or group's log is rejected and left unchanged", async () => {
   const files = new MemoryFiles()
   await (await openLog(files)).log.close()
   files.trace.length = 0
@@ -257,7 +257,7 @@ test('after a failed sync, all later appends are rejected without a retry', asyn
   expect(stepsOn(files, segmentName(1))).toEqual([])
 })
 
-test('a failed write is reported as a failed disk', async () => {
+test('a failed write is reported as a disk failure', async () => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
   files.failure = (step) => (step.startsWith('write') ? platformError('EIO') : undefined)
@@ -294,7 +294,7 @@ test('if the first segment does not fit on disk, no file is left behind', async 
   expect(await files.list(directory)).toEqual([])
 })
 
-test('a closed log rejects appends, and can be closed again', async () => {
+test('a closed log rejects appends, and close is idempotent', async () => {
   const { log } = await openLog(new MemoryFiles())
   const last = log.append(write({ entries: entries(1, 1) }))
   await Promise.all([log.close(), log.close()])

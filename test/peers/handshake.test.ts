@@ -47,7 +47,7 @@ describe.each(hostKinds)('a %s host', (kind) => {
   })
 })
 
-test('a transport that starts learns which peers are connected', async () => {
+test('a newly started transport is notified of connected peers', async () => {
   await using a = await TestPeer.start({ id: 1n })
   await using b = await TestPeer.start({ id: 2n, peers: new Map([[1n, [a.url]]]) })
   a.network.setPeers(new Map([[2n, [b.url]]]))

@@ -12,7 +12,7 @@ const far = Number.MAX_SAFE_INTEGER
 const ends = { from: 3n, to: 0xffff_ffff_ffff_ffffn }
 const raft = { ...ends, term: 12 }
 
-/** At least one message of each type. The type of this record makes sure that none is missing. */
+/** At least one message of each type, as enforced by the record's type. */
 const samples: Record<Exclude<PeerMessage['type'], 'snapshot-request'>, PeerMessage[]> = {
   'append-request': [
     {
@@ -81,7 +81,7 @@ describe('a message', () => {
     expect(received(toWire(message))).toEqual(message)
   })
 
-  test('with ten entries of 100 bytes needs at most 60 more bytes', () => {
+  test('with ten 100-byte entries has at most 60 bytes of overhead', () => {
     const entries = Array.from({ length: 10 }, (_, at) => {
       const index = 1_000_001 + at
       return { index, term: 12, kind: 'normal' as const, data: Buffer.alloc(100) }
@@ -157,13 +157,13 @@ describe('an invalid message', () => {
     expect(received(WireMessage.create(init))).toBeUndefined()
   })
 
-  test('is one of an unknown type', () => {
+  test('has an unknown type', () => {
     const later = Buffer.from([8, 12, 0xfa, 0x01, 0])
     expect(fromWire(WireMessage.decode(later), 1n, 2n)).toBeUndefined()
   })
 })
 
-describe('the header of a snapshot', () => {
+describe('a snapshot header', () => {
   const request: SnapshotRequest = {
     type: 'snapshot-request',
     ...raft,

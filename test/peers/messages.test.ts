@@ -89,7 +89,7 @@ describe.each(hostKinds)('messages to a %s host', (kind) => {
     expect(appends.every(({ entries }) => data.equals(entries[0]?.data ?? none))).toBe(true)
   })
 
-  test('are dropped while the peer is down, and arrive again when it is back', async () => {
+  test('are dropped while the peer is down, and resume when it is back', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     const first = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, first)
@@ -126,7 +126,7 @@ describe.each(hostKinds)('messages to a %s host', (kind) => {
     await waitFor('the next one is there', () => b.receiver.messages.length === 1)
   })
 
-  test('arrive although others send garbage to the port', async () => {
+  test('arrive even when other clients send garbage to the port', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)
@@ -186,7 +186,7 @@ describe('messages', () => {
     expect(parts.flatMap((part) => part.payloads)).toEqual(payloads)
   })
 
-  test('above the size limit of the receiver are rejected', async () => {
+  test("above the receiver's size limit are rejected", async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n, limits: { maxMessageBytes: 100_000 } })
     connectPeers(a, b)
@@ -197,7 +197,7 @@ describe('messages', () => {
     expect(b.receiver.messages).toEqual([])
   })
 
-  test('of several groups share one connection, and each group gets its own', async () => {
+  test('from several groups share one connection and reach the right group', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
     await using proxy = await FaultyProxy.to(b.port)
@@ -264,7 +264,7 @@ describe('messages', () => {
 })
 
 describe('the connection to a peer', () => {
-  test('is made immediately to a peer that has connected to this member', async () => {
+  test('is opened immediately when the peer connects first', async () => {
     await using a = await TestPeer.start({
       id: 1n,
       limits: { minReconnectDelayMs: 60_000, maxReconnectDelayMs: 60_000 },
@@ -278,7 +278,7 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, again)
   })
 
-  test('is made to the next address when the first does not respond', async () => {
+  test('falls back to the next address if the first does not respond', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
     const closed = await TestPeer.start({ id: 3n })
@@ -288,7 +288,7 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, b)
   })
 
-  test('is replaced when the peer is not responding to pings', async () => {
+  test('is replaced when the peer stops responding to pings', async () => {
     await using a = await TestPeer.start({ id: 1n, limits: { pingIntervalMs: 50 } })
     await using b = await TestPeer.start({ id: 2n })
     await using proxy = await FaultyProxy.to(b.port)
@@ -303,7 +303,7 @@ describe('the connection to a peer', () => {
     await waitUntilConnected(a, b)
   })
 
-  test('leaves neither sockets nor timers when it is closed, also twice', async () => {
+  test('leaks no sockets or timers on close, even if closed twice', async () => {
     const sockets = () => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'))
     await waitFor('those of other tests are gone', () => sockets().length === 0)
     const a = await TestPeer.start({ id: 1n })

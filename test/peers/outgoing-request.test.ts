@@ -22,7 +22,7 @@ describe.each(hostKinds)('a request to a %s host', (kind) => {
     expect(await a.transport.sendRequest(2n, request, never)).toHaveLength(0)
   })
 
-  test('is rejected with the code and text of the error that the peer threw', async () => {
+  test("is rejected with the peer's error code and message", async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)

@@ -34,7 +34,7 @@ const request: SnapshotRequest = {
 
 const pieceBytes = 1_000_000
 
-/** The pieces of a snapshot, each with other bytes, and their checksum. */
+/** Distinct snapshot chunks and their checksum. */
 class Pieces implements AsyncIterable<Buffer> {
   taken = 0
   released = false
@@ -56,7 +56,7 @@ class Pieces implements AsyncIterable<Buffer> {
 }
 
 describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
-  test('of 10 MB arrives', async () => {
+  test('arrives intact at 10 MB', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)
@@ -77,7 +77,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
     expect([bytes, checksum]).toEqual([10 * pieceBytes, pieces.checksum])
   })
 
-  test('reports its progress while the receiver works on it', async () => {
+  test('reports progress while the receiver processes it', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)
@@ -115,7 +115,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
     expect(pieces.released).toBe(true)
   })
 
-  test('is sent no faster than it is received, and does not hold up messages', async () => {
+  test('respects backpressure and does not delay messages', async () => {
     await using a = await TestPeer.start({ kind, id: 1n })
     await using b = await TestPeer.start({ kind, id: 2n })
     connectPeers(a, b)
@@ -139,7 +139,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
       before = pieces.taken
       return waits
     })
-    // The receiver's window takes 32 of them, and the sockets of both sides some more.
+    // The receiver's window holds 32 chunks, and the socket buffers hold some more.
     expect(pieces.taken).toBeLessThan(60)
     release()
     await sent
@@ -174,7 +174,7 @@ describe.each(hostKinds)('a snapshot to a %s host', (kind) => {
   })
 })
 
-describe('the sender of a snapshot', () => {
+describe('a snapshot sender', () => {
   test('stops when the receiver rejects the snapshot, or does not need it', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
@@ -230,7 +230,7 @@ describe('the sender of a snapshot', () => {
     }
   })
 
-  test('gets the error of its own data, and the receiver gets one too', async () => {
+  test('fails on both sides if reading the data fails', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })
     connectPeers(a, b)

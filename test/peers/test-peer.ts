@@ -43,7 +43,7 @@ export class RecordingReceiver implements PeerReceiver {
   }
 }
 
-/** A member's network, with a host on a port of its own, and a recording receiver. */
+/** A member's network, with its own listening host and a recording receiver. */
 export class TestPeer {
   readonly lines: Line[]
   readonly receiver = new RecordingReceiver()
@@ -99,7 +99,7 @@ export class TestPeer {
     return Number(new URL(this.url).port)
   }
 
-  /** The number of calls to this peer that ended with an error. */
+  /** Number of RPCs to this peer that failed. */
   get rejectedCalls(): number {
     return this.countErrors()
   }
@@ -128,7 +128,7 @@ interface TestPeerOptions {
   readonly port?: number
 }
 
-/** Makes all of them peers of each other. */
+/** Connects the peers in a full mesh. */
 export function connectPeers(...processes: readonly TestPeer[]): void {
   const peers = new Map(processes.map(({ id, url }) => [id, [url]] as const))
   for (const { network } of processes) network.setPeers(peers)
@@ -164,12 +164,12 @@ export class CountingClock implements Clock {
   }
 }
 
-/** A proxy in front of a peer, which can change or stop what it passes on. */
+/** A proxy in front of a peer that can corrupt or block traffic. */
 export class FaultyProxy {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
   readonly url: string
-  /** Called with all bytes on the way to the peer. May change them. */
+  /** Called with all bytes sent to the peer, and may modify them. */
   alter: (bytes: Buffer) => void = () => {}
   connections = 0
 

@@ -22,7 +22,7 @@ import {
 export class Cluster {
   readonly members = new Map<MemberId, TestMember>()
   readonly safety = new SafetyChecks(this.members)
-  /** The messages that have not arrived yet, oldest first. */
+  /** In-flight messages, oldest first. */
   network: Message[] = []
 
   add(options: TestMemberOptions): TestMember {
@@ -47,7 +47,7 @@ export class Cluster {
     return ready
   }
 
-  /** Makes the oldest write of a member durable. Returns the messages that then leave. */
+  /** Makes a member's oldest write durable and returns the messages it releases. */
   persist(member: TestMember): readonly Message[] {
     const messages = member.persist()
     this.#send(member, messages)
@@ -105,7 +105,7 @@ export interface TestMemberOptions {
   readonly validateChanges?: boolean
 }
 
-/** One member with its disk and its state machine. The test does each step of the driver. */
+/** A member with its disk and state machine. The test performs each driver step. */
 export class TestMember {
   readonly id: MemberId
   readonly disk: Disk
@@ -113,10 +113,10 @@ export class TestMember {
   raft: Raft
   /** The writes that are not durable yet, oldest first. */
   writes: Write[] = []
-  /** The log as the disk will have it when all writes are durable. */
+  /** The on-disk log once all pending writes are durable. */
   log: Entry[] = []
   previous: LogPosition = { index: 0, term: 0 }
-  /** The state machine: the last applied index, and each configuration by the index that made it. */
+  /** The state machine: the applied index, and each configuration keyed by its entry's index. */
   applied = 0
   readonly configurations = new Map<number, Configuration>()
   /** Committed entries to apply. */
@@ -225,7 +225,7 @@ export class TestMember {
     return { index, term, configuration: this.configurationAt(index) }
   }
 
-  /** Crashes and starts again. The state machine still has what it applied up to `applied`. */
+  /** Crashes and restarts, keeping the state machine's state up to `applied`. */
   restart(applied: number): void {
     this.raft = this.#start(Math.max(applied, this.disk.previous.index))
   }
@@ -258,7 +258,7 @@ export class TestMember {
   }
 }
 
-/** New entries replace those that the log has from the same index on. */
+/** Appends entries, truncating the log at the first one's index. */
 function appended(log: Entry[], entries: readonly Entry[]): Entry[] {
   const [first] = entries
   if (first === undefined) return log
@@ -266,14 +266,15 @@ function appended(log: Entry[], entries: readonly Entry[]): Entry[] {
 }
 
 /**
- * Raft's safety properties (Raft paper, figure 3), checked on what the members store, send and apply:
- * one leader in a term, one vote in a term, matching logs, committed entries that stay, linearizable reads.
+ * Checks Raft's safety properties (Raft paper, figure 3) against what members store, send and
+ * apply: one leader and one vote per term, log matching, durability of committed entries, and
+ * linearizable reads.
  */
 export class SafetyChecks {
   readonly #members: ReadonlyMap<MemberId, TestMember>
   readonly #leaders = new Map<number, MemberId>()
   readonly #votes = new Map<string, MemberId>()
-  /** By index: each committed entry, and the term of the member that was the first to see it committed. */
+  /** Committed entries by index, each with the term in which it was first seen committed. */
   readonly #committed = new Map<number, { readonly entry: Entry; readonly inTerm: number }>()
   readonly #configurations = new Map<number, Configuration>()
   readonly #reads = new Map<number, number>()
@@ -287,7 +288,7 @@ export class SafetyChecks {
     return this.#committed.size
   }
 
-  /** For a test that begins with a log. */
+  /** For tests that start with a non-empty log. */
   assumeCommitted(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#committed.set(entry.index, { entry, inTerm: entry.term })
@@ -392,7 +393,7 @@ export class SafetyChecks {
     this.#committed.set(entry.index, { entry, inTerm: raft.status().term })
   }
 
-  /** A voter that is not part of the test counts as having the entry. */
+  /** Voters outside the test are assumed to have the entry. */
   #isOnQuorum({ voters, votersOutgoing }: Configuration, entry: Entry): boolean {
     return [voters, votersOutgoing].every((half) => {
       const copies = half.filter((voter) => this.#isStored(voter, entry)).length
@@ -414,7 +415,7 @@ export class SafetyChecks {
   }
 }
 
-/** When two logs have an entry of the same index and term, they are equal up to there. */
+/** Log matching: logs that share an entry's index and term are identical up to that entry. */
 function checkPair(left: readonly Entry[], right: readonly Entry[]): void {
   const rightAt = new Map(right.map((entry) => [entry.index, entry]))
   let agree = false

@@ -28,7 +28,7 @@ function change(
 const three = configurationOf([1n, 2n, 3n])
 const leave = change([])
 
-describe('a change of one member', () => {
+describe('a single-member change', () => {
   it('takes effect immediately', () => {
     expect(changed(three, change([['add-voter', 4n]]))).toEqual(configurationOf([1n, 2n, 3n, 4n]))
     expect(changed(three, change([['remove', 2n]]))).toEqual(configurationOf([1n, 3n]))
@@ -41,14 +41,14 @@ describe('a change of one member', () => {
     expect(changed(learns, change([['remove', 3n]]))).toEqual(configurationOf([1n, 2n]))
   })
 
-  it('has no effect when the member is a voter already, or is not there to remove', () => {
+  it('is a no-op when adding an existing voter or removing a non-member', () => {
     expect(new Set(changed(three, change([['add-voter', 2n]]))?.voters)).toEqual(
       new Set([1n, 2n, 3n]),
     )
     expect(changed(three, change([['remove', 9n]]))).toEqual(three)
   })
 
-  it('is not allowed to remove the last voter', () => {
+  it('cannot remove the last voter', () => {
     expect(changed(configurationOf([1n]), change([['remove', 1n]]))).toBeUndefined()
     expect(changed(configurationOf([1n]), change([['add-learner', 1n]]))).toBeUndefined()
   })
@@ -70,7 +70,7 @@ describe('joint consensus', () => {
     expect(joint && changed(joint, leave)).toEqual(configurationOf([2n, 3n, 4n]))
   })
 
-  it('is ended by the leader, except after an explicit transition', () => {
+  it('is left automatically unless the transition is explicit', () => {
     const step = [['add-voter', 4n]] as const
     expect(changed(three, change(step, 'joint'))?.autoLeave).toBe(true)
     expect(changed(three, change(step, 'explicit'))?.autoLeave).toBe(false)
@@ -85,14 +85,14 @@ describe('joint consensus', () => {
     })
   })
 
-  it('cannot begin twice, nor end before it has begun', () => {
+  it('cannot be entered twice or left before it is entered', () => {
     const joint = changed(three, replace)
     expect(joint && changed(joint, replace)).toBeUndefined()
     expect(changed(three, leave)).toBeUndefined()
   })
 })
 
-describe('the encoding of a change', () => {
+describe('change encoding', () => {
   const step = fc.record({
     kind: fc.constantFrom('add-voter', 'add-learner', 'remove'),
     id: fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }),
@@ -136,7 +136,7 @@ function addVoter(id: bigint): ConfigurationChange {
   }
 }
 
-/** Stores and commits what was proposed. Returns it for the test to apply. */
+/** Stores and commits the pending proposals, and returns them for the test to apply. */
 function commit(raft: Raft): readonly Entry[] {
   const { entries } = raft.ready()
   const last = entries.at(-1)
@@ -201,7 +201,7 @@ describe('a proposed change', () => {
     expect(result).toEqual({ outcome: 'too-much-uncommitted' })
   })
 
-  it('cannot be applied before it is committed, nor can a normal entry', () => {
+  it('must be a committed configuration entry to be applied', () => {
     const raft = leader()
     raft.proposeConfigurationChange(addVoter(2n))
     const [entry] = raft.ready().entries as [Entry]

@@ -9,7 +9,7 @@ function entry(index: number): Entry {
 }
 
 describe('EntryRing', () => {
-  it('has the same entries as an array after any operations', () => {
+  it('matches an array under any sequence of operations', () => {
     const step = fc.tuple(
       fc.constantFrom('push', 'dropBefore', 'dropFrom', 'reset'),
       fc.nat({ max: 300 }),
@@ -50,7 +50,7 @@ describe('EntryRing', () => {
     )
   })
 
-  it('rejects a gap, and indexes that it does not have', () => {
+  it('rejects gaps and out-of-range indexes', () => {
     const ring = new EntryRing(5)
     expect(() => ring.push(entry(6))).toThrow(MetastoreError)
     ring.push(entry(5))

@@ -27,7 +27,7 @@ describe('Progress', () => {
     expect(progress.shouldSendAppend(9, 8)).toBe(false)
   })
 
-  it('goes back after a rejection to where the logs may match, but not before `match`', () => {
+  it('backs up to the hint after a rejection, but not past `match`', () => {
     const progress = new Progress(9, limits)
     progress.rejected(8, 3, 1)
     expect(progress.next).toBe(4)
@@ -50,7 +50,7 @@ describe('Progress', () => {
     expect(progress).toMatchObject({ state: 'replicate', next: 9 })
   })
 
-  it('sends another append after a response to a heartbeat, unless the member has everything', () => {
+  it('resends an append after a heartbeat response unless the member is caught up', () => {
     const probing = new Progress(5, limits)
     probing.sent(10, 1, 0)
     probing.heartbeatAcknowledged(9)
@@ -78,7 +78,7 @@ describe('Progress', () => {
     expect(progress.shouldSendAppend(9, 9)).toBe(false)
   })
 
-  it('continues after a snapshot that has arrived, and starts again after one that has failed', () => {
+  it('resumes after a successful snapshot and retries after a failed one', () => {
     const progress = new Progress(9, limits)
     progress.rejected(8, 3, 7)
     progress.snapshotSent(8)
@@ -123,7 +123,7 @@ describe('Progress', () => {
     expect(progress.inflights).toMatchObject({ count: 1, isFull: true })
   })
 
-  it('sends an append without entries after a heartbeat when the limit in flight is reached', () => {
+  it('sends an empty append after a heartbeat when the in-flight limit is reached', () => {
     const progress = new Progress(1, { maxAppendsInFlight: 1, maxBytesInFlight: 10 })
     progress.accepted(0, 1)
     progress.sent(2, 1, 0)

@@ -21,7 +21,7 @@ describe('a quorum', () => {
     expect(reached(configurationOf([1n, 2n, 3n, 4n, 5n]), [10, 9, 100, 8, 7])).toBe(9)
   })
 
-  it('is a majority of the old and of the new voters during joint consensus', () => {
+  it('requires majorities of both the old and new voters during joint consensus', () => {
     expect(reached(joint, [9, 9, 0, 0, 0])).toBe(0)
     expect(reached(joint, [9, 8, 0, 7, 6])).toBe(6)
   })
@@ -34,18 +34,18 @@ describe('a quorum', () => {
 describe('an election', () => {
   const three = configurationOf([1n, 2n, 3n])
 
-  it('is won with a majority, lost when no majority is possible any more, and pending until then', () => {
+  it('is pending until a majority is reached or becomes impossible', () => {
     expect(countVotes(three, votes([1n, true]))).toBe('pending')
     expect(countVotes(three, votes([1n, true], [2n, false]))).toBe('pending')
     expect(countVotes(three, votes([1n, true], [3n, true]))).toBe('won')
     expect(countVotes(three, votes([1n, true], [2n, false], [3n, false]))).toBe('lost')
   })
 
-  it('counts the responses of voters only', () => {
+  it('counts only responses from voters', () => {
     expect(countVotes(three, votes([1n, true], [8n, true], [9n, true]))).toBe('pending')
   })
 
-  it('needs a majority of the old and of the new voters during joint consensus', () => {
+  it('requires majorities of both the old and new voters during joint consensus', () => {
     expect(countVotes(joint, votes([1n, true], [2n, true]))).toBe('pending')
     expect(countVotes(joint, votes([1n, true], [2n, true], [4n, false], [5n, false]))).toBe('lost')
     expect(countVotes(joint, votes([1n, true], [3n, true], [4n, true]))).toBe('won')
@@ -53,7 +53,7 @@ describe('an election', () => {
 })
 
 describe('members', () => {
-  it('are all voters and learners, each once', () => {
+  it('include each voter and learner once', () => {
     const configuration = { ...joint, learners: [6n], learnersNext: [4n] }
     expect(membersOf(configuration)).toEqual([1n, 2n, 3n, 4n, 5n, 6n])
     for (const id of membersOf(configuration)) expect(isMember(configuration, id)).toBe(true)

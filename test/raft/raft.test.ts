@@ -51,7 +51,7 @@ describe('proposals', () => {
 })
 
 describe('the driver', () => {
-  it('may only report entries as applied that it was given, and in order', () => {
+  it('must report only entries it was given as applied, in order', () => {
     const raft = leader()
     raft.propose([{ data: Buffer.from('x') }])
     expect(() => raft.applied(2)).toThrow('only entries passed to the driver are applied')
@@ -59,7 +59,7 @@ describe('the driver', () => {
     expect(raft.applied(1)).toBeUndefined()
   })
 
-  it('may apply committed entries later, and some at a time', () => {
+  it('may apply committed entries later and in batches', () => {
     const raft = leader()
     raft.propose([{ data: Buffer.from('x') }, { data: Buffer.from('y') }])
     raft.ready()
@@ -72,7 +72,7 @@ describe('the driver', () => {
     expect(raft.hasReady()).toBe(false)
   })
 
-  it('may report several writes with the last one, or the same write twice', () => {
+  it('may report only the last of several writes, or the same write twice', () => {
     const raft = leader()
     for (const text of ['x', 'y', 'z']) {
       raft.propose([{ data: Buffer.from(text) }])
@@ -102,7 +102,7 @@ describe('the driver', () => {
     expect(raft.status()).toMatchObject({ commit: 5, applied: 5, lastIndex: 5 })
   })
 
-  it('may only give a member messages for that member', () => {
+  it('must not pass a member messages addressed to another', () => {
     const raft = leader()
     const message = { type: 'heartbeat-response', from: 2n, to: 3n, term: 1, readRound: 0 } as const
     expect(() => raft.step(message)).toThrow('the message is addressed to this member')
@@ -117,7 +117,7 @@ describe('startup', () => {
   const log = { previous: { index: 4, term: 1 }, entries: [entry(5, 1), entry(6, 2)] }
   const hardState = { term: 2, vote: 1n, commit: 5 }
 
-  it('continues from the stored log and the state machine', () => {
+  it('resumes from the stored log and state machine', () => {
     const raft = start({ log, hardState, applied: 4 })()
     expect(raft.status()).toEqual({
       id: 1n,
@@ -144,7 +144,7 @@ describe('startup', () => {
     expect(start({ log, hardState, applied: 3 })).toThrow('starts after the applied index 3')
   })
 
-  it('rejects a log with a gap or with terms that go back', () => {
+  it('rejects a log with a gap or decreasing terms', () => {
     const gap = { ...log, entries: [entry(5, 1), entry(7, 2)] }
     expect(start({ log: gap, hardState, applied: 4 })).toThrow('has a gap before index 7')
     const late = { ...log, entries: [entry(6, 1)] }
@@ -173,7 +173,7 @@ describe('election timeouts', () => {
     return ticks
   }
 
-  it('are random, from `electionTicks` to less than twice as many, and the same for the same seed', () => {
+  it('are random in [electionTicks, 2 * electionTicks) and deterministic for a seed', () => {
     const timeouts = Array.from({ length: 200 }, (_, seed) => timeoutOf(seed))
     expect(Math.min(...timeouts)).toBe(10)
     expect(Math.max(...timeouts)).toBe(19)
@@ -203,7 +203,7 @@ describe('heartbeats', () => {
 })
 
 describe('reads', () => {
-  it('are rejected when too many wait', () => {
+  it('are rejected when too many are pending', () => {
     const raft = new Raft(raftOptions({ limits: { ...defaultRaftLimits, maxWaitingReads: 2 } }))
     raft.campaign()
     const { messagesAfterPersist } = raft.ready()

@@ -20,7 +20,7 @@ describe('CPU time', () => {
     return best
   }
 
-  it('for a proposal does not grow with the log', () => {
+  it('per proposal does not grow with the log', () => {
     const raft = leader()
     raft.propose(Array.from({ length: 200_000 }, () => ({ data: Buffer.alloc(16) })))
     work(raft)

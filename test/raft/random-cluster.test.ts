@@ -21,7 +21,7 @@ const run = fc.noBias(fc.array(event, { maxLength: 2_000, size: 'max' }))
 const runs = Math.max(60, cases(150))
 
 describe('a cluster with random faults', () => {
-  it('keeps the safety properties of Raft, and works again when the faults end', () => {
+  it("preserves Raft's safety properties and recovers when the faults stop", () => {
     const seen = {
       elections: 0,
       replacedTails: 0,
@@ -57,7 +57,7 @@ describe('a cluster with random faults', () => {
   })
 })
 
-/** What happens next, and two numbers that decide the details. */
+/** An event kind and two random parameters. */
 type RandomEvent = readonly [kind: number, first: number, second: number]
 
 const voters = [1n, 2n, 3n]
@@ -73,9 +73,9 @@ const healingRounds = 400
 class RandomCluster {
   readonly #cluster = new Cluster()
   readonly #members: readonly TestMember[]
-  /** The member that is partitioned from the others. Its messages, and those to it, have to wait. */
+  /** The partitioned member. Messages to and from it are held back. */
   #isolated: MemberId = noMember
-  /** The snapshots that are being sent, and by whom. */
+  /** In-flight snapshots and their senders. */
   #snapshots: { readonly member: TestMember; readonly to: MemberId }[] = []
   readonly #changes: boolean
   #proposals = 0
@@ -139,7 +139,7 @@ class RandomCluster {
     else member.raft.forgetLeader()
   }
 
-  /** Ends all faults and lets time pass until all members have applied the same entries. */
+  /** Clears all faults and runs until all members have applied the same entries. */
   heal(): void {
     this.#isolated = noMember
     for (const member of this.#members) {
@@ -156,7 +156,7 @@ class RandomCluster {
     throw new Error('broken promise: a healed cluster becomes live')
   }
 
-  /** The members of the latest configuration. Those that were removed are off by now. */
+  /** The members of the latest configuration. Removed members have been shut down. */
   #present(): TestMember[] {
     const [newest] = [...this.#members].sort((left, right) => right.applied - left.applied)
     const members = newest === undefined ? [] : membersOf(newest.raft.configuration)
@@ -267,7 +267,10 @@ class RandomCluster {
     if (message !== undefined) this.#cluster.network.push(message, message)
   }
 
-  /** Proposes to the first member that accepts. The given one is asked first, because two may believe that they lead. */
+  /**
+   * Proposes on the first member that accepts, starting with `member`, because two may consider
+   * themselves leader.
+   */
   #propose(member: TestMember, count: number): void {
     for (const each of [member, ...this.#members]) {
       const proposals = Array.from({ length: count }, () => {
@@ -278,7 +281,10 @@ class RandomCluster {
     }
   }
 
-  /** Proposes one or two changes, with any transition. Ends joint consensus first where the leader does not. */
+  /**
+   * Proposes one or two changes with any transition, first leaving joint consensus if the leader
+   * does not do so automatically.
+   */
   #change(member: TestMember, number: number): void {
     if (!this.#changes) return
     const kinds = ['add-voter', 'add-voter', 'add-learner', 'remove'] as const
@@ -321,7 +327,7 @@ class RandomCluster {
     if (index > member.disk.previous.index) member.compact(index)
   }
 
-  /** The report may be wrong: a snapshot that arrived is reported as failed, and the other way round. */
+  /** The report may be wrong: success may be reported as failure and vice versa. */
   #endSnapshot(number: number): void {
     const at = this.#snapshots.length === 0 ? 0 : number % this.#snapshots.length
     const [ended] = this.#snapshots.splice(at, 1)

@@ -5,7 +5,10 @@ import { leader, work } from '../support/single-raft-member.js'
 describe('a leader with deferred commit updates', () => {
   type Append = Extract<Message, { type: 'append-request' }>
 
-  /** Does all work. Returns the appends that it sent, as receiver, number of entries and commit index. */
+  /**
+   * Processes all pending work and returns each append sent as receiver, entry count and commit
+   * index.
+   */
   function appends(raft: Raft): string[] {
     const sent: Message[] = []
     work(raft, sent)
@@ -20,7 +23,7 @@ describe('a leader with deferred commit updates', () => {
     raft.step({ ...answer, from, to: 1n, term: 1, index })
   }
 
-  /** The leader of three members, which all have its first entry. */
+  /** Returns the leader of a three-member group that has replicated its first entry. */
   function leaderOfThree(): Raft {
     const raft = leader({ configuration: configurationOf([1n, 2n, 3n]), deferCommitUpdates: true })
     raft.step({ type: 'vote-response', from: 2n, to: 1n, term: 1, reject: false })

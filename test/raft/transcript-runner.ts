@@ -81,7 +81,7 @@ export class TranscriptRunner {
     },
   }
 
-  /** Runs one command. Returns what happened, line by line. */
+  /** Runs one command and returns its output lines. */
   perform(line: string): string[] {
     if (line.startsWith('quietly ')) {
       this.perform(line.slice('quietly '.length))
@@ -234,7 +234,7 @@ export class TranscriptRunner {
     return picked
   }
 
-  /** Lets disks and messages of the given members, or of all, work until nothing is left to do. */
+  /** Processes writes and messages for the given members (default all) until they are idle. */
   #settle(ids: readonly MemberId[]): void {
     const members = this.#chosen(ids)
     const among = members.map((member) => member.id)
@@ -278,13 +278,19 @@ function limitOf(name: string, value: string | undefined): Record<string, number
   return value === undefined ? {} : { [name]: Number(value) }
 }
 
-/** The entries of a log that a transcript begins with. Entry 3 of term 2 holds `c2`, so no two are equal. */
+/**
+ * Creates an entry for a transcript's initial log. Entry 3 of term 2 holds `c2`, so all entries are
+ * distinct.
+ */
 function storedEntry(index: number, term: number): Entry {
   const letter = String.fromCharCode('a'.charCodeAt(0) + index - 1)
   return { index, term, kind: 'normal', data: Buffer.from(`${letter}${term}`) }
 }
 
-/** Reads changes like `add 4 learn 5 remove 1`, also with `joint` or `explicit` before them, or `leave`. */
+/**
+ * Parses changes like `add 4 learn 5 remove 1`, optionally prefixed with `joint` or `explicit`, or
+ * `leave`.
+ */
 function parseChange(words: readonly string[]): ConfigurationChange {
   const kinds = { add: 'add-voter', learn: 'add-learner', remove: 'remove' } as const
   const [first = ''] = words

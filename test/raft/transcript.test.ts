@@ -4,10 +4,10 @@ import { TranscriptRunner } from './transcript-runner.js'
 
 const folder = new URL('transcripts/', import.meta.url)
 const separator = '----'
-/** Writes what happens into the transcripts instead of comparing. Read every line of the difference. */
+/** Rewrites the expected output instead of comparing against it. Review the diff line by line. */
 const rewrite = process.env.REWRITE_TRANSCRIPTS === '1'
 
-/** Runs the commands of a transcript. Returns the transcript with what happened in place of what was expected. */
+/** Runs a transcript and returns it with the actual output in place of the expected output. */
 function run(transcript: string): string {
   const runner = new TranscriptRunner()
   const blocks = transcript.trimEnd().split(/\n\n+/)
