@@ -40,7 +40,7 @@ test('concurrent synced writes are an error', async () => {
   const file = await systemFileSystem.open(`${folder.path}/file`, 'create')
   await file.writeSynced(Buffer.from('a'), 0)
   const first = file.writeSynced(Buffer.from('b'), 1)
-  expect(() => file.writeSynced(Buffer.from('c'), 2)).toThrow('one write')
+  expect(() => file.writeSynced(Buffer.from('c'), 2)).toThrow('concurrent write')
   await first
   await file.close()
 })

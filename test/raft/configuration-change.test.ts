@@ -117,14 +117,14 @@ describe('change encoding', () => {
 
   it('throws on corrupt data instead of decoding another change', () => {
     const bytes = encodeChange(change([['add-voter', 4n]]))
-    expect(() => decodeChange(bytes.subarray(0, 4))).toThrow('cannot be read')
-    expect(() => decodeChange(bytes.subarray(0, bytes.length - 1))).toThrow('cannot be read')
+    expect(() => decodeChange(bytes.subarray(0, 4))).toThrow('malformed configuration change')
+    expect(() => decodeChange(bytes.subarray(0, bytes.length - 1))).toThrow('malformed configuration change')
     const unknownKind = Uint8Array.from(bytes)
     unknownKind[5] = 7
-    expect(() => decodeChange(unknownKind)).toThrow('cannot be read')
+    expect(() => decodeChange(unknownKind)).toThrow('malformed configuration change')
     const unknownTransition = Uint8Array.from(bytes)
     unknownTransition[0] = 3
-    expect(() => decodeChange(unknownTransition)).toThrow('cannot be read')
+    expect(() => decodeChange(unknownTransition)).toThrow('malformed configuration change')
   })
 })
 
