@@ -1,7 +1,7 @@
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '../src/testing/free-ports.js'
+import { freePorts } from '../src/embed/testing/free-ports.js'
 import { Announcer } from './cluster/announcer.js'
 import { Cluster } from './cluster/cluster.js'
 import { runCommand, type Typed } from './cluster/commands.js'

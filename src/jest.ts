@@ -1,5 +1,5 @@
-import type { Metastore } from './server/metastore.js'
-import { startForRun } from './testing/run-server.js'
+import type { Metastore } from './embed/metastore.js'
+import { startForRun } from './embed/testing/run-server.js'
 
 /**
  * Module state, because Jest has nowhere else to keep it and calls the setup again for each

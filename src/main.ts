@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { runCommand } from './server/command.js'
+import { runCommand } from './cli/command.js'
 
 // The reader has exited, as in `metastore topic read t | head`: exit quietly, with the code of SIGPIPE.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

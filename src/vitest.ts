@@ -1,5 +1,5 @@
 import type {} from 'vitest'
-import { startForRun } from './testing/run-server.js'
+import { startForRun } from './embed/testing/run-server.js'
 
 declare module 'vitest' {
   export interface ProvidedContext {

@@ -1,4 +1,4 @@
-import { freePorts } from '../../src/testing/free-ports.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
 import type { Cluster } from './cluster.js'
 import type { LocalMember } from './local-member.js'
 

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ClusterService, MaintenanceService } from '../../src/api/generated/services.js'
+import { ClusterService, MaintenanceService } from '../../src/api/grpc/generated/services.js'
 import { type Address, endpointOf } from '../../src/base/address.js'
 import {
   MemberAddRequest,

@@ -1,8 +1,8 @@
 import type { Address } from '../../src/base/address.js'
 import { systemClock } from '../../src/base/clock.js'
-import { type CallStatus, statusCodes } from '../../src/rpc/call-context.js'
-import { type ClientCall, ClientConnection } from '../../src/rpc/client-connection.js'
-import type { MethodDescriptor } from '../../src/rpc/method.js'
+import { type CallStatus, statusCodes } from '../../src/net/rpc/call-context.js'
+import { type ClientCall, ClientConnection } from '../../src/net/rpc/client-connection.js'
+import type { MethodDescriptor } from '../../src/net/rpc/method.js'
 
 const pingIntervalMs = 2000
 const maxReceiveBytes = 1024 * 1024

@@ -6,13 +6,13 @@ import { loadProtoFiles, type ProtoFile } from './proto-files.js'
 import { servicesFile } from './services-file.js'
 
 const messageDirectory = 'src/wire/generated'
-const descriptorDirectory = 'src/http/generated'
+const descriptorDirectory = 'src/api/http/generated'
 
 /** Output directories of internal services, which clients do not use. */
 const ownDirectories: ReadonlyMap<string, string> = new Map([
-  ['metastore.v1.Peer', 'src/peers/generated'],
+  ['metastore.v1.Peer', 'src/consensus/peers/generated'],
 ])
-const serviceDirectories = ['src/api/generated', ...ownDirectories.values()]
+const serviceDirectories = ['src/api/grpc/generated', ...ownDirectories.values()]
 
 /** Directories that contain only generated files. */
 export const generatedDirectories = [messageDirectory, descriptorDirectory, ...serviceDirectories]
@@ -36,6 +36,7 @@ function servedBy(files: readonly ProtoFile[], directory: string) {
   return files
     .flatMap(({ services }) => services)
     .filter(
-      (service) => (ownDirectories.get(fullName(service)) ?? 'src/api/generated') === directory,
+      (service) =>
+        (ownDirectories.get(fullName(service)) ?? 'src/api/grpc/generated') === directory,
     )
 }

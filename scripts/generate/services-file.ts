@@ -19,8 +19,8 @@ export function servicesFile(
   }
   const tables = services.map((service) => serviceLines(service, isUnique, codec).join('\n'))
   const imports = [
-    ...importLines(['MethodDescriptor'], '../../rpc/method.js', 'import type'),
-    ...importLines([...used], '../../wire/index.js'),
+    ...importLines(['MethodDescriptor'], '../../../net/rpc/method.js', 'import type'),
+    ...importLines([...used], '../../../wire/index.js'),
     '',
     'type Service = Readonly<Record<string, MethodDescriptor<unknown, unknown>>>',
   ]

@@ -13,7 +13,7 @@ export interface Logger {
   fatal(message: string, fields?: LogFields): void
   /**
    * Returns a child logger that adds `fields` to each line, overriding existing fields of the same
-   * name. The `caller` field names the source file, such as `peers/peer.ts`.
+   * name. The `caller` field names the source file, such as `consensus/peers/peer.ts`.
    */
   with(fields: LogFields): Logger
 }

@@ -4,7 +4,7 @@ import { abortable, type CancelSignal, CancelSource } from '../base/cancel-signa
 import type { Clock } from '../base/clock.js'
 import { type ErrorCode, errorCatalogue } from '../base/error-catalogue.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import { type CallEnd, ClientConnection } from '../rpc/client-connection.js'
+import { type CallEnd, ClientConnection } from '../net/rpc/client-connection.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../wire/index.js'
 
 /** Connection timeout, after which the next server is tried. */

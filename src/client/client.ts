@@ -4,7 +4,6 @@ import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import type { ProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
-import { Ownership, readFirst, type StoreCalls, Watch, watchFirst } from '../concurrency/index.js'
 import {
   Compare,
   CompareResult,
@@ -17,6 +16,7 @@ import {
   RequestOp,
   type ResponseHeader,
 } from '../wire/index.js'
+import { Ownership, readFirst, type StoreCalls, Watch, watchFirst } from './concurrency/index.js'
 import { Leadership, Lock } from './lock.js'
 import {
   byteValues,

@@ -1,4 +1,4 @@
-import type { Ownership } from '../concurrency/index.js'
+import type { Ownership } from './concurrency/index.js'
 import type { ValueCodec } from './values.js'
 
 /** A lock held by this client. */

@@ -4,7 +4,6 @@ import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { excerpt } from '../base/quoting.js'
 import { isReservedKey } from '../base/reserved-keys.js'
-import { type StoreCalls, Watch } from '../concurrency/index.js'
 import {
   DeleteRangeRequest,
   type Event,
@@ -19,6 +18,7 @@ import {
   type ResponseHeader,
 } from '../wire/index.js'
 import { isTemporary } from './channel.js'
+import { type StoreCalls, Watch } from './concurrency/index.js'
 import type { RemoteStore } from './remote-store.js'
 
 export interface KeyRange {

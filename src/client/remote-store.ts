@@ -7,8 +7,7 @@ import {
 } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import type { CallOptions, StoreCalls, WatchControl, WatchListener } from '../concurrency/index.js'
-import type { CallEnd, ClientCall } from '../rpc/client-connection.js'
+import type { CallEnd, ClientCall } from '../net/rpc/client-connection.js'
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -39,6 +38,7 @@ import {
   isTemporary,
   type Link,
 } from './channel.js'
+import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './concurrency/index.js'
 
 export interface RemoteStoreOptions extends ChannelOptions {
   /** Timeout for each request, including retries. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.js'
-import type { Pause } from '../mvcc/index.js'
+import type { Pause } from './mvcc/index.js'
 
 /** Roughly the latency of a write on a fast disk. */
 const throttleMs = 1

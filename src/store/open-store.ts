@@ -1,27 +1,32 @@
 import type { Clock } from '../base/clock.js'
 import type { Random } from '../base/random.js'
-import type { ReplaceableEngine } from '../engine/index.js'
-import { type Release, thisRelease } from '../mvcc/index.js'
-import { RaftNode, type RaftNodeOptions } from '../node/index.js'
-import { WatchHub } from '../watch/index.js'
+import { RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
-import { ClusterService, encodeRemoval } from './cluster.js'
-import { type CompactionRetention, Compactions } from './compaction.js'
-import { type IndexSaving, startIndexSaver } from './index-saver.js'
-import { type LeaseService, startLeases } from './leases/lease-service.js'
-import type { MemberLimits } from './member-rules.js'
-import { type MemberInfo, Members, MemberVersions, type StaticMember } from './members.js'
+import type { ReplaceableEngine } from './engine/index.js'
+import { ReadBudget } from './kv/reads.js'
+import { type LeaseService, startLeases } from './lease/lease-service.js'
+import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
+import { type IndexSaving, startIndexSaver } from './maintenance/index-saver.js'
+import { ClusterService, encodeRemoval } from './membership/cluster.js'
+import type { MemberLimits } from './membership/member-rules.js'
+import {
+  type MemberInfo,
+  Members,
+  MemberVersions,
+  type StaticMember,
+} from './membership/members.js'
+import { requireRecordedUrls } from './membership/replacement-urls.js'
+import { SelfPublisher } from './membership/self-publisher.js'
+import { type Release, thisRelease } from './mvcc/index.js'
 import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
-import { ReadBudget } from './reads.js'
-import { requireRecordedUrls } from './replacement-urls.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
 import { ReplicatedStore } from './replicated-store.js'
-import { SelfPublisher } from './self-publisher.js'
+import { WatchHub } from './watch/index.js'
 
 /** How far a gRPC message may exceed the request size limit, as in etcd. */
 const messageOverheadBytes = 512 * 1024

@@ -2,8 +2,8 @@ import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { doubled, Histogram } from '../base/histogram.js'
 import type { RequestTiming } from '../base/request-timing.js'
-import { type ApplyOutcome, type CommandKind, kindOf, Rejection } from '../mvcc/index.js'
 import type { Command, TxnResponse } from '../wire/index.js'
+import { type ApplyOutcome, type CommandKind, kindOf, Rejection } from './mvcc/index.js'
 
 /** etcd's apply latency buckets, in seconds: doubling from 0.1 ms. */
 const applySeconds = doubled(0.0001, 20)

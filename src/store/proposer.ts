@@ -2,22 +2,17 @@ import { type Caller, program } from '../base/caller.js'
 import { abortable, writeCanceledError } from '../base/cancel-signal.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import type { Engine } from '../engine/index.js'
-import {
-  type AuthTable,
-  type CommandResponse,
-  Rejection,
-  userPrefixVersion,
-} from '../mvcc/index.js'
 import {
   type Envelope,
   type MemberChange,
   type ProposeOptions,
   proposalIdBytes,
   type RaftNode,
-} from '../node/index.js'
+} from '../consensus/driver/index.js'
 import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
-import type { MemberVersions } from './members.js'
+import type { Engine } from './engine/index.js'
+import type { MemberVersions } from './membership/members.js'
+import { type AuthTable, type CommandResponse, Rejection, userPrefixVersion } from './mvcc/index.js'
 import type { Proposed, ReplicatedState } from './replicated-state.js'
 import type { CallOptions } from './store.js'
 

@@ -4,7 +4,16 @@ import { MetastoreError, messageOf } from '../base/errors.js'
 import { isPromise } from '../base/realm.js'
 import type { RequestTiming } from '../base/request-timing.js'
 import { isOlder } from '../base/version.js'
-import type { EngineReplacement, ReplaceableEngine } from '../engine/engine.js'
+import type {
+  AppliedEntry,
+  RaftNode,
+  RestoredState,
+  SnapshotCapture,
+  SnapshotSource,
+  StateMachine,
+} from '../consensus/driver/index.js'
+import { type AlarmMember, Command, ResponseHeader } from '../wire/index.js'
+import type { EngineReplacement, ReplaceableEngine } from './engine/engine.js'
 import {
   type ApplyOutcome,
   AuthorizedReads,
@@ -17,16 +26,7 @@ import {
   type ReceivedState,
   snapshotMetadataRow,
   thisRelease,
-} from '../mvcc/index.js'
-import type {
-  AppliedEntry,
-  RaftNode,
-  RestoredState,
-  SnapshotCapture,
-  SnapshotSource,
-  StateMachine,
-} from '../node/index.js'
-import { type AlarmMember, Command, ResponseHeader } from '../wire/index.js'
+} from './mvcc/index.js'
 import type { OperationCounts } from './operation-counts.js'
 
 /** Data attached to a local proposal. */

@@ -4,15 +4,7 @@ import { anonymous, program } from '../base/caller.js'
 import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { isPromise } from '../base/realm.js'
-import type { Engine } from '../engine/index.js'
-import {
-  type CommandResponse,
-  permissionsForRange,
-  type RangeResult,
-  recordedMember,
-} from '../mvcc/index.js'
-import type { RaftNode, RaftStatus } from '../node/index.js'
-import type { WatchHub, WatchSink, WatchStream } from '../watch/index.js'
+import type { RaftNode, RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
   type AlarmResponse,
@@ -49,18 +41,9 @@ import {
   type TxnResponse,
 } from '../wire/index.js'
 import type { AuthService } from './auth/auth-service.js'
-import { Changes } from './changes.js'
-import type { ClusterService } from './cluster.js'
-import type { Compactions } from './compaction.js'
-import type { LeaseService } from './leases/lease-service.js'
-import { readLeased } from './leases/leased-keys.js'
-import { Alarms, Downgrades, Hashes, type HashOptions, Snapshots } from './maintenance.js'
-import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './members.js'
-import type { OperationCounts } from './operation-counts.js'
-import type { Proposer } from './proposer.js'
-import { RangeStreams, type ReadBudget } from './reads.js'
-import { requireRecordedUrls } from './replacement-urls.js'
-import type { Headers, ReplicatedState } from './replicated-state.js'
+import type { Engine } from './engine/index.js'
+import { Changes } from './kv/changes.js'
+import { RangeStreams, type ReadBudget } from './kv/reads.js'
 import {
   checkDeleteRange,
   checkPut,
@@ -68,9 +51,32 @@ import {
   checkTxn,
   onlyReads,
   onlySerializableReads,
-} from './request-checks.js'
-import type { SelfPublisher } from './self-publisher.js'
+} from './kv/request-checks.js'
+import type { LeaseService } from './lease/lease-service.js'
+import { readLeased } from './lease/leased-keys.js'
+import type { Compactions } from './maintenance/compaction.js'
+import {
+  Alarms,
+  Downgrades,
+  Hashes,
+  type HashOptions,
+  Snapshots,
+} from './maintenance/maintenance.js'
+import type { ClusterService } from './membership/cluster.js'
+import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './membership/members.js'
+import { requireRecordedUrls } from './membership/replacement-urls.js'
+import type { SelfPublisher } from './membership/self-publisher.js'
+import {
+  type CommandResponse,
+  permissionsForRange,
+  type RangeResult,
+  recordedMember,
+} from './mvcc/index.js'
+import type { OperationCounts } from './operation-counts.js'
+import type { Proposer } from './proposer.js'
+import type { Headers, ReplicatedState } from './replicated-state.js'
 import type { CallOptions, MembersOptions, StorageStatus, Store, WatchStatus } from './store.js'
+import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
 export interface ReplicatedStoreParts {
   readonly engine: Engine

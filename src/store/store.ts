@@ -1,9 +1,7 @@
 import type { Caller } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import type { RequestTiming } from '../base/request-timing.js'
-import type { RequiredPermission } from '../mvcc/index.js'
-import type { RaftStatus } from '../node/raft-node.js'
-import type { WatchSink, WatchStream } from '../watch/watch-stream.js'
+import type { RaftStatus } from '../consensus/driver/raft-node.js'
 import type {
   AlarmMember,
   AlarmRequest,
@@ -55,7 +53,9 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../wire/index.js'
-import type { MemberInfo } from './members.js'
+import type { MemberInfo } from './membership/members.js'
+import type { RequiredPermission } from './mvcc/index.js'
+import type { WatchSink, WatchStream } from './watch/watch-stream.js'
 
 export interface CallOptions {
   /**

@@ -2,8 +2,8 @@ import { constants } from 'node:os'
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors.js'
 import { classifyIoError, readFailure } from '../../src/base/io-errors.js'
-import { writeFailure } from '../../src/engine/level/batch-writer.js'
-import { nameFile } from '../../src/server/restore.js'
+import { nameFile } from '../../src/member/restore.js'
+import { writeFailure } from '../../src/store/engine/level/batch-writer.js'
 
 const failure = (code: string, message = code) => Object.assign(new Error(message), { code })
 

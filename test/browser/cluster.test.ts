@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { MetastoreCluster } from '../../src/testing/metastore-cluster.js'
+import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { daysFromNow, selfSigned, writeIdentity } from '../support/certificates.js'
 import { bytes } from '../support/requests.js'

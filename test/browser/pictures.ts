@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
-import { MetastoreCluster } from '../../src/testing/metastore-cluster.js'
+import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { launchBrowser, visit } from './browser.js'
 
 /** The picture in the README. */

@@ -2,6 +2,7 @@ import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { remoteStoreOptions } from '../../src/client/connect.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
 import {
   type Change,
   type Client,
@@ -9,7 +10,6 @@ import {
   MetastoreCluster,
   MetastoreError,
 } from '../../src/index.js'
-import { freePort } from '../../src/testing/free-ports.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'

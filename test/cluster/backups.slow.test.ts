@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { AdminService } from '../../src/api/generated/services.js'
+import { AdminService } from '../../src/api/grpc/generated/services.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'

@@ -1,4 +1,8 @@
-import { AdminService, KvService, MaintenanceService } from '../../src/api/generated/services.js'
+import {
+  AdminService,
+  KvService,
+  MaintenanceService,
+} from '../../src/api/grpc/generated/services.js'
 import {
   HashKVRequest,
   PutRequest,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClusterService } from '../../src/api/generated/services.js'
+import { ClusterService } from '../../src/api/grpc/generated/services.js'
 import { ClusterProcesses, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { ClusterService, KvService, MaintenanceService } from '../../src/api/generated/services.js'
+import {
+  ClusterService,
+  KvService,
+  MaintenanceService,
+} from '../../src/api/grpc/generated/services.js'
 import { MemberAddRequest, PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { allocateMemberSpecs, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { type ServerProcess, startMember } from '../support/member-process.js'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { KvService } from '../../src/api/generated/services.js'
+import { KvService } from '../../src/api/grpc/generated/services.js'
 import { RangeRequest } from '../../src/wire/index.js'
 import {
   ClusterProcesses,

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { AdminService, KvService } from '../../src/api/generated/services.js'
+import { AdminService, KvService } from '../../src/api/grpc/generated/services.js'
 import { PutRequest } from '../../src/wire/index.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { type EngineName, engineNames } from '../support/member-process.js'

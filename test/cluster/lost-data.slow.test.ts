@@ -1,7 +1,7 @@
 import { access, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { ClusterService } from '../../src/api/generated/services.js'
+import { ClusterService } from '../../src/api/grpc/generated/services.js'
 import { initialMemberId, toHexId } from '../../src/base/ids.js'
 import { ClusterProcesses, clusterFlags, type MemberSpec } from '../support/cluster-processes.js'
 import { engineNames } from '../support/member-process.js'

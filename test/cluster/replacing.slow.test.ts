@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { ClusterService } from '../../src/api/generated/services.js'
+import { ClusterService } from '../../src/api/grpc/generated/services.js'
 import { ClusterProcesses, clusterFlags } from '../support/cluster-processes.js'
 import { RawClient } from '../support/raw-client.js'
 import { temporaryFolder } from '../support/temporary-folder.js'

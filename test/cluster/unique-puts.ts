@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService } from '../../src/api/generated/services.js'
+import { KvService } from '../../src/api/grpc/generated/services.js'
 import { PutRequest } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 

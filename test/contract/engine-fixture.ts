@@ -1,5 +1,11 @@
 import type { ByteString } from '../../src/base/bytes.js'
-import type { Engine, ReplaceableEngine, Row, RowRange, RowScan } from '../../src/engine/index.js'
+import type {
+  Engine,
+  ReplaceableEngine,
+  Row,
+  RowRange,
+  RowScan,
+} from '../../src/store/engine/index.js'
 
 /** An empty engine. `dispose` removes its files. */
 export interface EngineFixture {

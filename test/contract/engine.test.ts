@@ -9,7 +9,7 @@ import {
   MemoryEngine,
   ReplaceableLevelEngine,
   type RowChanges,
-} from '../../src/engine/index.js'
+} from '../../src/store/engine/index.js'
 import {
   drain,
   drainKeys,

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { EtcdSnapshot } from '../../src/backup/etcd-snapshot.js'
+import { EtcdSnapshot } from '../../src/store/backup/etcd-snapshot.js'
 import type { SnapshotResponse } from '../../src/wire/index.js'
-import { collect, memoryFile } from '../backup/memory-file.js'
+import { collect, memoryFile } from '../store/backup/memory-file.js'
 import { bytes, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.js'
-import { MemoryEngine } from '../../src/engine/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
 import type { Store } from '../../src/store/index.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedDisk } from './simulated-disk.js'

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { TopicsRun } from '../topics/topics-run.js'
+import { TopicsRun } from '../topics/controller/topics-run.js'
 import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 import { runSeeds } from './run/pool.js'
 import { runSeed } from './run/run-seed.js'

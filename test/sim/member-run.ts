@@ -1,6 +1,6 @@
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
-import { envelopeOf, RaftNode } from '../../src/node/index.js'
+import { envelopeOf, RaftNode } from '../../src/consensus/driver/index.js'
 import {
   type AppliedRow,
   RecordingStateMachine,

@@ -6,7 +6,7 @@ import type {
   SnapshotCapture,
   SnapshotSource,
   StateMachine,
-} from '../../src/node/index.js'
+} from '../../src/consensus/driver/index.js'
 
 /** An applied entry. */
 export interface AppliedRow {

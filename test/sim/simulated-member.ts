@@ -1,5 +1,5 @@
 import { seededRandom } from '../../src/base/random.js'
-import { MemoryEngine } from '../../src/engine/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
 import { type OpenStoreOptions, openStore, type ReplicatedStore } from '../../src/store/index.js'
 import type { SimulatedClock } from './simulated-clock.js'
 

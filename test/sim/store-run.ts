@@ -1,6 +1,6 @@
 import { MetastoreError } from '../../src/base/errors.js'
 import { type Random, seededRandom } from '../../src/base/random.js'
-import { MemoryEngine } from '../../src/engine/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
 import type { Store } from '../../src/store/index.js'
 import { EventType, type WatchResponse } from '../../src/wire/index.js'
 import { SimulatedClock } from './simulated-clock.js'

@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest'
 import { CancelSource } from '../../src/base/cancel-signal.js'
-import { ReplaceableLevelEngine } from '../../src/engine/index.js'
+import { ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import { BatchGate, databaseWith, TemporaryFolders } from '../support/level-engine.js'
 import { openMemberStore } from '../support/member-store.js'
 import { rejection } from '../support/requests.js'

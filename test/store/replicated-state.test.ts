@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { MemoryEngine } from '../../src/engine/index.js'
-import type { AppliedEntry } from '../../src/node/index.js'
+import type { AppliedEntry } from '../../src/consensus/driver/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
 import { OperationCounts } from '../../src/store/operation-counts.js'
 import { ReplicatedState } from '../../src/store/replicated-state.js'
 import { Command, type RequestOp, TxnRequest } from '../../src/wire/index.js'

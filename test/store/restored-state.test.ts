@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/file-system.js'
-import { MemoryEngine, ReplaceableLevelEngine } from '../../src/engine/index.js'
-import { changeRow, requiredVersionRow } from '../../src/mvcc/rows/rows.js'
-import type { AppliedEntry } from '../../src/node/index.js'
+import type { AppliedEntry } from '../../src/consensus/driver/index.js'
+import { MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
+import { changeRow, requiredVersionRow } from '../../src/store/mvcc/rows/rows.js'
 import { ReplicatedState } from '../../src/store/replicated-state.js'
 import {
   Command,
@@ -14,7 +14,7 @@ import {
   RangeRequest,
 } from '../../src/wire/index.js'
 import { readAll, TemporaryFolders } from '../support/level-engine.js'
-import { CheckpointSetup } from './lease-checkpoints-setup.js'
+import { CheckpointSetup } from './lease/lease-checkpoints-setup.js'
 
 const folders = new TemporaryFolders()
 afterEach(() => folders.removeAll())

@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/base/clock.js'
-import type { PeerReceiver, Transport } from '../../src/node/index.js'
+import type { PeerReceiver, Transport } from '../../src/consensus/driver/index.js'
 
 /**
  * Simulates SIGSTOP and SIGCONT. On resume, overdue timers fire first, followed by the messages

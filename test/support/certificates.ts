@@ -17,7 +17,7 @@ import {
   pem,
   signatureOf,
   subjectOf,
-} from '../../src/tls/issue-certificate.js'
+} from '../../src/net/tls/issue-certificate.js'
 
 const dayMs = 86_400_000
 const loopback = ['127.0.0.1', 'localhost']

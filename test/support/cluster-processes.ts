@@ -1,4 +1,4 @@
-import { freePorts } from '../../src/testing/free-ports.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
 import {
   type EngineName,
   type MemberOptions,

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { expect } from 'vitest'
-import { HpackDecoder } from '../../src/http2/hpack/decoder.js'
-import type { HeaderField } from '../../src/http2/hpack/tables.js'
-import { flags, frameTypes } from '../../src/http2/protocol.js'
+import { HpackDecoder } from '../../src/net/http2/hpack/decoder.js'
+import type { HeaderField } from '../../src/net/http2/hpack/tables.js'
+import { flags, frameTypes } from '../../src/net/http2/protocol.js'
 import { connectionPreface, ping } from './frames.js'
 
 const timeoutMs = 15_000

@@ -1,5 +1,5 @@
-import { HpackEncoder } from '../../src/http2/hpack/encoder.js'
-import { clientPreface, flags, frameTypes } from '../../src/http2/protocol.js'
+import { HpackEncoder } from '../../src/net/http2/hpack/encoder.js'
+import { clientPreface, flags, frameTypes } from '../../src/net/http2/protocol.js'
 
 /** Encodes a frame. */
 export function frame(

@@ -1,7 +1,7 @@
 import { systemClock } from '../../src/base/clock.js'
-import { GrpcJsHost } from '../../src/rpc/grpc-js-host.js'
-import type { Host, HostOptions } from '../../src/rpc/host.js'
-import { Http2Host } from '../../src/rpc/http2-host.js'
+import { GrpcJsHost } from '../../src/net/rpc/grpc-js-host.js'
+import type { Host, HostOptions } from '../../src/net/rpc/host.js'
+import { Http2Host } from '../../src/net/rpc/http2-host.js'
 
 /** All values of `--grpc-server`. */
 export const hostKinds = ['own', 'grpc-js'] as const

@@ -5,8 +5,13 @@ import {
   withLinkedSource,
 } from '../../src/base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../src/base/errors.js'
-import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../../src/node/index.js'
-import type { MemberId } from '../../src/raft/index.js'
+import type {
+  PeerMessage,
+  PeerReceiver,
+  SnapshotRequest,
+  Transport,
+} from '../../src/consensus/driver/index.js'
+import type { MemberId } from '../../src/consensus/raft/index.js'
 
 /** The queue limit per member. Further messages are dropped. */
 const maxWaitingMessages = 4096

@@ -2,12 +2,12 @@ import { cp, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ByteString } from '../../src/base/bytes.js'
-import { type Engine, LevelEngine, type RowRange } from '../../src/engine/index.js'
+import { type Engine, LevelEngine, type RowRange } from '../../src/store/engine/index.js'
 import {
   createLevelDatabase,
   type LevelDatabase,
   type LevelTuning,
-} from '../../src/engine/level/level-database.js'
+} from '../../src/store/engine/level/level-database.js'
 import { waitFor } from './wait-for.js'
 
 /** The temporary folders of a test file. */

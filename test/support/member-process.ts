@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url'
-import { freePort } from '../../src/testing/free-ports.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
 import { testHost } from './hosts.js'
 import { StartedProcess } from './started-process.js'
 

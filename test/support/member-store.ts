@@ -1,6 +1,6 @@
 import { systemClock } from '../../src/base/clock.js'
 import { seededRandom } from '../../src/base/random.js'
-import { MemoryEngine } from '../../src/engine/index.js'
+import { MemoryEngine } from '../../src/store/engine/index.js'
 import {
   BcryptPasswords,
   type OpenStoreOptions,

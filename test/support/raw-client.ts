@@ -1,6 +1,6 @@
 import { Client, type ClientDuplexStream, credentials, Metadata, status } from '@grpc/grpc-js'
 import type { Codec } from '../../src/base/bytes.js'
-import type { MethodDescriptor } from '../../src/rpc/method.js'
+import type { MethodDescriptor } from '../../src/net/rpc/method.js'
 
 const callTimeoutMs = 20_000
 

@@ -1,4 +1,4 @@
-import type { WatchSink } from '../../src/watch/watch-stream.js'
+import type { WatchSink } from '../../src/store/watch/watch-stream.js'
 import { type Event, EventType, type WatchResponse } from '../../src/wire/index.js'
 
 /** Records all responses. Like a slow client, it accepts at most `capacity` of them. */

@@ -1,4 +1,4 @@
-import { type Release, thisRelease } from '../../src/mvcc/index.js'
+import { type Release, thisRelease } from '../../src/store/mvcc/index.js'
 
 /**
  * Pretends that 0.9.0 introduced transactions, so that earlier releases do not understand those

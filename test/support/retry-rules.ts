@@ -1,5 +1,5 @@
-import { statusNumbers } from '../../src/api/error-mapping.js'
-import type { CallStatus } from '../../src/rpc/call-context.js'
+import { statusNumbers } from '../../src/api/grpc/error-mapping.js'
+import type { CallStatus } from '../../src/net/rpc/call-context.js'
 
 const { Canceled, DeadlineExceeded, FailedPrecondition, InvalidArgument } = statusNumbers
 const { Unauthenticated, Unavailable, Unknown } = statusNumbers

@@ -1,5 +1,5 @@
-import { readInvocation } from '../../src/server/configuration/index.js'
-import { Member } from '../../src/server/member.js'
+import { readInvocation } from '../../src/member/configuration/index.js'
+import { Member } from '../../src/member/member.js'
 import { testHost } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 

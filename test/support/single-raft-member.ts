@@ -7,7 +7,7 @@ import {
   type Message,
   Raft,
   type RaftOptions,
-} from '../../src/raft/index.js'
+} from '../../src/consensus/raft/index.js'
 
 /** Returns options for member 1n as the only voter of a new group, overridden by `changes`. */
 export function raftOptions(changes: Partial<RaftOptions> = {}): RaftOptions {

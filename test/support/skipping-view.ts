@@ -1,5 +1,5 @@
 import { isPromise } from '../../src/base/realm.js'
-import type { EngineView, Row, RowScan } from '../../src/engine/index.js'
+import type { EngineView, Row, RowScan } from '../../src/store/engine/index.js'
 
 /** A scan without the rows that `skips` selects, like a LevelDB iterator that cannot open a table. */
 export function skippingScan(

@@ -1,4 +1,4 @@
-import { runCommand } from '../../src/server/command.js'
+import { runCommand } from '../../src/cli/command.js'
 
 /** Runs `metastore snapshot …` as if from a terminal. Returns the exit code and output. */
 export async function snapshotCommand(...words: string[]): Promise<[number, string]> {

@@ -1,4 +1,4 @@
-import { runCommand } from '../../src/server/command.js'
+import { runCommand } from '../../src/cli/command.js'
 
 /** A running `metastore mirror …` command. */
 export class StartedMirror implements AsyncDisposable {

@@ -7,7 +7,7 @@ import {
   type RaftNodeOptions,
   type StateMachine,
   type Transport,
-} from '../../src/node/index.js'
+} from '../../src/consensus/driver/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 import { SimulatedDisk } from '../sim/simulated-disk.js'
 

@@ -14,10 +14,10 @@ import {
 } from '@grpc/grpc-js'
 import type { Codec } from '../../src/base/bytes.js'
 import { MetastoreError, messageOf } from '../../src/base/errors.js'
-import type { CallStatus } from '../../src/rpc/call-context.js'
-import type { Host, HostOptions } from '../../src/rpc/host.js'
-import type { Interceptor } from '../../src/rpc/interceptor.js'
-import type { CallKind, MethodDescriptor, ResponseSink, Route } from '../../src/rpc/method.js'
+import type { CallStatus } from '../../src/net/rpc/call-context.js'
+import type { Host, HostOptions } from '../../src/net/rpc/host.js'
+import type { Interceptor } from '../../src/net/rpc/interceptor.js'
+import type { CallKind, MethodDescriptor, ResponseSink, Route } from '../../src/net/rpc/method.js'
 import { type HostKind, newHost } from './hosts.js'
 
 /**

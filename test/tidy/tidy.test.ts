@@ -4,54 +4,65 @@ import { describe, expect, test } from 'vitest'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
 
-/** The modules that each module may import, from the lowest layer up. */
+/** What each module or submodule may import, from the lowest layer up. Everything may import `base`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
-  wire: ['base'],
-  raft: ['base'],
-  engine: ['base'],
-  mvcc: ['engine', 'wire', 'base'],
-  watch: ['mvcc', 'wire', 'base'],
-  node: ['raft', 'base'],
-  migrations: ['node', 'raft', 'mvcc', 'engine', 'wire', 'base'],
-  backup: ['mvcc', 'wire', 'base'],
-  store: ['backup', 'node', 'watch', 'mvcc', 'engine', 'wire', 'base'],
-  http2: ['base'],
-  tls: ['base'],
-  rpc: ['http2', 'tls', 'base'],
-  peers: ['node', 'raft', 'rpc', 'wire', 'base'],
-  partitions: ['node', 'raft', 'base'],
-  concurrency: ['wire', 'base'],
-  topics: ['partitions', 'concurrency', 'store', 'mvcc', 'node', 'wire', 'base'],
-  client: ['concurrency', 'rpc', 'wire', 'base'],
-  api: ['topics', 'store', 'concurrency', 'rpc', 'wire', 'base'],
-  http: ['api', 'topics', 'store', 'rpc', 'http2', 'wire', 'base'],
-  ui: [],
-  embedded: ['store', 'node', 'watch', 'wire', 'base'],
-  server: [
-    ...[
-      'http',
-      'api',
-      'backup',
-      'client',
-      'embedded',
-      'migrations',
-      'peers',
-      'rpc',
-      'tls',
-      'topics',
-      'partitions',
-      'store',
-      'mvcc',
-      'node',
-      'engine',
-      'wire',
-    ],
-    'base',
+  wire: [],
+  'net/http2': [],
+  'net/tls': [],
+  'net/rpc': ['net/http2', 'net/tls'],
+  'consensus/raft': [],
+  'consensus/wal': ['consensus/raft'],
+  'consensus/driver': ['consensus/wal', 'consensus/raft'],
+  'consensus/peers': ['consensus/driver', 'consensus/raft', 'net/rpc', 'wire'],
+  'client/concurrency': ['wire'],
+  client: ['client/concurrency', 'net/rpc', 'wire'],
+  'store/engine': [],
+  'store/mvcc': ['store/engine', 'wire'],
+  'store/watch': ['store/mvcc', 'wire'],
+  'store/backup': ['store/mvcc', 'wire'],
+  store: ['store/backup', 'store/watch', 'store/mvcc', 'store/engine', 'consensus/driver', 'wire'],
+  'topics/partitions': ['consensus/driver', 'consensus/wal', 'consensus/raft'],
+  'topics/controller': [
+    'topics/partitions',
+    'store',
+    'store/mvcc',
+    'client/concurrency',
+    'consensus/driver',
+    'wire',
   ],
-  testing: ['server', 'node', 'raft', 'base'],
+  'api/grpc': ['topics/controller', 'store', 'client/concurrency', 'net/rpc', 'wire'],
+  'api/http': ['api/grpc', 'topics/controller', 'store', 'net/rpc', 'net/http2', 'wire'],
+  'member/migrations': [
+    'store/mvcc',
+    'store/engine',
+    'consensus/driver',
+    'consensus/wal',
+    'consensus/raft',
+    'wire',
+  ],
+  member: [
+    'member/migrations',
+    'api/grpc',
+    'api/http',
+    'topics/controller',
+    'topics/partitions',
+    'store',
+    'store/backup',
+    'store/mvcc',
+    'store/engine',
+    'consensus/peers',
+    'consensus/driver',
+    'net/rpc',
+    'net/tls',
+    'wire',
+  ],
+  embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
+  'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
+  cli: ['member', 'api/grpc', 'store/backup', 'client', 'wire'],
+  ui: [],
 }
-const pureRooms = ['raft', 'mvcc', 'watch']
+const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch']
 const impureNames = [
   'Date',
   'performance',
@@ -71,12 +82,12 @@ const written = [...sources, ...tests, ...scripts].filter(({ path }) => !isGener
 describe('the source tree', () => {
   test('modules import only from lower layers', () => {
     const wrong = sources.flatMap((source) => {
-      const room = roomOf(source.path)
-      const allowed = room === undefined ? undefined : mayImport[room]
-      if (allowed === undefined) return []
+      const module = moduleOf(source.path)
+      if (module === undefined) return []
+      const allowed = module === 'ui' ? [] : ['base', ...(mayImport[module] ?? [])]
       return source.imports
-        .map(({ from }) => roomOf(from ?? ''))
-        .filter((other) => other !== undefined && other !== room && !allowed.includes(other))
+        .map(({ from }) => moduleOf(from ?? ''))
+        .filter((other) => other !== undefined && other !== module && !allowed.includes(other))
         .map((other) => `${source.path} imports ${other}`)
     })
     expect(wrong).toEqual([])
@@ -85,8 +96,8 @@ describe('the source tree', () => {
   test('every module is listed, and src imports nothing outside src', () => {
     const known = new Set(Object.keys(mayImport))
     const strangers = sources.filter(({ path }) => {
-      const room = roomOf(path)
-      return room !== undefined && !known.has(room)
+      const module = moduleOf(path)
+      return module !== undefined && !known.has(module)
     })
     const outside = sources.flatMap(({ path, imports }) =>
       imports.filter(({ from }) => from !== undefined && !from.startsWith('src/')).map(() => path),
@@ -96,10 +107,10 @@ describe('the source tree', () => {
 
   test('only member startup imports the readers of old formats', () => {
     const imports = sources
-      .filter(({ path }) => roomOf(path) !== 'migrations')
+      .filter(({ path }) => moduleOf(path) !== 'member/migrations')
       .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
-      .filter(([, from = '']) => roomOf(from) === 'migrations')
-    expect(imports).toEqual([['src/server/member.ts', 'src/migrations/index.ts']])
+      .filter(([, from = '']) => moduleOf(from) === 'member/migrations')
+    expect(imports).toEqual([['src/member/member.ts', 'src/member/migrations/index.ts']])
   })
 
   test('there are no import cycles', () => {
@@ -113,7 +124,7 @@ describe('the source tree', () => {
 
   test('pure modules use no clock, timer or randomness', () => {
     const impure = sources
-      .filter(({ path }) => pureRooms.includes(roomOf(path) ?? ''))
+      .filter(({ path }) => pureModules.includes(moduleOf(path) ?? ''))
       .flatMap((source) => [
         ...freeNames(source, impureNames).map((name) => `${source.path} uses ${name}`),
         ...(/Math\s*\.\s*random/.test(source.text) ? [`${source.path} uses Math.random`] : []),
@@ -129,7 +140,7 @@ describe('the source tree', () => {
       ...['@grpc/grpc-js', '@grpc/proto-loader', 'yaml', 'pino-pretty'],
       ...['@bufbuild/protobuf', 'prom-client', 'node:http'],
     ]
-    const loaded = packagesLoadedBy('src/server/serve.ts')
+    const loaded = packagesLoadedBy('src/cli/serve.ts')
     expect(loaded).toContain('pino')
     expect(rare.filter((name) => loaded.has(name))).toEqual([])
     expect(packagesLoadedBy('src/main.ts')).not.toContain('pino')
@@ -201,8 +212,9 @@ describe('the project', () => {
   })
 })
 
-function roomOf(path: string): string | undefined {
-  return /^src\/([^/]+)\//.exec(path)?.[1]
+function moduleOf(path: string): string | undefined {
+  const [, module, submodule] = /^src\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? []
+  return `${module}/${submodule}` in mayImport ? `${module}/${submodule}` : module
 }
 
 function isGenerated(path: string): boolean {

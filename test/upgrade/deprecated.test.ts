@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import { toByteString } from '../../src/base/bytes.js'
 import { Metastore, messages } from '../../src/index.js'
-import { fromFile, invoke } from '../server/configuration/invoke.js'
+import { fromFile, invoke } from '../member/configuration/invoke.js'
 
 describe.each([
   ['range-cache-bytes', 'ETCD_RANGE_CACHE_BYTES', 'rangeCacheBytes'],

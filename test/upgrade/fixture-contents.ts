@@ -9,7 +9,7 @@ import {
   MaintenanceService,
   TopicsService,
   WatchService,
-} from '../../src/api/generated/services.js'
+} from '../../src/api/grpc/generated/services.js'
 import { type KeyValue, WatchCreateRequest, WatchRequest } from '../../src/wire/index.js'
 import { waitFor } from '../support/wait-for.js'
 import type { FixtureClient } from './fixture-client.js'

@@ -6,8 +6,8 @@ import {
   LeaseService,
   MaintenanceService,
   TopicsService,
-} from '../../src/api/generated/services.js'
-import { freePort } from '../../src/testing/free-ports.js'
+} from '../../src/api/grpc/generated/services.js'
+import { freePort } from '../../src/embed/testing/free-ports.js'
 import {
   AlarmAction,
   AlarmType,

@@ -3,7 +3,7 @@ import {
   ClusterService,
   MaintenanceService,
   TopicsService,
-} from '../../src/api/generated/services.js'
+} from '../../src/api/grpc/generated/services.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { bytes } from '../support/requests.js'

@@ -2,8 +2,7 @@ import { anonymous, type Caller, program } from '../../base/caller.js'
 import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import type { Random } from '../../base/random.js'
-import type { AuthListener, AuthTable, RequiredPermission } from '../../mvcc/index.js'
-import type { RaftNode } from '../../node/index.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -17,6 +16,7 @@ import {
   CommandHeader,
   type GrantTokenResponse,
 } from '../../wire/index.js'
+import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
 import type { Proposer } from '../proposer.js'
 import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { Auth, CallOptions, Credentials } from '../store.js'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AuthService } from '../../../src/api/generated/services.js'
+import { AuthService } from '../../../src/api/grpc/generated/services.js'
 import {
   AuthEnableRequest,
   AuthenticateRequest,

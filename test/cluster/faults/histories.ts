@@ -1,4 +1,4 @@
-import { WatchService } from '../../../src/api/generated/services.js'
+import { WatchService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
 import {
   type Event,

@@ -1,4 +1,4 @@
-import { KvService, LeaseService } from '../../../src/api/generated/services.js'
+import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
 import { LeaseGrantRequest, LeaseKeepAliveRequest, PutRequest } from '../../../src/wire/index.js'
 import type { Histories } from './histories.js'

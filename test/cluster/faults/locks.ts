@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { LeaseService, LockService } from '../../../src/api/generated/services.js'
+import { LeaseService, LockService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
 import { LeaseGrantRequest } from '../../../src/wire/index.js'
 import { type Call, isLinearizable, type SequentialModel } from '../../sim/check/linearizability.js'

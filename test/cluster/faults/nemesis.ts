@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AdminService } from '../../../src/api/generated/services.js'
+import { AdminService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
 import { idleConnections } from '../../support/idle-connections.js'
 import { waitFor } from '../../support/wait-for.js'

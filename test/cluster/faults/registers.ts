@@ -1,4 +1,4 @@
-import { KvService } from '../../../src/api/generated/services.js'
+import { KvService } from '../../../src/api/grpc/generated/services.js'
 import type { Random } from '../../../src/base/random.js'
 import {
   Compare,

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { KvService, MaintenanceService } from '../../../src/api/generated/services.js'
+import { KvService, MaintenanceService } from '../../../src/api/grpc/generated/services.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
 import { HashKVRequest, PutRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'

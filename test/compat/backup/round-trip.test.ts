@@ -5,8 +5,8 @@ import {
   KvService,
   LeaseService,
   MaintenanceService,
-} from '../../../src/api/generated/services.js'
-import { freePort } from '../../../src/testing/free-ports.js'
+} from '../../../src/api/grpc/generated/services.js'
+import { freePort } from '../../../src/embed/testing/free-ports.js'
 import {
   AuthUserAddRequest,
   CompactionRequest,

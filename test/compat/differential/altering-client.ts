@@ -1,4 +1,4 @@
-import type { MethodDescriptor } from '../../../src/rpc/method.js'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import { RawClient, type RawStream, type UnaryResult } from '../../support/raw-client.js'
 
 /** Alters the responses of one method. */

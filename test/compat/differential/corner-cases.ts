@@ -1,4 +1,4 @@
-import { KvService, LeaseService } from '../../../src/api/generated/services.js'
+import { KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import type { Codec } from '../../../src/base/bytes.js'
 import {
   CompactionRequest,

@@ -4,8 +4,8 @@ import {
   LeaseService,
   MaintenanceService,
   WatchService,
-} from '../../../src/api/generated/services.js'
-import type { MethodDescriptor } from '../../../src/rpc/method.js'
+} from '../../../src/api/grpc/generated/services.js'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import { Event, KeyValue, type ResponseHeader } from '../../../src/wire/index.js'
 import { startEtcd } from '../../support/member-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'

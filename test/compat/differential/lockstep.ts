@@ -1,4 +1,4 @@
-import { KvService } from '../../../src/api/generated/services.js'
+import { KvService } from '../../../src/api/grpc/generated/services.js'
 import { seededRandom } from '../../../src/base/random.js'
 import { PutRequest, type RangeRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'

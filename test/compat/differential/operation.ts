@@ -1,4 +1,4 @@
-import type { MethodDescriptor } from '../../../src/rpc/method.js'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import type { RangeRequest, WatchCreateRequest } from '../../../src/wire/index.js'
 
 /** A unary request. */

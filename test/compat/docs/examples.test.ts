@@ -1,7 +1,7 @@
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { freePorts } from '../../../src/testing/free-ports.js'
+import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'

@@ -1,5 +1,5 @@
 import { asBuffer } from '../../../src/base/bytes.js'
-import type { AppliedEntry } from '../../../src/node/index.js'
+import type { AppliedEntry } from '../../../src/consensus/driver/index.js'
 import { Command } from '../../../src/wire/index.js'
 import { emptyState, execute, type ModelState } from './model.js'
 import type { ModelEvent, ModelRange } from './model-values.js'

@@ -1,4 +1,4 @@
-import { decodeChange, type Entry } from '../../../src/raft/index.js'
+import { decodeChange, type Entry } from '../../../src/consensus/raft/index.js'
 
 interface Version {
   /** The index of the entry that created this configuration. */

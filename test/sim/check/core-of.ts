@@ -1,5 +1,5 @@
-import type { Raft } from '../../../src/raft/index.js'
-import { RaftState } from '../../../src/raft/raft-state.js'
+import type { Raft } from '../../../src/consensus/raft/index.js'
+import { RaftState } from '../../../src/consensus/raft/raft-state.js'
 
 const cores = new WeakMap<Raft, RaftState>()
 

@@ -1,4 +1,4 @@
-import type { RaftNode } from '../../../src/node/index.js'
+import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import type { AppliedCommand, AppliedLog } from './applied-log.js'
 import { PendingRenewals } from './pending-renewals.js'
 import { assert } from './violation.js'

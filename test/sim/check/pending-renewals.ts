@@ -1,4 +1,4 @@
-import type { RaftNode } from '../../../src/node/index.js'
+import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import { assert } from './violation.js'
 
 /**

@@ -1,5 +1,5 @@
-import { RaftNode, type RaftNodeOptions } from '../../../src/node/index.js'
-import { LeaderHealth } from '../../../src/node/leader-health.js'
+import { RaftNode, type RaftNodeOptions } from '../../../src/consensus/driver/index.js'
+import { LeaderHealth } from '../../../src/consensus/driver/leader-health.js'
 import { patch } from '../check/patch.js'
 import { reliableNetwork } from '../world/network.js'
 import type { PlantedBug } from './planted-bug.js'

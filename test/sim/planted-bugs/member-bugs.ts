@@ -1,14 +1,14 @@
 import { hasCode } from '../../../src/base/errors.js'
-import { type ApplyOutcome, KeyValueState, Rejection } from '../../../src/mvcc/index.js'
-import { RaftNode } from '../../../src/node/index.js'
+import { RaftNode } from '../../../src/consensus/driver/index.js'
 import {
   type ChangeResult,
   type Configuration,
   type ConfigurationChange,
   type MemberProgress,
   Raft,
-} from '../../../src/raft/index.js'
-import { RaftState } from '../../../src/raft/raft-state.js'
+} from '../../../src/consensus/raft/index.js'
+import { RaftState } from '../../../src/consensus/raft/raft-state.js'
+import { type ApplyOutcome, KeyValueState, Rejection } from '../../../src/store/mvcc/index.js'
 import { coreOf } from '../check/core-of.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'

@@ -1,5 +1,5 @@
-import { ChangeCensus } from '../../../src/mvcc/reads/change-census.js'
-import { ChangeSequence } from '../../../src/mvcc/rows/change-sequence.js'
+import { ChangeCensus } from '../../../src/store/mvcc/reads/change-census.js'
+import { ChangeSequence } from '../../../src/store/mvcc/rows/change-sequence.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'
 

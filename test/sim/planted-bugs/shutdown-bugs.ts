@@ -1,5 +1,5 @@
 import { MetastoreError } from '../../../src/base/errors.js'
-import { ServerCall } from '../../../src/rpc/server-call.js'
+import { ServerCall } from '../../../src/net/rpc/server-call.js'
 import { patch } from '../check/patch.js'
 import type { PlantedBug } from './planted-bug.js'
 

@@ -1,6 +1,10 @@
 import { hasCode } from '../../../src/base/errors.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
-import { RaftNode, type RaftNodeOptions, type StateMachine } from '../../../src/node/index.js'
+import {
+  RaftNode,
+  type RaftNodeOptions,
+  type StateMachine,
+} from '../../../src/consensus/driver/index.js'
 import { AppliedLog } from '../check/applied-log.js'
 import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'

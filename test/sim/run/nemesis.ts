@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/base/random.js'
-import type { PeerMessage } from '../../../src/node/index.js'
+import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { failed } from '../simulated-disk.js'
 import { reliableNetwork, type SimulatedNetwork } from '../world/network.js'

@@ -1,5 +1,5 @@
-import type { Configuration } from '../../../src/node/index.js'
-import { membersOf } from '../../../src/node/index.js'
+import type { Configuration } from '../../../src/consensus/driver/index.js'
+import { membersOf } from '../../../src/consensus/driver/index.js'
 import { Violation } from '../check/violation.js'
 import type { SimulatedMember } from './member.js'
 

@@ -1,4 +1,4 @@
-import type { WatchStream } from '../../../src/watch/index.js'
+import type { WatchStream } from '../../../src/store/watch/index.js'
 import type { WatchResponse } from '../../../src/wire/index.js'
 import { WatchChecker } from '../check/watch-checker.js'
 import { drawUser } from './administrator.js'

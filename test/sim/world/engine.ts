@@ -11,7 +11,7 @@ import {
   type RowChanges,
   type RowRange,
   type RowScan,
-} from '../../../src/engine/index.js'
+} from '../../../src/store/engine/index.js'
 
 /** The number of reads per thousand that go to disk. */
 const slowReads = 60

@@ -1,8 +1,8 @@
 import { messageOf } from '../../../src/base/errors.js'
 import { classifyIoError, readFailure, systemCodeOf } from '../../../src/base/io-errors.js'
 import type { Random } from '../../../src/base/random.js'
-import type { EngineView, Row, RowRange, RowScan } from '../../../src/engine/index.js'
-import { isChangeRow } from '../../../src/mvcc/rows/rows.js'
+import type { EngineView, Row, RowRange, RowScan } from '../../../src/store/engine/index.js'
+import { isChangeRow } from '../../../src/store/mvcc/rows/rows.js'
 import { skippingScan } from '../../support/skipping-view.js'
 import { failed } from '../simulated-disk.js'
 import { SimulatedEngine } from './engine.js'
@@ -67,7 +67,7 @@ export class FaultyReadEngine extends SimulatedEngine {
   }
 }
 
-/** Member records and scans at startup rely on the error at the end: see src/mvcc/README.md. */
+/** Member records and scans at startup rely on the error at the end: see src/store/mvcc/README.md. */
 function isChecked({ key }: Row, { priority }: RowRange): boolean {
   if (priority === 'background') return !/^[nx]/.test(key)
   return priority !== 'start' && isChangeRow(key)

@@ -7,7 +7,7 @@ import type {
   PeerReceiver,
   SnapshotRequest,
   Transport,
-} from '../../../src/node/index.js'
+} from '../../../src/consensus/driver/index.js'
 import type { SimulatedProcess } from './process.js'
 
 /** The network's behaviour between connected members. Rates are per thousand. */

@@ -5,7 +5,7 @@ import {
   KvService,
   LeaseService,
   TopicsService,
-} from '../../../src/api/generated/services.js'
+} from '../../../src/api/grpc/generated/services.js'
 import {
   AuthUserAddRequest,
   CreateTopicRequest,

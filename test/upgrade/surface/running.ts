@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { freePort } from '../../../src/testing/free-ports.js'
+import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
@@ -31,8 +31,9 @@ export async function commandItems(checkout: string): Promise<string[]> {
 
 /** Starts a member, and lists the HTTP routes that it serves and the metrics that it reports. */
 export async function httpItems(checkout: string, expected: readonly string[]): Promise<string[]> {
-  const sources = join(checkout, 'src', 'http')
-  if (!existsSync(sources)) return []
+  // Releases before 0.2.0 have the second layout, and the first release has no HTTP API.
+  const sources = ['api/http', 'http'].map((path) => join(checkout, 'src', path)).find(existsSync)
+  if (sources === undefined) return []
   await using folder = await temporaryFolder('surface')
   const url = `http://127.0.0.1:${await freePort()}`
   await using _server = await StartedProcess.start({

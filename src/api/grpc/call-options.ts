@@ -1,0 +1,64 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import {
+  type MethodDescriptor,
+  type ResponseSink,
+  type Route,
+  unary,
+} from '../../net/rpc/method.js'
+import type { CallOptions } from '../../store/store.js'
+
+/**
+ * The request context passed to the store. The deadline arrives only as an abort, because the
+ * server sets its own timeouts.
+ */
+export function callOptions({ signal, caller, timing }: CallContext): CallOptions {
+  return { signal, caller, timing }
+}
+
+/** A unary route whose handler receives {@link callOptions}. */
+export function storeRoute<Request, Response>(
+  method: MethodDescriptor<Request, Response>,
+  handler: (request: Request, options: CallOptions) => Promise<Response> | Response,
+): Route {
+  return unary(method, (request, context) => handler(request, callOptions(context)))
+}
+
+/** A sink that lets a handler wait for backpressure to clear. */
+export class PacedSink<Response> {
+  readonly #sink: ResponseSink<Response>
+  readonly #signal: CancelSignal
+  #full = false
+  #resume: () => void = () => {}
+
+  /** Pending waits resolve when `signal` aborts. */
+  constructor(sink: ResponseSink<Response>, signal: CancelSignal) {
+    this.#sink = sink
+    this.#signal = signal
+    this.onDrain(() => {})
+    signal.addEventListener('abort', () => this.#resume(), { once: true })
+  }
+
+  /** Queues a response. Returns false if the sink is full. */
+  send(response: Response): boolean {
+    this.#full = !this.#sink.send(response)
+    return !this.#full
+  }
+
+  /** Sets the listener that is called whenever a full sink drains. */
+  onDrain(listener: () => void): void {
+    this.#sink.onDrain(() => {
+      this.#full = false
+      listener()
+      this.#resume()
+    })
+  }
+
+  /** Resolves when the sink has capacity or the request is aborted. */
+  async ready(): Promise<void> {
+    if (!this.#full || this.#signal.aborted) return
+    await new Promise<void>((resolve) => {
+      this.#resume = resolve
+    })
+  }
+}

@@ -1,0 +1,121 @@
+import type { Clock, Timer } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import type { Interceptor } from '../../net/rpc/interceptor.js'
+import type { Store } from '../../store/store.js'
+import type { RangeRequest } from '../../wire/index.js'
+import { KvService, MaintenanceService } from './generated/services.js'
+import { identity, methodPermissions } from './permissions.js'
+
+export interface MemberInterceptorsOptions {
+  readonly store: Store
+  readonly clock: Clock
+  /** Streams that require a leader are aborted after three election timeouts without one. */
+  readonly electionTimeoutMs: number
+}
+
+/** Returns the interceptors for client requests, in execution order. */
+export function memberInterceptors(options: MemberInterceptorsOptions): Interceptor[] {
+  const { store } = options
+  return [
+    identity(store),
+    learnerLimits(store),
+    new LeaderRequirement(options).interceptor,
+    methodPermissions(store),
+  ]
+}
+
+/**
+ * Rejects most requests on a learner, as etcd does, because it may lag. Status, Snapshot,
+ * serializable ranges and non-etcd services are allowed.
+ */
+function learnerLimits(store: Store): Interceptor {
+  const rejectOnLearner = () => {
+    if (store.getRaftStatus().state === 'learner') throw new MetastoreError('learner-refuses')
+  }
+  return ({ path }) => {
+    switch (path) {
+      case MaintenanceService.status.path:
+      case MaintenanceService.snapshot.path:
+        return undefined
+      case KvService.range.path:
+        return {
+          onRequest(request) {
+            if (!(request as RangeRequest).serializable) rejectOnLearner()
+          },
+        }
+    }
+    return isEtcdMethod(path) ? { onCall: rejectOnLearner } : undefined
+  }
+}
+
+/** Whether the method belongs to an etcd service. Learner and leader checks apply only to those. */
+function isEtcdMethod(path: string): boolean {
+  return !/^\/(?:metastore\.v1|grpc\.reflection)\./.test(path)
+}
+
+/** Whether there is no leader, so that writes and linearizable reads fail. A store without Raft needs none. */
+export function lacksLeader(raft: ReturnType<Store['getRaftStatus']>): boolean {
+  return raft.leaderId === 0n && raft.state !== 'standalone'
+}
+
+/** Consecutive leaderless election timeouts before streams that require a leader are aborted. */
+const maxElectionTimeouts = 3
+
+/**
+ * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
+ * streams if that persists.
+ */
+class LeaderRequirement {
+  readonly #options: MemberInterceptorsOptions
+  readonly #streams = new Set<CallContext>()
+  #timeoutsWithoutLeader = 0
+  #timer: Timer | undefined
+
+  constructor(options: MemberInterceptorsOptions) {
+    this.#options = options
+  }
+
+  readonly interceptor: Interceptor = ({ path, kind }) => {
+    if (!isEtcdMethod(path)) return undefined
+    return {
+      onCall: (context) => {
+        if (context.metadata('hasleader') !== 'true') return
+        if (this.#lacksLeader()) throw new MetastoreError('no-leader')
+        if (kind !== 'unary') this.#addStream(context)
+      },
+    }
+  }
+
+  #lacksLeader(): boolean {
+    return lacksLeader(this.#options.store.getRaftStatus())
+  }
+
+  #addStream(context: CallContext): void {
+    this.#streams.add(context)
+    context.onEnd(() => this.#removeStream(context))
+    if (this.#timer === undefined) this.#schedule()
+  }
+
+  #removeStream(context: CallContext): void {
+    this.#streams.delete(context)
+    if (this.#streams.size > 0) return
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#timeoutsWithoutLeader = 0
+  }
+
+  #schedule(): void {
+    const { clock, electionTimeoutMs } = this.#options
+    this.#timer = clock.schedule(electionTimeoutMs, () => this.#onElectionTimeout())
+  }
+
+  #onElectionTimeout(): void {
+    this.#timeoutsWithoutLeader = this.#lacksLeader() ? this.#timeoutsWithoutLeader + 1 : 0
+    if (this.#timeoutsWithoutLeader >= maxElectionTimeouts) {
+      for (const context of this.#streams) context.abort(new MetastoreError('no-leader'))
+      this.#timeoutsWithoutLeader = 0
+    }
+    this.#schedule()
+  }
+}

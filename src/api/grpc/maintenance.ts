@@ -1,0 +1,115 @@
+import { errorCatalogue } from '../../base/error-catalogue.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import { type ResponseSink, type Route, stream, unary } from '../../net/rpc/method.js'
+import type { CallOptions, Store } from '../../store/store.js'
+import {
+  type AlarmMember,
+  AlarmType,
+  DefragmentResponse,
+  DowngradeInfo,
+  MoveLeaderResponse,
+  type SnapshotRequest,
+  type SnapshotResponse,
+  StatusResponse,
+} from '../../wire/index.js'
+import { callOptions, PacedSink, storeRoute } from './call-options.js'
+import { MaintenanceService } from './generated/services.js'
+import { lacksLeader } from './interceptors.js'
+
+/** The versions that a member reports. */
+export interface Versions {
+  /** The etcd API version, such as 3.7.1. */
+  readonly api: string
+  /** The etcd storage version, such as 3.7.0. */
+  readonly storage: string
+}
+
+/** etcdserverpb.Maintenance. */
+export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
+  return [
+    unary(MaintenanceService.status, () => statusOf(store, versions)),
+    storeRoute(MaintenanceService.hash, (_request, options) => store.hash(options)),
+    storeRoute(MaintenanceService.hashKv, (request, options) => store.hashKv(request, options)),
+    stream(MaintenanceService.snapshot, (requests, sink, context) =>
+      snapshot(store, requests, sink, context),
+    ),
+    storeRoute(MaintenanceService.defragment, (_request, options) => defragment(store, options)),
+    storeRoute(MaintenanceService.alarm, (request, options) => store.alarm(request, options)),
+    storeRoute(MaintenanceService.downgrade, (request, options) =>
+      store.downgrade(request, options),
+    ),
+    storeRoute(MaintenanceService.moveLeader, ({ targetId }, options) =>
+      moveLeader(store, targetId, options),
+    ),
+  ]
+}
+
+/** Applies backpressure: each chunk is produced only after the previous one is consumed. */
+async function snapshot(
+  store: Store,
+  requests: AsyncIterable<SnapshotRequest>,
+  sink: ResponseSink<SnapshotResponse>,
+  context: CallContext,
+): Promise<void> {
+  const paced = new PacedSink(sink, context.signal)
+  for await (const _request of requests) {
+    for await (const response of store.snapshot(callOptions(context))) {
+      paced.send(response)
+      await paced.ready()
+    }
+    return
+  }
+}
+
+/** As in etcd, the response has no header. */
+async function defragment(store: Store, options: CallOptions): Promise<DefragmentResponse> {
+  await store.defragment(options)
+  return DefragmentResponse.create()
+}
+
+/** As in etcd, the response has no header. */
+async function moveLeader(
+  store: Store,
+  targetId: bigint,
+  options: CallOptions,
+): Promise<MoveLeaderResponse> {
+  await store.moveLeader(targetId, options)
+  return MoveLeaderResponse.create()
+}
+
+/** Builds the Status response from the Raft and storage status. */
+export function statusOf(store: Store, versions: Versions): StatusResponse {
+  const raft = store.getRaftStatus()
+  const storage = store.storageStatus()
+  const { alarms, downgradeTarget } = storage
+  const leaderErrors = lacksLeader(raft) ? [errorCatalogue['no-leader'].message] : []
+  return StatusResponse.create({
+    header: store.header(),
+    version: versions.api,
+    dbSize: storage.totalBytes,
+    leader: raft.leaderId,
+    raftIndex: raft.commit,
+    raftTerm: raft.term,
+    raftAppliedIndex: raft.applied,
+    errors: [...leaderErrors, ...alarms.map(alarmText)],
+    dbSizeInUse: storage.inUseBytes,
+    isLearner: raft.state === 'learner',
+    storageVersion: versions.storage,
+    dbSizeQuota: storage.quotaBytes,
+    downgradeInfo: DowngradeInfo.create({
+      enabled: downgradeTarget !== undefined,
+      targetVersion: downgradeTarget ?? '',
+    }),
+  })
+}
+
+/** Alarm names by enum value. */
+export const alarmNames: ReadonlyMap<number, string> = new Map<number, string>(
+  Object.entries(AlarmType).map(([name, kind]) => [kind, name]),
+)
+
+/** Formats an alarm as etcd does, in protobuf text format with zero values omitted. */
+export function alarmText({ memberId, alarm }: AlarmMember): string {
+  const member = memberId === 0n ? '' : `memberID:${memberId} `
+  return `${member}alarm:${alarmNames.get(alarm) ?? alarm}`
+}

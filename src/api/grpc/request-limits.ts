@@ -1,0 +1,120 @@
+import type { Codec } from '../../base/bytes.js'
+import { MetastoreError } from '../../base/errors.js'
+import { BodyBudget } from '../../net/rpc/body-budget.js'
+import type { MethodDescriptor, Route } from '../../net/rpc/method.js'
+import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
+import { maxTxnElements, type Store } from '../../store/index.js'
+import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/index.js'
+import { AuthService, KvService, TopicsService } from './generated/services.js'
+import { credentialsOf } from './permissions.js'
+
+export interface RequestLimitOptions {
+  readonly store: Store
+  /** `--max-txn-ops`. Default: 128. */
+  readonly maxTxnOps?: number | undefined
+  /** Maximum size of an encoded message. The budget scales with it. */
+  readonly maxReceiveBytes?: number | undefined
+}
+
+type Method = MethodDescriptor<unknown, unknown>
+
+const minBudgetBytes = 128 * 1024 * 1024
+/** The budget fits at least this many maximum-size messages. */
+const minBudgetMessages = 16
+/** For logins, and for streams, which outlive their token and report that in a response. */
+const generousAnonymousBytes = 64 * 1024
+const maxAppendRecords = 262_144
+const maxListElements = 65_536
+
+/** Adds the limits that apply to each request before it is decoded. */
+export function withRequestLimits(routes: readonly Route[], options: RequestLimitOptions): Route[] {
+  const budget = new BodyBudget(
+    Math.max(minBudgetBytes, minBudgetMessages * (options.maxReceiveBytes ?? 0)),
+  )
+  return routes.map((route) => {
+    const { method } = route
+    const limits = {
+      budget,
+      ...elementLimits(method, options),
+      ...senderLimits(method, options.store),
+    }
+    return { ...route, method: { ...method, limits, request: boundedCodec(method, limits) } }
+  })
+}
+
+function elementLimits(
+  { path }: Method,
+  { maxTxnOps = 0 }: RequestLimitOptions,
+): Pick<RequestLimits, 'maxElements' | 'tooManyElements'> {
+  if (path === KvService.txn.path) {
+    return {
+      maxElements: maxTxnElements(maxTxnOps),
+      tooManyElements: () => new MetastoreError('too-many-operations'),
+    }
+  }
+  return {
+    maxElements: path === TopicsService.append.path ? maxAppendRecords : maxListElements,
+    tooManyElements: () => new MetastoreError('request-too-large'),
+  }
+}
+
+function senderLimits(
+  { path, kind }: Method,
+  store: Store,
+): Pick<RequestLimits, 'anonymousBytes' | 'rejection' | 'finalRejection' | 'isAuthenticated'> {
+  const { auth } = store
+  const isLogin = path === AuthService.authenticate.path
+  const currentRejection = (sender: Sender) => {
+    const error = authenticationError(store, sender)
+    return error !== undefined && isLogin ? new MetastoreError('login-failed') : error
+  }
+  const catchUp = (sender: Sender) => {
+    const credentials = credentialsOf(sender)
+    const caller = auth.identify(() => credentials)
+    return auth.catchUp(caller, () => credentials.token, {})
+  }
+  return {
+    anonymousBytes: isLogin || kind === 'bidi-stream' ? generousAnonymousBytes : smallRequestBytes,
+    isAuthenticated: (sender) => authenticationError(store, sender) === undefined,
+    rejection(sender) {
+      const error = currentRejection(sender)
+      return error !== undefined && catchUp(sender) === undefined ? error : undefined
+    },
+    async finalRejection(sender) {
+      await catchUp(sender)
+      return currentRejection(sender)
+    },
+  }
+}
+
+function authenticationError({ auth }: Store, sender: Sender): MetastoreError | undefined {
+  try {
+    auth.require('user', { caller: auth.identify(() => credentialsOf(sender)) })
+    return undefined
+  } catch (thrown) {
+    if (thrown instanceof MetastoreError) return thrown
+    throw thrown
+  }
+}
+
+/** A request has at most this many scalar fields outside its lists. */
+const maxSingularValues = 64
+
+function boundedCodec({ path, request }: Method, limits: RequestLimits): Codec<unknown> {
+  const { maxElements, tooManyElements } = limits
+  // An operation takes two messages, and an operation or compare has up to five counted values.
+  const isTxn = path === KvService.txn.path
+  const bounds: ReadBounds = {
+    maxMessages: (isTxn ? 2 : 1) * maxElements + 1,
+    maxValues: (isTxn ? 5 : 1) * maxElements + maxSingularValues,
+    exceeded: tooManyElements,
+  }
+  // The requests of all services are generated messages.
+  const { decode, read } = request as MessageCodec<unknown>
+  return {
+    ...request,
+    // An element takes at least one byte, so shorter messages need no counting.
+    decode: (bytes) =>
+      bytes.length <= maxElements ? decode(bytes) : read(new BoundedReader(bytes, bounds)),
+  }
+}

@@ -1,0 +1,57 @@
+import type { CallContext } from '../../net/rpc/call-context.js'
+import { type ResponseSink, type Route, stream } from '../../net/rpc/method.js'
+import type { Topics } from '../../topics/controller/index.js'
+import type { ReadRequest, ReadResponse } from '../../wire/index.js'
+import { callOptions, PacedSink, storeRoute } from './call-options.js'
+import { TopicsService } from './generated/services.js'
+
+/** metastore.v1.Topics. */
+export function topicsRoutes(topics: Topics): Route[] {
+  const { brokers, catalog } = topics
+  const service = TopicsService
+  return [
+    storeRoute(service.registerBroker, (request, options) => brokers.register(request, options)),
+    storeRoute(service.unregisterBroker, (request, options) =>
+      brokers.unregister(request, options),
+    ),
+    storeRoute(service.listBrokers, (request, options) => brokers.list(request, options)),
+    storeRoute(service.createTopic, (request, options) => topics.create(request, options)),
+    storeRoute(service.deleteTopic, (request, options) => topics.delete(request, options)),
+    storeRoute(service.describeTopic, (request, options) => catalog.describe(request, options)),
+    storeRoute(service.listTopics, (request, options) => catalog.list(request, options)),
+    storeRoute(service.createPartitions, (request, options) =>
+      topics.createPartitions(request, options),
+    ),
+    storeRoute(service.alterTopicConfig, (request, options) =>
+      topics.alterConfig(request, options),
+    ),
+    storeRoute(service.reassignPartitions, (request, options) => topics.reassign(request, options)),
+    storeRoute(service.listReassignments, (request, options) =>
+      catalog.reassignments(request, options),
+    ),
+    storeRoute(service.electPreferredLeaders, (request, options) =>
+      topics.electPreferred(request, options),
+    ),
+    storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
+    storeRoute(service.append, (request, options) => topics.append(request, options)),
+    storeRoute(service.read, (request, options) => topics.read(request, options)),
+    stream(service.follow, (requests, sink, context) => follow(topics, requests, sink, context)),
+  ]
+}
+
+/** Applies backpressure: records are read only after the previous ones are consumed. */
+async function follow(
+  topics: Topics,
+  requests: AsyncIterable<ReadRequest>,
+  sink: ResponseSink<ReadResponse>,
+  context: CallContext,
+): Promise<void> {
+  const paced = new PacedSink(sink, context.signal)
+  for await (const request of requests) {
+    for await (const response of topics.follow(request, callOptions(context))) {
+      paced.send(response)
+      await paced.ready()
+    }
+    return
+  }
+}

@@ -1,0 +1,151 @@
+import { Readable } from 'node:stream'
+import { emptyBuffer } from '../../base/bytes.js'
+import { containErrors } from '../../base/contain-errors.js'
+import {
+  errorCodes,
+  type Http2Stream,
+  type OutgoingField,
+  type RequestHeaders,
+  type StreamListener,
+} from '../../net/http2/index.js'
+import type { SocketPeer } from '../../net/rpc/call-context.js'
+
+export type Fields = Readonly<Record<string, string>>
+
+/** Observes the progress of a response. */
+export interface ExchangeListener {
+  /** Called when response body bytes have been written. */
+  onSent(bytes: number): void
+  /** The client disconnected before the response was complete. */
+  onLost(): void
+}
+
+const noListener: ExchangeListener = { onSent() {}, onLost() {} }
+
+/** A request and its response, independent of the HTTP version. */
+export abstract class Exchange {
+  listener: ExchangeListener = noListener
+  /** Receives the errors passed to {@link fail}. */
+  onInternalError: (error: unknown) => void = () => {}
+  /** Headers added to every response on this exchange. */
+  readonly extraFields: Record<string, string> = {}
+  abstract readonly method: string
+  /** Path and query, such as `/health?serializable=true`. */
+  abstract readonly target: string
+  abstract readonly peer: SocketPeer
+  abstract readonly body: Readable
+
+  /** Returns a request header. `name` must be lowercase. */
+  abstract header(name: string): string | undefined
+  /** Sends the response headers. */
+  abstract begin(status: number, fields: Fields): void
+  /** Sends a chunk of the body. */
+  abstract write(bytes: Buffer): void
+  abstract end(): void
+  /** Aborts the exchange without completing the response. */
+  abstract abort(): void
+
+  /** For unexpected exceptions in callbacks: reports the error and aborts this exchange only. */
+  fail(thrown: unknown): void {
+    this.onInternalError(thrown)
+    this.abort()
+  }
+
+  /** Sends a complete response. */
+  respond(status: number, fields: Fields, text: string): void {
+    const bytes = Buffer.from(text)
+    this.begin(status, { ...fields, 'content-length': String(bytes.length) })
+    if (bytes.length > 0 && this.method !== 'HEAD') this.write(bytes)
+    this.end()
+  }
+
+  respondJson(status: number, value: unknown, fields: Fields = {}): void {
+    const text = `${JSON.stringify(value)}\n`
+    this.respond(status, { 'content-type': 'application/json', ...fields }, text)
+  }
+
+  /** Sends plain text with MIME sniffing disabled. */
+  respondText(status: number, text: string, fields: Fields = {}): void {
+    const type = {
+      'content-type': 'text/plain; charset=utf-8',
+      'x-content-type-options': 'nosniff',
+    }
+    this.respond(status, { ...fields, ...type }, text)
+  }
+}
+
+/** An exchange on a stream of the built-in HTTP/2 server. */
+export class Http2Exchange extends Exchange implements StreamListener {
+  readonly peer: SocketPeer
+  readonly body = new Readable({ read: () => this.#takeMore() })
+  readonly #stream: Http2Stream
+  readonly #request: RequestHeaders
+  /** Body bytes not yet returned to the flow-control window. */
+  #unconsumedBytes = 0
+
+  constructor(stream: Http2Stream, request: RequestHeaders, peer: SocketPeer) {
+    super()
+    this.#stream = stream
+    this.#request = request
+    this.peer = peer
+    stream.listener = this
+    // `onLost` notifies readers of a truncated body.
+    containErrors(this.body, (thrown) => this.fail(thrown))
+  }
+
+  get method(): string {
+    return this.#request.method
+  }
+
+  get target(): string {
+    return this.#request.path
+  }
+
+  header(name: string): string | undefined {
+    return (name === 'host' ? this.#request.authority : undefined) ?? this.#request.get(name)
+  }
+
+  begin(status: number, fields: Fields): void {
+    const sent: OutgoingField[] = [{ name: ':status', value: String(status), indexing: 'none' }]
+    for (const [name, value] of Object.entries({ ...this.extraFields, ...fields })) {
+      sent.push({ name, value, indexing: 'none' })
+    }
+    this.#stream.respond(sent, false)
+  }
+
+  write(bytes: Buffer): void {
+    this.#stream.send(emptyBuffer, bytes)
+  }
+
+  end(): void {
+    this.#stream.end([])
+  }
+
+  abort(): void {
+    this.#stream.reset(errorCodes.internalError)
+  }
+
+  onData(bytes: Buffer, start: number, end: number): void {
+    this.#unconsumedBytes += end - start
+    this.body.push(Buffer.from(bytes.subarray(start, end)))
+  }
+
+  onEnd(): void {
+    this.body.push(null)
+  }
+
+  onReset(): void {
+    this.body.destroy()
+    this.listener.onLost()
+  }
+
+  onSent(bytes: number): void {
+    this.listener.onSent(bytes)
+  }
+
+  #takeMore(): void {
+    const bytes = this.#unconsumedBytes
+    this.#unconsumedBytes = 0
+    this.#stream.consumed(bytes)
+  }
+}

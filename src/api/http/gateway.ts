@@ -1,0 +1,367 @@
+import type { DescMethod, JsonValue } from '@bufbuild/protobuf'
+import { messageOf } from '../../base/errors.js'
+import { abridge, maxQuotedBytes } from '../../base/quoting.js'
+import type { CallStatus } from '../../net/rpc/call-context.js'
+import type { CallStarter } from '../../net/rpc/host.js'
+import type { RequestLimits } from '../../net/rpc/request-limits.js'
+import type { CallTransport, ServerCall } from '../../net/rpc/server-call.js'
+import { statusNumbers } from '../grpc/index.js'
+import type { Exchange } from './exchange.js'
+import { BodyError, JsonBody } from './json-body.js'
+import { type BytesForm, JsonMessages } from './json-messages.js'
+
+export interface GatewayOptions {
+  readonly calls: CallStarter
+  /** Maximum size of an encoded message. */
+  readonly maxReceiveBytes: number
+}
+
+/** Method paths under `/v3/`. The paths of etcd's methods match its gateway. */
+const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'etcdserverpb.KV': {
+    'kv/range': 'Range',
+    'kv/put': 'Put',
+    'kv/deleterange': 'DeleteRange',
+    'kv/txn': 'Txn',
+    'kv/compaction': 'Compact',
+  },
+  'etcdserverpb.Watch': { watch: 'Watch' },
+  'etcdserverpb.Lease': {
+    'lease/grant': 'LeaseGrant',
+    'lease/revoke': 'LeaseRevoke',
+    'lease/keepalive': 'LeaseKeepAlive',
+    'lease/timetolive': 'LeaseTimeToLive',
+    'lease/leases': 'LeaseLeases',
+    'kv/lease/revoke': 'LeaseRevoke',
+    'kv/lease/timetolive': 'LeaseTimeToLive',
+    'kv/lease/leases': 'LeaseLeases',
+  },
+  'etcdserverpb.Cluster': {
+    'cluster/member/add': 'MemberAdd',
+    'cluster/member/remove': 'MemberRemove',
+    'cluster/member/update': 'MemberUpdate',
+    'cluster/member/list': 'MemberList',
+    'cluster/member/promote': 'MemberPromote',
+  },
+  'etcdserverpb.Maintenance': {
+    'maintenance/alarm': 'Alarm',
+    'maintenance/status': 'Status',
+    'maintenance/defragment': 'Defragment',
+    'maintenance/hash': 'Hash',
+    'maintenance/hashkv': 'HashKV',
+    'maintenance/snapshot': 'Snapshot',
+    'maintenance/transfer-leadership': 'MoveLeader',
+    'maintenance/downgrade': 'Downgrade',
+  },
+  'etcdserverpb.Auth': {
+    'auth/enable': 'AuthEnable',
+    'auth/disable': 'AuthDisable',
+    'auth/status': 'AuthStatus',
+    'auth/authenticate': 'Authenticate',
+    'auth/user/add': 'UserAdd',
+    'auth/user/get': 'UserGet',
+    'auth/user/list': 'UserList',
+    'auth/user/delete': 'UserDelete',
+    'auth/user/changepw': 'UserChangePassword',
+    'auth/user/grant': 'UserGrantRole',
+    'auth/user/revoke': 'UserRevokeRole',
+    'auth/role/add': 'RoleAdd',
+    'auth/role/get': 'RoleGet',
+    'auth/role/list': 'RoleList',
+    'auth/role/delete': 'RoleDelete',
+    'auth/role/grant': 'RoleGrantPermission',
+    'auth/role/revoke': 'RoleRevokePermission',
+  },
+  'metastore.v1.Admin': {
+    'metastore/raft/status': 'GetRaftStatus',
+    'metastore/cluster/status': 'GetClusterStatus',
+  },
+  'metastore.v1.Keys': {
+    'metastore/keys/list': 'List',
+    'metastore/keys/page': 'Page',
+    'metastore/keys/changes': 'Changes',
+    'metastore/keys/search': 'Search',
+    'metastore/keys/leased': 'Leased',
+  },
+  'metastore.v1.Topics': {
+    'metastore/brokers/register': 'RegisterBroker',
+    'metastore/brokers/unregister': 'UnregisterBroker',
+    'metastore/brokers/list': 'ListBrokers',
+    'metastore/topics/create': 'CreateTopic',
+    'metastore/topics/delete': 'DeleteTopic',
+    'metastore/topics/describe': 'DescribeTopic',
+    'metastore/topics/list': 'ListTopics',
+    'metastore/topics/config/alter': 'AlterTopicConfig',
+    'metastore/topics/partitions/create': 'CreatePartitions',
+    'metastore/topics/partitions/reassign': 'ReassignPartitions',
+    'metastore/topics/partitions/reassignments': 'ListReassignments',
+    'metastore/topics/partitions/elect': 'ElectPreferredLeaders',
+    'metastore/topics/partitions/quorum': 'DescribeQuorum',
+    'metastore/topics/append': 'Append',
+    'metastore/topics/read': 'Read',
+    'metastore/topics/follow': 'Follow',
+  },
+  'v3lockpb.Lock': { 'lock/lock': 'Lock', 'lock/unlock': 'Unlock' },
+  'v3electionpb.Election': {
+    'election/campaign': 'Campaign',
+    'election/proclaim': 'Proclaim',
+    'election/leader': 'Leader',
+    'election/observe': 'Observe',
+    'election/resign': 'Resign',
+  },
+}
+
+/** HTTP status by gRPC code, as in etcd's gateway. */
+const httpStatuses: readonly number[] = [
+  200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
+]
+
+/** Timeout for reading the body of a non-streaming request. */
+const bodyTimeoutMs = 30_000
+
+interface GatewayMethod {
+  readonly method: DescMethod
+  readonly limits: RequestLimits
+}
+
+/** Translates JSON requests into calls to the gRPC handlers. */
+export class Gateway {
+  readonly #options: GatewayOptions
+  readonly #messages = new JsonMessages()
+  readonly #methods = new Map<string, GatewayMethod>()
+
+  constructor(options: GatewayOptions) {
+    this.#options = options
+    const served = new Map([...options.calls.methods()].map(({ method }) => [method.path, method]))
+    for (const [service, paths] of Object.entries(methodPaths)) {
+      for (const [path, name] of Object.entries(paths)) {
+        const method = this.#messages.method(`/${service}/${name}`)
+        const limits = served.get(`/${service}/${name}`)?.limits
+        if (method !== undefined && limits !== undefined)
+          this.#methods.set(path, { method, limits })
+      }
+    }
+  }
+
+  /** `path` is the part after `/v3/`. */
+  async serve(exchange: Exchange, path: string, query: URLSearchParams): Promise<void> {
+    const found = this.#methods.get(path)
+    if (found === undefined) {
+      exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
+      return
+    }
+    if (exchange.method !== 'POST') {
+      exchange.respondJson(501, {
+        code: statusNumbers.Unimplemented,
+        message: 'Method Not Allowed',
+      })
+      return
+    }
+    const { calls, maxReceiveBytes } = this.#options
+    const { method } = found
+    const form = query.get('utf8') === '1' ? 'text' : 'base64'
+    const requests = new Requests(exchange, found, this.#messages, form, maxReceiveBytes)
+    const problem = await requests.prepare()
+    if (problem !== undefined) {
+      respondStatus(exchange, problem)
+      return
+    }
+    const transport = new GatewayCall(exchange, method, requests, (bytes) =>
+      this.#messages.decode(method.output, bytes, form),
+    )
+    const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
+    if (call === undefined)
+      exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
+    else transport.start(call)
+  }
+}
+
+/** Converts the JSON request body into the messages of one call. */
+class Requests {
+  readonly #method: DescMethod
+  readonly #limits: RequestLimits
+  readonly #messages: JsonMessages
+  readonly #form: BytesForm
+  readonly #maxReceiveBytes: number
+  readonly #body: JsonBody
+  #only: Buffer | undefined
+
+  constructor(
+    exchange: Exchange,
+    { method, limits }: GatewayMethod,
+    messages: JsonMessages,
+    form: BytesForm,
+    maxReceiveBytes: number,
+  ) {
+    this.#method = method
+    this.#limits = limits
+    this.#messages = messages
+    this.#form = form
+    this.#maxReceiveBytes = maxReceiveBytes
+    // Base64 adds a third, and other fields are also larger in JSON than in protobuf.
+    const maxBytes = 2 * maxReceiveBytes
+    const sender = { peer: exchange.peer, metadata: (key: string) => metadataOf(exchange, key) }
+    const options = { maxBytes, limits, sender }
+    this.#body = new JsonBody(
+      exchange.body,
+      this.#isStream ? options : { ...options, timeoutMs: bodyTimeoutMs },
+    )
+  }
+
+  /** Reads the single request of a non-streaming call. Returns an error status if it is invalid. */
+  async prepare(): Promise<CallStatus | undefined> {
+    if (this.#isStream) return undefined
+    try {
+      this.#only = this.#encode((await this.#body.next()) ?? '{}')
+      this.#body.discardRest()
+      return undefined
+    } catch (error) {
+      return statusOf(error)
+    }
+  }
+
+  /** Returns the next message, or undefined at the end. */
+  async next(): Promise<Buffer | undefined> {
+    if (this.#isStream) {
+      const json = await this.#body.next()
+      return json === undefined ? undefined : this.#encode(json)
+    }
+    const only = this.#only
+    this.#only = undefined
+    return only
+  }
+
+  get #isStream(): boolean {
+    return this.#method.methodKind === 'bidi_streaming'
+  }
+
+  #encode(json: string): Buffer {
+    const encoded = this.#messages.encode(this.#method.input, json, this.#form, this.#limits)
+    if (encoded.length > this.#maxReceiveBytes) {
+      // Matches the grpc-go error that etcd's gateway passes on.
+      const sizes = `${encoded.length} vs. ${this.#maxReceiveBytes}`
+      const message = `grpc: received message larger than max (${sizes})`
+      throw new BodyError('ResourceExhausted', message)
+    }
+    return Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
+  }
+}
+
+/** Metadata that HTTP clients send without the `grpc-metadata-` prefix. */
+const plainHeaders = new Set(['authorization', 'traceparent', 'tracestate'])
+
+function metadataOf(exchange: Exchange, key: string): string | undefined {
+  const value = exchange.header(`grpc-metadata-${key}`)
+  return value ?? (plainHeaders.has(key) ? exchange.header(key) : undefined)
+}
+
+/** JSON transport for one call. Streamed responses are newline-delimited. */
+class GatewayCall implements CallTransport {
+  readonly timeoutMs = undefined
+  readonly #exchange: Exchange
+  readonly #isStream: boolean
+  readonly #requests: Requests
+  readonly #decode: (bytes: Buffer) => JsonValue
+  #call: ServerCall | undefined
+  /** The unary response, which is sent together with the status. */
+  #response: JsonValue | undefined
+  #hasBegun = false
+
+  constructor(
+    exchange: Exchange,
+    { methodKind }: DescMethod,
+    requests: Requests,
+    decode: (bytes: Buffer) => JsonValue,
+  ) {
+    this.#exchange = exchange
+    this.#isStream = methodKind !== 'unary'
+    this.#requests = requests
+    this.#decode = decode
+  }
+
+  get peer() {
+    return this.#exchange.peer
+  }
+
+  start(call: ServerCall): void {
+    this.#call = call
+    this.#exchange.listener = {
+      onSent: (bytes) => call.onSent(bytes),
+      onLost: () => call.onCancel(),
+    }
+    call.start()
+  }
+
+  metadata(key: string): string | undefined {
+    return metadataOf(this.#exchange, key)
+  }
+
+  startRead(): void {
+    this.#requests
+      .next()
+      .then(
+        (message) => {
+          if (message === undefined) this.#call?.onHalfClose()
+          else this.#call?.onMessage(message)
+        },
+        (error) => this.#call?.onRejected(statusOf(error)),
+      )
+      .catch((thrown: unknown) => this.#exchange.fail(thrown))
+  }
+
+  sendMessageParts(parts: readonly Buffer[]): number {
+    return this.sendMessage(Buffer.concat(parts))
+  }
+
+  sendMessage(bytes: Buffer): number {
+    const json = this.#decode(bytes)
+    if (this.#isStream) return this.#sendLine({ result: json })
+    this.#response = json
+    return 0
+  }
+
+  sendStatus(status: CallStatus): void {
+    const exchange = this.#exchange
+    if (status.code !== 0) {
+      const error = { code: status.code, message: status.message }
+      if (!this.#isStream) respondStatus(exchange, status)
+      else if (this.#hasBegun) this.#sendLine({ error })
+      else exchange.respondJson(httpStatuses[status.code] ?? 500, { error })
+      if (this.#hasBegun) exchange.end()
+    } else if (this.#response !== undefined)
+      exchange.respondJson(200, this.#response, successFields)
+    else {
+      if (!this.#hasBegun) this.#begin()
+      exchange.end()
+    }
+  }
+
+  #sendLine(json: JsonValue): number {
+    if (!this.#hasBegun) this.#begin()
+    const line = Buffer.from(`${JSON.stringify(json)}\n`)
+    this.#exchange.write(line)
+    return line.length
+  }
+
+  #begin(): void {
+    this.#hasBegun = true
+    this.#exchange.begin(200, { 'content-type': 'application/json', ...successFields })
+  }
+}
+
+/** etcd's gateway forwards this gRPC response header. */
+const successFields = { 'grpc-metadata-content-type': 'application/grpc' }
+
+function respondStatus(exchange: Exchange, { code, message }: CallStatus): void {
+  const fields =
+    code === statusNumbers.Unauthenticated ? { 'www-authenticate': message } : undefined
+  exchange.respondJson(httpStatuses[code] ?? 500, { code, message }, fields)
+}
+
+function statusOf(error: unknown): CallStatus {
+  return {
+    code: error instanceof BodyError ? error.code : statusNumbers.InvalidArgument,
+    // The JSON and protobuf libraries quote names and values in full.
+    message: abridge(messageOf(error), maxQuotedBytes),
+  }
+}

@@ -1,0 +1,132 @@
+import { hasCode, messageOf } from '../../base/errors.js'
+import type { Store } from '../../store/index.js'
+import { AlarmAction, AlarmType } from '../../wire/index.js'
+import { alarmNames, lacksLeader } from '../grpc/index.js'
+import type { Exchange } from './exchange.js'
+import type { WorkCounts } from './work-counts.js'
+
+/** Rejects with the reason if the check fails. */
+type Check = () => Promise<void>
+
+/** Health endpoints for load balancers and supervisors. */
+export class HealthEndpoints {
+  readonly #store: Store
+  readonly #work: WorkCounts
+  readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>
+  /** The probe write in flight, shared by concurrent health checks. */
+  #probe: Promise<unknown> | undefined
+
+  constructor(store: Store, work: WorkCounts) {
+    this.#store = store
+    this.#work = work
+    const serializable = ['serializable_read', () => this.#read(true)] as const
+    this.#checks = {
+      livez: new Map([serializable]),
+      readyz: new Map([
+        ['data_corruption', async () => this.#requireNoCorruption()],
+        serializable,
+        ['linearizable_read', () => this.#read(false)],
+        ['non_learner', async () => this.#requireVoter()],
+      ]),
+    }
+  }
+
+  /** Serves `/health`, etcd's combined member and cluster health check. */
+  async health(exchange: Exchange, query: URLSearchParams): Promise<void> {
+    const isSerializable = query.get('serializable') === 'true'
+    const reason = await this.#problem(isSerializable, new Set(query.getAll('exclude')))
+    const text = JSON.stringify({ health: String(reason === ''), reason })
+    if (reason === '') {
+      this.#work.healthy++
+      exchange.respond(200, { 'content-type': 'text/plain; charset=utf-8' }, text)
+    } else {
+      this.#work.unhealthy++
+      exchange.respondText(503, `${text}\n`)
+    }
+  }
+
+  /**
+   * Serves `/livez` or `/readyz`, running all checks or only `name`. Returns false for an unknown
+   * check.
+   */
+  async checks(
+    exchange: Exchange,
+    page: 'livez' | 'readyz',
+    name: string | undefined,
+    query: URLSearchParams,
+  ): Promise<boolean> {
+    const all = this.#checks[page]
+    if (name !== undefined && !all.has(name)) return false
+    const excluded = new Set(query.getAll('exclude'))
+    const chosen = [...all].filter(([each]) =>
+      name === undefined ? !excluded.has(each) : each === name,
+    )
+    const results = await Promise.all(
+      chosen.map(async ([each, check]) => {
+        const problem = await check().then(() => undefined, messageOf)
+        return {
+          problem,
+          line: problem === undefined ? `[+]${each} ok` : `[-]${each} failed: ${problem}`,
+        }
+      }),
+    )
+    const lines = results.map(({ line }) => `${line}\n`).join('')
+    const isHealthy = results.every(({ problem }) => problem === undefined)
+    if (isHealthy) exchange.respondText(200, `${query.has('verbose') ? lines : ''}ok\n`)
+    else exchange.respondText(503, `${lines}\n`)
+    return true
+  }
+
+  /** Returns why the member is unhealthy, or an empty string. */
+  async #problem(isSerializable: boolean, excluded: ReadonlySet<string>): Promise<string> {
+    const { alarms } = this.#store.storageStatus()
+    const names = alarms.map(({ alarm }) => alarmNames.get(alarm) ?? 'UNKNOWN')
+    const alarm = names.find((name) => !excluded.has(name))
+    if (alarm !== undefined) return `ALARM ${alarm}`
+    const raft = this.#store.getRaftStatus()
+    if (!isSerializable && lacksLeader(raft)) return 'RAFT NO LEADER'
+    try {
+      await this.#read(isSerializable)
+    } catch (error) {
+      return `RANGE ERROR:${messageOf(error)}`
+    }
+    if (isSerializable || raft.state === 'learner') return ''
+    try {
+      await this.#write()
+    } catch (error) {
+      return `WRITE ERROR:${messageOf(error)}`
+    }
+    return ''
+  }
+
+  async #read(serializable: boolean): Promise<void> {
+    await this.#store.range({ key: Buffer.of(0), keysOnly: true, limit: 1, serializable })
+  }
+
+  /** Commits a no-op, because a leader with a hung or full disk can still serve reads. */
+  async #write(): Promise<void> {
+    this.#probe ??= this.#store
+      .alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NONE })
+      .finally(() => {
+        this.#probe = undefined
+      })
+    try {
+      await this.#probe
+    } catch (error) {
+      // Backpressure means that other writes are committing, so the member is healthy.
+      if (!hasCode(error, 'too-many-requests')) throw error
+    }
+  }
+
+  #requireNoCorruption(): void {
+    const { alarms } = this.#store.storageStatus()
+    if (alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT)) {
+      throw new Error('alarm activated: CORRUPT')
+    }
+  }
+
+  #requireVoter(): void {
+    if (this.#store.getRaftStatus().state === 'learner')
+      throw new Error('not supported for learner')
+  }
+}

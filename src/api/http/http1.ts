@@ -1,0 +1,137 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Readable } from 'node:stream'
+import { containErrors } from '../../base/contain-errors.js'
+import { SocketPeer } from '../../net/rpc/call-context.js'
+import { Exchange, type Fields } from './exchange.js'
+
+/** Clients that take longer to send their request headers are disconnected. */
+const headersTimeoutMs = 10_000
+/** How often the header timeout is checked. */
+const checkIntervalMs = 2_000
+const keepAliveTimeoutMs = 60_000
+const maxHeaderBytes = 32 * 1024
+
+/** Serves HTTP/1.1 on connections accepted elsewhere. */
+export class Http1Server {
+  readonly #server: Server
+  readonly #peers = new WeakMap<Socket, SocketPeer>()
+  #isDraining = false
+
+  /**
+   * `onInternalError` receives exceptions from request handling. The affected connection is closed.
+   */
+  constructor(
+    onExchange: (exchange: Exchange) => unknown,
+    onInternalError: (error: unknown) => void,
+  ) {
+    this.#server = createServer(
+      {
+        headersTimeout: headersTimeoutMs,
+        // Body timeouts are set per call, because streaming requests stay open.
+        requestTimeout: 0,
+        connectionsCheckingInterval: checkIntervalMs,
+        keepAliveTimeout: keepAliveTimeoutMs,
+        maxHeaderSize: maxHeaderBytes,
+      },
+      (request, response) => {
+        if (this.#isDraining) response.shouldKeepAlive = false
+        const { socket } = request
+        const onThrown = (thrown: unknown) => {
+          socket.destroy()
+          onInternalError(thrown)
+        }
+        containErrors(request, onThrown)
+        containErrors(response, onThrown)
+        const serve = async () => {
+          const exchange = new Http1Exchange(request, response, this.#peerOf(socket))
+          exchange.onInternalError = onInternalError
+          await onExchange(exchange)
+        }
+        serve().catch(onThrown)
+      },
+    )
+    // Node starts checking timeouts on `listening`, which this server would otherwise never emit.
+    this.#server.emit('listening')
+  }
+
+  /** The socket must be paused, with no data consumed. */
+  accept(socket: Socket): void {
+    if (socket.destroyed) return
+    this.#server.emit('connection', socket)
+    socket.resume()
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    this.#server.close()
+    this.#server.closeIdleConnections()
+  }
+
+  #peerOf(socket: Socket): SocketPeer {
+    const peer = this.#peers.get(socket) ?? new SocketPeer(socket)
+    this.#peers.set(socket, peer)
+    return peer
+  }
+}
+
+class Http1Exchange extends Exchange {
+  readonly peer: SocketPeer
+  readonly #request: IncomingMessage
+  readonly #response: ServerResponse
+
+  constructor(request: IncomingMessage, response: ServerResponse, peer: SocketPeer) {
+    super()
+    this.#request = request
+    this.#response = response
+    this.peer = peer
+    response.once('close', () => {
+      if (!response.writableFinished) this.listener.onLost()
+    })
+  }
+
+  get method(): string {
+    return this.#request.method ?? ''
+  }
+
+  get target(): string {
+    return this.#request.url ?? ''
+  }
+
+  get body(): Readable {
+    return this.#request
+  }
+
+  header(name: string): string | undefined {
+    const value = this.#request.headers[name]
+    return Array.isArray(value) ? value.join(', ') : value
+  }
+
+  begin(status: number, fields: Fields): void {
+    // Close the connection, because the unread rest of the body would block the next request.
+    const { complete, headers } = this.#request
+    const hasBody = headers['content-length'] ?? headers['transfer-encoding']
+    if (hasBody !== undefined && !complete && fields['content-length'] !== undefined) {
+      this.#response.shouldKeepAlive = false
+    }
+    this.#response.writeHead(status, { ...this.extraFields, ...fields })
+  }
+
+  /** Sends the headers and body in one write. */
+  override respond(status: number, fields: Fields, text: string): void {
+    this.begin(status, { ...fields, 'content-length': String(Buffer.byteLength(text)) })
+    this.#response.end(text)
+  }
+
+  write(bytes: Buffer): void {
+    this.#response.write(bytes, () => this.listener.onSent(bytes.length))
+  }
+
+  end(): void {
+    this.#response.end()
+  }
+
+  abort(): void {
+    this.#response.destroy()
+  }
+}

@@ -1,0 +1,211 @@
+import type { Readable } from 'node:stream'
+import { emptyBuffer } from '../../base/bytes.js'
+import type { StatusName } from '../../base/error-catalogue.js'
+import { clearTimeout, monotonicMs, setTimeout } from '../../base/timers.js'
+import { type BodyHolder, evictedStatus } from '../../net/rpc/body-budget.js'
+import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
+import { statusNumbers } from '../grpc/index.js'
+
+/** A request rejected because of its body. */
+export class BodyError extends Error {
+  /** The gRPC status code. */
+  readonly code: number
+
+  constructor(status: StatusName, message: string) {
+    super(message)
+    this.code = statusNumbers[status]
+  }
+}
+
+export interface JsonBodyOptions {
+  /** Maximum size of one JSON object. */
+  readonly maxBytes: number
+  /** Timeout for reading one object. Unlimited by default. */
+  readonly timeoutMs?: number
+  readonly limits: RequestLimits
+  readonly sender: Sender
+}
+
+/** Reads a sequence of JSON objects from a request body. */
+export class JsonBody {
+  readonly #body: Readable
+  readonly #options: JsonBodyOptions
+  readonly #object = new ObjectEnd()
+  #bytes: Buffer = emptyBuffer
+
+  constructor(body: Readable, options: JsonBodyOptions) {
+    this.#body = body
+    this.#options = options
+  }
+
+  /**
+   * Returns the unvalidated text of the next object, or undefined at the end.
+   * @throws BodyError, or the body stream's error
+   */
+  async next(): Promise<string | undefined> {
+    const { maxBytes, timeoutMs } = this.#options
+    const deadlineMs = monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    const text = new ObjectText(this.#options)
+    try {
+      for (;;) {
+        // Discard the rest of a rejected body unparsed. Closing the connection while the client is
+        // still sending would hide the status, and the client needs the 401 to know that it must
+        // log in.
+        const end = text.failure === undefined ? this.#object.find(this.#bytes) : undefined
+        const part = this.#bytes.subarray(0, end)
+        this.#bytes = part.length === this.#bytes.length ? emptyBuffer : this.#bytes.subarray(end)
+        text.add(part)
+        if (text.length > maxBytes) {
+          throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
+        }
+        // Fail a streaming request immediately, because its body may never end.
+        if (text.failure !== undefined && timeoutMs === undefined) throw text.failure
+        if (end !== undefined && text.failure === undefined) return await text.finish()
+        const piece: Buffer | null = this.#body.read()
+        if (piece !== null) this.#bytes = piece
+        else if (this.#body.readableEnded) break
+        else if (this.#body.destroyed) throw new BodyError('Canceled', 'client disconnected')
+        else await arrival(this.#body, deadlineMs)
+      }
+    } finally {
+      text.release()
+    }
+    if (text.failure !== undefined) throw text.failure
+    if (this.#object.hasBegun) throw new BodyError('InvalidArgument', 'unexpected EOF')
+    return undefined
+  }
+
+  /** Discards the rest of the body, which would otherwise stay buffered until the call ends. */
+  discardRest(): void {
+    this.#bytes = emptyBuffer
+    this.#body.resume()
+  }
+}
+
+/** Memory overhead of a Buffer, which dominates when a body arrives in tiny chunks. */
+const partOverheadBytes = 128
+
+/** The bytes of one object, kept only while the sender's limits and the shared budget allow it. */
+class ObjectText {
+  /** Includes discarded bytes. */
+  length = 0
+  /** Once set, all bytes are discarded. */
+  failure: BodyError | undefined
+  readonly #options: JsonBodyOptions
+  #parts: Buffer[] = []
+  #holder: BodyHolder | undefined
+
+  constructor(options: JsonBodyOptions) {
+    this.#options = options
+  }
+
+  add(part: Buffer): void {
+    const lengthBefore = this.length
+    this.length += part.length
+    if (this.failure !== undefined || part.length === 0) return
+    const { limits, sender } = this.#options
+    if (lengthBefore <= limits.anonymousBytes && this.length > limits.anonymousBytes) {
+      const rejection = limits.rejection(sender)
+      if (rejection !== undefined) {
+        this.#fail(new BodyError(rejection.status, rejection.message))
+        return
+      }
+    }
+    this.#parts.push(part)
+    const heldBytes = this.length + this.#parts.length * partOverheadBytes
+    if (heldBytes <= smallRequestBytes) return
+    this.#holder ??= {
+      isAuthenticated: limits.isAuthenticated(sender),
+      evict: () => this.#fail(new BodyError('ResourceExhausted', evictedStatus.message)),
+    }
+    limits.budget.hold(this.#holder, heldBytes)
+  }
+
+  /** @throws BodyError if the sender turns out not to be authenticated */
+  async finish(): Promise<string> {
+    const { limits, sender } = this.#options
+    if (this.length > limits.anonymousBytes && this.#holder?.isAuthenticated === false) {
+      const rejection = await limits.finalRejection(sender)
+      if (rejection !== undefined) throw new BodyError(rejection.status, rejection.message)
+      if (this.failure !== undefined) throw this.failure
+    }
+    return Buffer.concat(this.#parts).toString()
+  }
+
+  release(): void {
+    this.#parts = []
+    if (this.#holder !== undefined) this.#options.limits.budget.release(this.#holder)
+  }
+
+  #fail(failure: BodyError): void {
+    this.failure = failure
+    this.release()
+  }
+}
+
+/**
+ * Resolves when body data arrives or the body ends.
+ * @throws BodyError at the deadline
+ */
+function arrival(body: Readable, deadlineMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const events = ['readable', 'end', 'close', 'error']
+    const settle = (error?: Error) => {
+      clearTimeout(timer)
+      for (const event of events) body.off(event, settle)
+      if (error === undefined) resolve()
+      else reject(error)
+    }
+    const fail = () =>
+      settle(new BodyError('DeadlineExceeded', 'timed out reading the request body'))
+    const restMs = deadlineMs - monotonicMs()
+    const timer = Number.isFinite(restMs) ? setTimeout(fail, restMs).unref() : undefined
+    for (const event of events) body.on(event, settle)
+  })
+}
+
+const quote = 0x22
+const backslash = 0x5c
+const opening = 0x7b
+const closing = 0x7d
+
+/** Finds the end of a JSON object that arrives in chunks. */
+class ObjectEnd {
+  #depth = 0
+  #isInString = false
+  #isEscaped = false
+
+  /** Whether an object has started but not ended. */
+  get hasBegun(): boolean {
+    return this.#depth > 0
+  }
+
+  /**
+   * Returns the offset just past the object's end, or undefined if the object continues.
+   * @throws BodyError
+   */
+  find(bytes: Buffer): number | undefined {
+    for (let at = 0; at < bytes.length; at++) {
+      const byte = bytes[at]
+      if (this.#isEscaped) this.#isEscaped = false
+      else if (this.#isInString) {
+        if (byte === quote) this.#isInString = false
+        else if (byte === backslash) this.#isEscaped = true
+      } else if (byte === opening) this.#depth++
+      else if (this.#depth === 0) requireSpace(byte)
+      else if (byte === quote) this.#isInString = true
+      else if (byte === closing && --this.#depth === 0) return at + 1
+    }
+    return undefined
+  }
+}
+
+/** Only whitespace is allowed between objects. */
+function requireSpace(byte = 0): void {
+  if ([0x20, 0x09, 0x0a, 0x0d].includes(byte)) return
+  const found = String.fromCharCode(byte)
+  throw new BodyError(
+    'InvalidArgument',
+    `invalid character '${found}' looking for beginning of value`,
+  )
+}

@@ -1,0 +1,359 @@
+import { randomBytes } from 'node:crypto'
+import { createInterface } from 'node:readline'
+import { TopicsService } from '../api/grpc/index.js'
+import { toHexId } from '../base/ids.js'
+import { ProcessRef } from '../base/process-ref.js'
+import { excerpt } from '../base/quoting.js'
+import { nextTurn } from '../base/timers.js'
+import { connectStore, type RemoteStore } from '../client/index.js'
+import { configurationError } from '../member/configuration/index.js'
+import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
+import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
+import { drained, printLine, printProblem } from './printing.js'
+import { ProgressLine } from './progress-line.js'
+import type { CommandProcess } from './serve.js'
+
+export const usage = `Usage: metastore topic <command>
+
+  create NAME                Create a topic
+    [--partitions 1]           Number of partitions
+    [--replicas 1]             Replication factor
+    [--dry-run]                Validate the request without creating the topic
+  list                       List topics
+  describe NAME              Show the leader and replicas of each partition
+  delete NAME                Delete a topic and all its records
+  alter NAME                 Change a topic
+    [--partitions 6]           New total number of partitions
+    [retention.ms=86400000]    How long to retain records; -1 means forever
+    [retention.bytes=1000000]  How many bytes to retain per partition
+  append NAME [RECORD...]    Append the given records, or one record per line of standard input
+    [--partition 0]
+  read NAME                  Print records, one per line
+    [--partition 0]
+    [--from 0]                 Offset of the first record (default: the oldest)
+    [--follow]                 Keep printing new records until interrupted
+  reassign NAME BROKER...    Move a partition to these brokers; the first is the preferred leader
+    [--partition 0]
+    [--cancel]                 Cancel the reassignment (omit the brokers)
+  reassignments [NAME]       List reassignments in progress
+  elect NAME                 Elect each partition's preferred leader, if it is online
+  quorum NAME                Show the offsets and lag of each replica
+
+All commands accept these etcdctl flags and their environment variables (such as ETCDCTL_ENDPOINTS):
+  --endpoints <urls>         Cluster endpoints (default: 127.0.0.1:2379)
+  --cacert <path>            CA certificates (PEM) for verifying the server
+  --cert, --key <path>       Client certificate and private key (PEM)
+  --user <name:password>     Credentials, if authentication is enabled
+  --password <password>      Password, if --user has only a name`
+
+/** Sized for topic creation, the slowest request. */
+const timeoutMs = 45_000
+/** Long-poll duration for `--follow`. */
+const followWaitMs = 10_000
+/** Limits for a batch of lines from standard input. */
+const maxBatchRecords = 1000
+const maxBatchBytes = 1024 * 1024
+
+const verbs = [
+  ...(['create', 'list', 'describe', 'delete', 'alter', 'append', 'read'] as const),
+  ...(['reassign', 'reassignments', 'elect', 'quorum'] as const),
+] as const
+type Verb = (typeof verbs)[number]
+
+const numbers = ['partitions', 'replicas', 'partition', 'from'] as const
+
+/**
+ * Runs `metastore topic`.
+ * @throws MetastoreError with a user-facing message
+ */
+export async function runTopicCommand(
+  words: readonly string[],
+  process: CommandProcess,
+): Promise<void> {
+  const named = ['endpoints', ...numbers, ...connectionFlags()]
+  const switches = ['dry-run', 'follow', 'cancel', 'help']
+  const flags = new ClientFlags('topic', words, process.env, named, switches)
+  const [verb, name = '', ...operands] = flags.operands
+  if (flags.has('help') || verb === undefined) {
+    process.stdout.write(`${usage}\n`)
+    return
+  }
+  if (!verbs.some((known) => known === verb)) {
+    throw configurationError(
+      `topic ${excerpt(verb)}: unknown command (expected one of ${verbs.join(', ')})`,
+    )
+  }
+  const isNamed = name !== '' || verb === 'list' || verb === 'reassignments'
+  if (!isNamed) throw configurationError(`topic ${verb}: missing topic name`)
+  const takesMore = verb === 'append' || verb === 'alter' || verb === 'reassign'
+  const stray = verb === 'list' ? name : takesMore ? '' : (operands[0] ?? '')
+  if (stray !== '') throw configurationError(`topic ${verb}: unexpected argument ${excerpt(stray)}`)
+  const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
+  const store = connectStore(endpoints, { timeoutMs, ...flags.connectOptions() })
+  const command = new TopicCommand(store, flags, process, name)
+  // Client sockets do not keep the process alive.
+  await new ProcessRef().during(command.run(verb as Verb, operands)).finally(() => store.close())
+  // A read has already drained its output, and must not block again after a signal.
+  if (verb !== 'read') await drained(process.stdout)
+}
+
+class TopicCommand {
+  readonly #store: RemoteStore
+  readonly #flags: ClientFlags
+  readonly #process: CommandProcess
+  readonly #name: string
+  /** Makes retried appends idempotent. */
+  readonly #producerId = randomBytes(8).readBigUInt64LE()
+  #appends = 0
+
+  constructor(store: RemoteStore, flags: ClientFlags, process: CommandProcess, name: string) {
+    this.#store = store
+    this.#flags = flags
+    this.#process = process
+    this.#name = name
+  }
+
+  run(verb: Verb, operands: readonly string[]): Promise<void> {
+    switch (verb) {
+      case 'create':
+        return this.#create()
+      case 'list':
+        return this.#list()
+      case 'describe':
+        return this.#describe()
+      case 'delete':
+        return this.#delete()
+      case 'append':
+        return operands.length > 0 ? this.#append(operands) : this.#appendLines()
+      case 'read':
+        return this.#read()
+      case 'alter':
+        return this.#alter(operands)
+      case 'reassign':
+        return this.#reassign(operands)
+      case 'reassignments':
+        return this.#listReassignments()
+      case 'elect':
+        return this.#elect()
+      case 'quorum':
+        return this.#printQuorum()
+    }
+  }
+
+  async #create(): Promise<void> {
+    const request = {
+      name: this.#name,
+      partitions: this.#number('partitions', 1),
+      replicationFactor: this.#number('replicas', 1),
+      dryRun: this.#flags.has('dry-run'),
+    }
+    const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
+      this.#store.call(TopicsService.createTopic, request, { repeatable: true }),
+    )
+    if (topic !== undefined) this.#printTopic(topic)
+    for (const warning of warnings) printProblem(this.#process.stderr, warning)
+  }
+
+  async #list(): Promise<void> {
+    for (let after = ''; ; ) {
+      const request = { after, linearizable: true }
+      const { topics, more } = await this.#store.call(TopicsService.listTopics, request, {
+        repeatable: true,
+      })
+      for (const topic of topics) this.#print(summaryOf(topic))
+      after = topics.at(-1)?.name ?? ''
+      if (!more) return
+    }
+  }
+
+  async #describe(): Promise<void> {
+    const request = { name: this.#name, linearizable: true }
+    const options = { repeatable: true }
+    const { topic } = await this.#store.call(TopicsService.describeTopic, request, options)
+    if (topic !== undefined) this.#printTopic(topic)
+  }
+
+  async #delete(): Promise<void> {
+    const { partitionsDeleted, raftGroupsStopped, failures } = await this.#showing(
+      'waiting for the partitions to stop',
+      () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
+    )
+    const stopped = `stopped ${raftGroupsStopped} Raft groups`
+    this.#print(`deleted topic ${this.#name} with ${partitionsDeleted} partitions; ${stopped}`)
+    for (const failure of failures) printProblem(this.#process.stderr, failure)
+  }
+
+  async #alter(settings: readonly string[]): Promise<void> {
+    const name = this.#name
+    const partitions = this.#number('partitions', 0)
+    if (partitions === 0 && settings.length === 0) {
+      throw configurationError(
+        'topic alter: requires --partitions or a setting such as retention.ms=1000',
+      )
+    }
+    const config = settings.map((setting) => {
+      const end = setting.indexOf('=')
+      if (end < 0)
+        throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
+      return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
+    })
+    const options = { repeatable: true }
+    if (config.length > 0) {
+      await this.#store.call(TopicsService.alterTopicConfig, { name, config }, options)
+    }
+    if (partitions > 0) {
+      const { warnings } = await this.#showing('waiting for partition leaders', () =>
+        this.#store.call(TopicsService.createPartitions, { name, partitions }, options),
+      )
+      for (const warning of warnings) printProblem(this.#process.stderr, warning)
+    }
+    await this.#describe()
+  }
+
+  async #reassign(brokers: readonly string[]): Promise<void> {
+    if (this.#flags.has('cancel') !== (brokers.length === 0)) {
+      throw configurationError('topic reassign: requires either a list of brokers or --cancel')
+    }
+    const partition = this.#number('partition', 0)
+    const replicas = brokers.map((name) => Broker.create({ name }))
+    const reassignments = [Reassignment.create({ partition, replicas })]
+    const request = { name: this.#name, reassignments }
+    await this.#store.call(TopicsService.reassignPartitions, request, { repeatable: true })
+    await this.#listReassignments()
+  }
+
+  async #listReassignments(): Promise<void> {
+    const request = { name: this.#name }
+    const options = { repeatable: true }
+    const { topics } = await this.#store.call(TopicsService.listReassignments, request, options)
+    for (const topic of topics) this.#printTopic(topic)
+    if (topics.length === 0) this.#print('no reassignments in progress')
+  }
+
+  async #elect(): Promise<void> {
+    const request = { name: this.#name }
+    const { topic } = await this.#showing('waiting for partition leaders', () =>
+      this.#store.call(TopicsService.electPreferredLeaders, request, { repeatable: true }),
+    )
+    if (topic !== undefined) this.#printTopic(topic)
+  }
+
+  async #printQuorum(): Promise<void> {
+    const named = { name: this.#name }
+    const options = { repeatable: true }
+    const { brokers } = await this.#store.call(TopicsService.listBrokers, {}, options)
+    const nameOf = (id: bigint) =>
+      brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
+    const { replicas, failures } = await this.#store.call(
+      TopicsService.describeQuorum,
+      named,
+      options,
+    )
+    for (const { partition, brokerId, state, firstOffset, endOffset, followers } of replicas) {
+      const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
+      const records = `offsets ${firstOffset} up to ${endOffset}`
+      const known = [`${state} ${nameOf(brokerId)}`, records, ...lags]
+      this.#print(`partition ${partition}: ${known.join(', ')}`)
+    }
+    for (const failure of failures) printProblem(this.#process.stderr, failure)
+  }
+
+  async #append(texts: readonly string[]): Promise<void> {
+    const partition = this.#number('partition', 0)
+    const records = texts.map((text) => Buffer.from(text))
+    const origin = { producerId: this.#producerId, sequence: this.#appends++ }
+    const request = { topic: this.#name, partition, records, ...origin }
+    const options = { repeatable: true }
+    const { baseOffset } = await this.#store.call(TopicsService.append, request, options)
+    const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
+    this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
+  }
+
+  async #appendLines(): Promise<void> {
+    const lines = createInterface({ input: this.#process.stdin })
+    try {
+      for await (const batch of batchesOf(lines[Symbol.asyncIterator]())) await this.#append(batch)
+    } finally {
+      lines.close()
+    }
+  }
+
+  async #read(): Promise<void> {
+    const partition = this.#number('partition', 0)
+    const isFollowing = this.#flags.has('follow')
+    const waitMs = isFollowing ? followWaitMs : 0
+    const signal = isFollowing ? stopSignal(this.#process) : new AbortController().signal
+    const options = { signal, repeatable: true }
+    const earliest = this.#flags.get('from') === undefined
+    for (let offset = this.#number('from', 0); ; ) {
+      const request = { topic: this.#name, partition, offset, waitMs, earliest }
+      const reading = this.#store.call(TopicsService.read, request, options)
+      const found = await reading.catch((error: unknown) => {
+        if (!signal.aborted) throw error
+      })
+      if (found === undefined) return
+      for (const record of found.records) this.#print(record)
+      await drained(this.#process.stdout, signal)
+      offset = found.nextOffset
+      if (!isFollowing && offset >= found.endOffset) return
+    }
+  }
+
+  #printTopic(topic: Topic): void {
+    this.#print(summaryOf(topic))
+    for (const { name, value } of topic.config) this.#print(`  ${name}=${value}`)
+    for (const { partition, leaderId, replicas, movingTo } of topic.partitions) {
+      const nameOf = ({ brokerId, name }: Broker) => name || toHexId(brokerId)
+      const leader = replicas.find(({ brokerId }) => brokerId === leaderId)
+      const places = replicas.map((each) => `${nameOf(each)}${each.isOnline ? '' : ' (offline)'}`)
+      const led = leader === undefined ? 'no leader' : `leader ${nameOf(leader)}`
+      const moving = movingTo.length > 0 ? `, moving to ${movingTo.map(nameOf).join(', ')}` : ''
+      this.#print(`  partition ${partition}: ${led}, replicas on ${places.join(', ')}${moving}`)
+    }
+  }
+
+  /** @throws MetastoreError `configuration-invalid` */
+  #number(flag: (typeof numbers)[number], otherwise: number): number {
+    const text = this.#flags.get(flag)
+    const value = Number(text ?? otherwise)
+    if (Number.isSafeInteger(value) && text !== '') return value
+    throw configurationError(`--${flag}: must be an integer, not ${excerpt(text ?? '')}`)
+  }
+
+  #print(line: string | Buffer): void {
+    printLine(this.#process.stdout, line)
+  }
+
+  #showing<T>(text: string, work: () => Promise<T>): Promise<T> {
+    const progress = new ProgressLine(this.#process.stderr)
+    progress.show(text)
+    return work().finally(() => progress.clear())
+  }
+}
+
+/**
+ * Batches the lines that are already available without waiting for more, since the next may take
+ * hours.
+ */
+async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
+  let next = lines.next()
+  while ((await next).done !== true) {
+    const turn = nextTurn()
+    const batch: string[] = []
+    let sizeBytes = 0
+    while (batch.length < maxBatchRecords) {
+      const line = await Promise.race([next, turn])
+      if (line === undefined || line.done === true) break
+      sizeBytes += Buffer.byteLength(line.value)
+      if (batch.length > 0 && sizeBytes > maxBatchBytes) break
+      batch.push(line.value)
+      next = lines.next()
+    }
+    yield batch
+  }
+}
+
+function summaryOf({ name, topicId, partitionCount, replicationFactor }: Topic): string {
+  const id = topicId === 0 ? 'not created' : `id ${topicId}`
+  return `${name}: ${partitionCount} partitions, replication factor ${replicationFactor}, ${id}`
+}

@@ -1,0 +1,242 @@
+import { prefixRange, toByteString } from '../../base/bytes.js'
+import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import {
+  Compare,
+  CompareResult,
+  CompareTarget,
+  DeleteRangeRequest,
+  FilterType,
+  type KeyValue,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  type ResponseHeader,
+  SortOrder,
+  SortTarget,
+} from '../../wire/index.js'
+import type { CallOptions, StoreCalls } from './store-calls.js'
+import { Watch } from './watch.js'
+
+/**
+ * Locks and elections are key queues with the same layout as etcd's recipes, so all clients
+ * interoperate. Each contender puts `<name>/<lease ID in hex>`, attached to its lease. The key with
+ * the lowest create revision holds the lock or leadership.
+ */
+export interface QueueKey {
+  readonly name: Buffer
+  readonly key: Buffer
+  readonly lease: bigint
+  readonly createRevision: number
+}
+
+export interface EnqueueRequest {
+  readonly name: Buffer
+  readonly lease: bigint
+  readonly value: Buffer
+}
+
+export interface Enqueued {
+  readonly own: QueueKey
+  /** False if the lease was already queued. */
+  readonly isNew: boolean
+  /** The stored value, which may differ from the requested one if the lease was already queued. */
+  readonly value: Buffer
+  readonly header: ResponseHeader | undefined
+}
+
+export function keyOf({ name, lease }: Pick<EnqueueRequest, 'name' | 'lease'>): Buffer {
+  return Buffer.concat([name, Buffer.from(`/${lease.toString(16)}`)])
+}
+
+/**
+ * Appends a key to the queue. A lease that is already queued keeps its key.
+ * @throws MetastoreError `lease-not-found`, or a store error
+ */
+export async function enqueue(
+  calls: StoreCalls,
+  { name, lease, value }: EnqueueRequest,
+  options?: CallOptions,
+): Promise<Enqueued> {
+  const key = keyOf({ name, lease })
+  const request = {
+    compare: [isCreatedAt(key, 0)],
+    success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })],
+    // The second read only serves to reject callers without read permission immediately.
+    failure: [readOf({ key }), readOf({ ...queueRange(name), limit: 1, keysOnly: true })],
+  }
+  const repeatable = { ...options, repeatable: true }
+  const { succeeded: isNew, header, responses } = await calls.txn(request, repeatable)
+  const present = responses[0]?.responseRange?.kvs[0]
+  const createRevision = present?.createRevision ?? header?.revision ?? 0
+  const own = { name, key, lease, createRevision }
+  return { own, isNew, value: present?.value ?? value, header }
+}
+
+/**
+ * Resolves when the key is first. Watches only its predecessor, to avoid a thundering herd.
+ * @throws MetastoreError `session-expired` if the key was deleted, for example by lease expiry
+ */
+export async function waitUntilFirst(
+  calls: StoreCalls,
+  own: QueueKey,
+  { signal }: CallOptions = {},
+): Promise<void> {
+  for (;;) {
+    const { header, before } = await readBefore(calls, own, signal)
+    if (before === undefined) return
+    await deletionOf(calls, before.key, (header?.revision ?? 0) + 1, signal)
+  }
+}
+
+/**
+ * Changes the value of a key in a queue.
+ * @throws MetastoreError `not-elected` when the key was deleted
+ */
+export async function proclaim(
+  calls: StoreCalls,
+  { key, lease, createRevision }: Omit<QueueKey, 'name'>,
+  value: Buffer,
+  options?: CallOptions,
+): Promise<ResponseHeader | undefined> {
+  // Keep the lease, or the key would outlive its owner.
+  const put = PutRequest.create({ key, value, lease, ignoreLease: lease === 0n })
+  const request = {
+    compare: [isCreatedAt(key, createRevision)],
+    success: [RequestOp.create({ requestPut: put })],
+  }
+  const { succeeded, header } = await calls.txn(request, options)
+  if (!succeeded) throw new MetastoreError('not-elected')
+  return header
+}
+
+/** Deletes a key from its queue, if it still exists. */
+export async function dequeue(
+  calls: StoreCalls,
+  { key, createRevision }: Pick<QueueKey, 'key' | 'createRevision'>,
+  options?: CallOptions,
+): Promise<ResponseHeader | undefined> {
+  const requestDeleteRange = DeleteRangeRequest.create({ key })
+  const request = {
+    compare: [isCreatedAt(key, createRevision)],
+    success: [RequestOp.create({ requestDeleteRange })],
+  }
+  return (await calls.txn(request, options)).header
+}
+
+export interface First {
+  /** The revision at which this was observed. */
+  readonly revision: number
+  readonly keyValue: KeyValue
+}
+
+/** Reads the first key of a queue. `first` is undefined if the queue is empty. */
+export async function readFirst(
+  calls: StoreCalls,
+  name: Buffer,
+  options?: CallOptions,
+): Promise<{ header: ResponseHeader | undefined; first: KeyValue | undefined }> {
+  const range = { ...queueRange(name), ...oldest, limit: 1 }
+  const { header, kvs } = await calls.range(range, options)
+  return { header, first: kvs[0] }
+}
+
+/**
+ * Yields the first key of a queue, then again whenever it or its value changes, until `signal`
+ * aborts.
+ */
+export async function* watchFirst(
+  calls: StoreCalls,
+  name: Buffer,
+  options: CallOptions = {},
+): AsyncGenerator<First, void> {
+  while (!options.signal?.aborted) {
+    const { header, first } = await readFirst(calls, name, options)
+    const revision = header?.revision ?? 0
+    if (first !== undefined) yield { revision, keyValue: first }
+    const range = first === undefined ? queueRange(name) : { key: first.key }
+    const watch = new Watch(calls, { ...range, startRevision: revision + 1 }, options)
+    try {
+      yield* changesOf(watch, first)
+    } finally {
+      watch.close()
+    }
+  }
+}
+
+/** Returns when another key may be first. */
+async function* changesOf(watch: Watch, first: KeyValue | undefined): AsyncGenerator<First, void> {
+  try {
+    for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
+      if (first === undefined) return
+      for (const { kv } of events) {
+        if (kv.createRevision !== first.createRevision) return
+        yield { revision: kv.modRevision, keyValue: kv }
+      }
+    }
+  } catch (error) {
+    if (!hasCode(error, 'compacted')) throw error
+  }
+}
+
+/** Atomically checks that our key still exists and reads its predecessor. */
+async function readBefore(
+  calls: StoreCalls,
+  { name, key, createRevision }: QueueKey,
+  signal: CancelSignal | undefined,
+): Promise<{ header: ResponseHeader | undefined; before: KeyValue | undefined }> {
+  const maxCreateRevision = createRevision - 1
+  const before = readOf({
+    ...queueRange(name),
+    ...youngest,
+    limit: 1,
+    keysOnly: true,
+    maxCreateRevision,
+  })
+  const success = [before, readOf({ key, keysOnly: true })]
+  const { header, responses } = await calls.txn({ success }, { signal, repeatable: true })
+  const [found, own] = responses.map(({ responseRange }) => responseRange?.kvs[0])
+  if (own?.createRevision !== createRevision) throw new MetastoreError('session-expired')
+  return { header, before: found }
+}
+
+/**
+ * Resolves when the key is deleted at or after `fromRevision`, or that history has been compacted.
+ */
+async function deletionOf(
+  calls: StoreCalls,
+  key: Buffer,
+  fromRevision: number,
+  signal: CancelSignal | undefined,
+): Promise<void> {
+  const request = { key, startRevision: fromRevision, filters: [FilterType.NOPUT] }
+  const watch = new Watch(calls, request, { signal })
+  try {
+    if ((await watch.next()) === undefined) throw readCanceledError(signal?.reason)
+  } catch (error) {
+    if (!hasCode(error, 'compacted')) throw error
+  } finally {
+    watch.close()
+  }
+}
+
+export const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND }
+const youngest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }
+
+export function queueRange(name: Buffer): { readonly key: Buffer; readonly rangeEnd: Buffer } {
+  return prefixRange(`${toByteString(name)}/`)
+}
+
+function readOf(request: Partial<RangeRequest>): RequestOp {
+  return RequestOp.create({ requestRange: RangeRequest.create(request) })
+}
+
+/** Revision 0 means the key does not exist. */
+function isCreatedAt(key: Buffer, createRevision: number): Compare {
+  return Compare.create({
+    key,
+    result: CompareResult.EQUAL,
+    target: CompareTarget.CREATE,
+    createRevision,
+  })
+}

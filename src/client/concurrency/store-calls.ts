@@ -1,0 +1,76 @@
+import type { Caller } from '../../base/caller.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { MetastoreError } from '../../base/errors.js'
+import type {
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  LeaseRevokeRequest,
+  LeaseRevokeResponse,
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+  WatchCreateRequest,
+  WatchResponse,
+} from '../../wire/index.js'
+
+export interface CallOptions {
+  readonly signal?: CancelSignal | undefined
+  /** The request is idempotent, so it can be retried if the response is lost. */
+  readonly repeatable?: boolean
+  /**
+   * The caller whose permissions apply (in-process stores only). Defaults to the embedding program.
+   */
+  readonly caller?: Caller | undefined
+}
+
+/** Receives watch responses. */
+export interface WatchListener {
+  /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
+  send(response: WatchResponse): boolean
+  /** Called when the watch terminates. No responses follow. */
+  ended(error: MetastoreError): void
+}
+
+/** A stream for one watch; its owner closes it. */
+export interface WatchControl {
+  /** Called once. */
+  create(request: Partial<WatchCreateRequest>): void
+  drained(): void
+  close(): void
+}
+
+/** The store operations used by locks, elections and clients, in-process or remote. */
+export interface StoreCalls {
+  range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
+  put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse>
+  deleteRange(
+    request: Partial<DeleteRangeRequest>,
+    options?: CallOptions,
+  ): Promise<DeleteRangeResponse>
+  txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse>
+  leaseGrant(
+    request: Partial<LeaseGrantRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseGrantResponse>
+  leaseRevoke(
+    request: Partial<LeaseRevokeRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseRevokeResponse>
+  leaseKeepAlive(
+    request: Partial<LeaseKeepAliveRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseKeepAliveResponse>
+  /**
+   * The watch sees every write issued after `create`, and resumes after a disconnect without gaps
+   * or duplicates.
+   * @throws MetastoreError if the store or client is closed
+   */
+  watch(listener: WatchListener, options?: Pick<CallOptions, 'caller'>): WatchControl
+}

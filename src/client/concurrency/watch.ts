@@ -1,0 +1,113 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors.js'
+import { quote } from '../../base/quoting.js'
+import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
+import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
+
+/** Buffer limit, above which backpressure is applied. */
+const maxWaitingBytes = 1024 * 1024
+
+/** A pull-based watch with a single reader. The owner must close it. */
+export class Watch implements WatchListener {
+  readonly #control: WatchControl
+  readonly #request: Partial<WatchCreateRequest>
+  #waiting: (readonly Event[])[] = []
+  #waitingBytes = 0
+  #isHeldBack = false
+  readonly #signal: CancelSignal | undefined
+  readonly #abort = (): void => this.close()
+  #isEnded = false
+  #failure: unknown
+  #wake: () => void = () => {}
+
+  /**
+   * Starts immediately and sees every later write. Aborting `signal` closes it.
+   * @throws MetastoreError if the store or client is closed
+   */
+  constructor(
+    calls: StoreCalls,
+    request: Partial<WatchCreateRequest>,
+    { signal, caller }: CallOptions = {},
+  ) {
+    this.#request = request
+    this.#signal = signal
+    this.#control = calls.watch(this, { caller })
+    this.#control.create({ ...request, progressNotify: true })
+    signal?.addEventListener('abort', this.#abort)
+    if (signal?.aborted) this.close()
+  }
+
+  /**
+   * Returns the events of one or more whole revisions, or undefined once closed. Must not be called
+   * concurrently.
+   * @throws MetastoreError `compacted`, or any other error that terminated the watch
+   */
+  async next(): Promise<readonly Event[] | undefined> {
+    while (this.#waiting.length === 0 && !this.#isEnded) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+    const events = this.#waiting.shift()
+    if (events === undefined) {
+      if (this.#failure !== undefined) throw this.#failure
+      return undefined
+    }
+    this.#waitingBytes -= sizeOf(events)
+    if (this.#isHeldBack && this.#waitingBytes <= maxWaitingBytes / 2) {
+      this.#isHeldBack = false
+      this.#control.drained()
+    }
+    return events
+  }
+
+  /** Whether events are buffered for {@link next}. */
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0
+  }
+
+  /** Discards unread events. Idempotent. */
+  close(): void {
+    this.#waiting = []
+    this.#failure = undefined
+    this.#isEnded = true
+    this.#signal?.removeEventListener('abort', this.#abort)
+    this.#control.close()
+    this.#wake()
+  }
+
+  send(response: WatchResponse): boolean {
+    if (response.canceled) {
+      this.ended(this.#reasonOf(response))
+    } else if (response.events.length > 0) {
+      this.#waiting.push(response.events)
+      this.#waitingBytes += sizeOf(response.events)
+      this.#wake()
+    }
+    this.#isHeldBack = this.#waitingBytes > maxWaitingBytes
+    return !this.#isHeldBack
+  }
+
+  /** Buffered events are delivered before the error. */
+  ended(error: MetastoreError): void {
+    if (this.#isEnded) return
+    this.#failure = error
+    this.#isEnded = true
+    this.#wake()
+  }
+
+  #reasonOf({ compactRevision, cancelReason }: WatchResponse): MetastoreError {
+    if (compactRevision === 0)
+      return new MetastoreError('watch-canceled', cancelReason || undefined)
+    const key = this.#request.key?.toString() ?? ''
+    return new MetastoreError(
+      'compacted',
+      `the watch on ${quote(key)} needs history that has been compacted up to revision ${compactRevision}: ` +
+        'read the keys again and watch from the current revision',
+    )
+  }
+}
+
+function sizeOf(events: readonly Event[]): number {
+  return events.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}

@@ -1,0 +1,77 @@
+import {
+  type Configuration,
+  type ConfigurationChange,
+  changed,
+  decodeChange,
+  type Entry,
+  encodeChange,
+  isMember,
+  type MemberChange,
+  type MemberId,
+  membersOf,
+} from '../raft/index.js'
+import type { LogStorage, RecoveredLog } from '../wal/log-storage.js'
+import { envelopeOf, ProposalEncoder } from './proposals.js'
+
+export interface ForceNewClusterOptions {
+  readonly memberId: MemberId
+  /** Returns the state machine payload for a member's removal. */
+  readonly removalOf: (id: MemberId) => Uint8Array
+}
+
+/**
+ * Rewrites the log as a single-member cluster after the other members are lost. Every entry is
+ * treated as committed, because it may have been acknowledged. Returns the updated log once it is
+ * durable.
+ */
+export async function forceNewCluster(
+  log: LogStorage,
+  recovered: RecoveredLog,
+  { memberId, removalOf }: ForceNewClusterOptions,
+): Promise<RecoveredLog> {
+  const before = latestConfiguration(recovered)
+  const others = membersOf(before).filter((id) => id !== memberId)
+  if (others.length === 0 || !isMember(before, memberId)) return recovered
+  const encoder = new ProposalEncoder(memberId, 0)
+  const changes = [
+    ...(before.votersOutgoing.length > 0 ? [change([], noContext)] : []),
+    ...(before.voters.includes(memberId)
+      ? []
+      : [change([{ kind: 'add-voter', id: memberId }], noContext)]),
+    ...others.map((id) =>
+      change([{ kind: 'remove', id }], encoder.encode(envelopeOf(removalOf(id)))),
+    ),
+  ]
+  const last = recovered.entries.at(-1) ?? recovered.previous
+  const term = recovered.hardState.term + 1
+  const entries = changes.map((each, at): Entry => {
+    return { index: last.index + 1 + at, term, kind: 'configuration', data: encodeChange(each) }
+  })
+  const index = last.index + entries.length
+  const hardState = { term, vote: memberId, commit: index }
+  const configuration = { ...changes.reduce(changedBy, before), index }
+  await log.append({ snapshot: undefined, entries, hardState, configuration, mustSync: true })
+  return {
+    ...{ ...recovered, hardState, configuration },
+    entries: [...recovered.entries, ...entries],
+  }
+}
+
+const noContext = Buffer.alloc(0)
+
+/** Single-member changes skip joint consensus, including on later replay. */
+function change(changes: readonly MemberChange[], context: Uint8Array): ConfigurationChange {
+  return { changes, transition: 'auto', context }
+}
+
+/** Includes changes that are logged but not yet applied. */
+function latestConfiguration({ configuration, entries }: RecoveredLog): Configuration {
+  return entries
+    .filter(({ kind, index }) => kind === 'configuration' && index > configuration.index)
+    .map(({ data }) => decodeChange(data))
+    .reduce<Configuration>(changedBy, configuration)
+}
+
+function changedBy(before: Configuration, change: ConfigurationChange): Configuration {
+  return changed(before, change) ?? before
+}

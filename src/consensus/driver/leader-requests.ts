@@ -1,0 +1,171 @@
+import {
+  abortable,
+  type CancelSignal,
+  type CancelSource,
+  readCanceledError,
+  withLinkedSource,
+} from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import { type MemberId, noMember, type Raft } from '../raft/index.js'
+import type { LeaderConditions } from './leadership.js'
+import type { WaitOptions } from './options.js'
+import type { Transport } from './transport.js'
+
+/** Maximum number of concurrent requests. Further ones are rejected. */
+const maxHandledRequests = 4096
+
+export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<Buffer>
+
+interface LeaderRequestsOptions {
+  readonly memberId: MemberId
+  readonly raft: Raft
+  readonly clock: Clock
+  readonly transport: Transport | undefined
+  readonly conditions: LeaderConditions
+  readonly timeoutMs: number
+  /** Delay before retrying a member that responded with `not-leader`. */
+  readonly retryMs: number
+}
+
+/** An outstanding request from this member. */
+interface ForwardedRequest {
+  readonly payload: Buffer
+  /** Aborts when the caller cancels, at the deadline, and when the node stops. */
+  readonly source: CancelSource
+  readonly deadlineMs: number
+  /** The current recipient, or `noMember` while no leader is known. */
+  leaderId: MemberId
+  /** Whether any leader may have received it. */
+  wasSent: boolean
+}
+
+/** Forwards requests to the leader, and handles them when this member is the leader. */
+export class LeaderRequests {
+  private handler: RequestHandler | undefined
+  private readonly forwarded = new Set<CancelSource>()
+  private handledCount = 0
+  private closed = false
+
+  constructor(private readonly options: LeaderRequestsOptions) {}
+
+  setHandler(handler: RequestHandler): void {
+    this.handler = handler
+  }
+
+  /** See {@link RaftNode.forwardToLeader}. */
+  async forward(payload: Buffer, options: WaitOptions): Promise<Buffer> {
+    const { clock } = this.options
+    const { signal, timeoutMs = this.options.timeoutMs } = options
+    if (this.closed) throw new MetastoreError('server-stopped')
+    if (signal?.aborted) throw readCanceledError(signal.reason)
+    const deadlineMs = clock.nowMs() + timeoutMs
+    const run = async (source: CancelSource) => {
+      const request = { payload, source, leaderId: noMember, deadlineMs, wasSent: false }
+      try {
+        return await this.sendUntilDeadline(request)
+      } catch (error) {
+        const mayBeApplied = options.isWrite === true && request.wasSent
+        throw mayBeApplied && hasCode(error, 'no-leader')
+          ? new MetastoreError('leader-failed')
+          : error
+      }
+    }
+    return withLinkedSource(signal, run, readCanceledError)
+  }
+
+  /** Handles a local or forwarded request. */
+  async handle(request: Buffer, signal: CancelSignal): Promise<Buffer> {
+    const { handler } = this
+    if (handler === undefined || this.closed || this.options.raft.status().role !== 'leader') {
+      throw new MetastoreError('not-leader')
+    }
+    if (this.handledCount >= maxHandledRequests) throw new MetastoreError('too-many-requests')
+    this.handledCount++
+    try {
+      return await handler(request, signal)
+    } finally {
+      this.handledCount--
+    }
+  }
+
+  /** Cancels all forwarded requests. Idempotent. */
+  close(): void {
+    this.closed = true
+    for (const source of this.forwarded) source.abort(new MetastoreError('server-stopped'))
+  }
+
+  private async sendUntilDeadline(request: ForwardedRequest): Promise<Buffer> {
+    const { source, deadlineMs } = request
+    const { clock } = this.options
+    const timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
+      const isInFlight = request.leaderId !== noMember
+      source.abort(new MetastoreError(isInFlight ? 'request-timed-out' : 'no-leader'))
+    })
+    this.forwarded.add(source)
+    try {
+      return await this.sendToLeaders(request)
+    } finally {
+      timer.cancel()
+      this.forwarded.delete(source)
+    }
+  }
+
+  /** Retries the request across leader changes until it is handled. */
+  private async sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
+    const { clock, retryMs } = this.options
+    let rejectedBy = noMember
+    let retryAtMs = 0
+    while (true) {
+      const maySend = (leaderId: MemberId) => leaderId !== rejectedBy || clock.nowMs() >= retryAtMs
+      request.leaderId = await this.waitForLeader(maySend, request)
+      request.wasSent = true
+      try {
+        const { source } = request
+        return await withLinkedSource(source, (attempt) => this.sendOnce(request, attempt))
+      } catch (error) {
+        if (request.source.aborted || !hasCode(error, 'not-leader', 'no-leader')) throw error
+      }
+      rejectedBy = request.leaderId
+      request.leaderId = noMember
+      retryAtMs = clock.nowMs() + retryMs
+    }
+  }
+
+  private async waitForLeader(
+    maySend: (leaderId: MemberId) => boolean,
+    { source: signal, deadlineMs }: ForwardedRequest,
+  ): Promise<MemberId> {
+    const { raft, conditions } = this.options
+    await conditions.waitFor(({ leaderId }) => leaderId !== noMember && maySend(leaderId), {
+      ...{ signal, deadlineMs, timeoutCode: 'no-leader' },
+    })
+    return raft.status().leaderId
+  }
+
+  /**
+   * Sends the request to the current leader. Aborts as soon as the leader changes, since a crashed
+   * leader would never respond.
+   */
+  private async sendOnce(
+    { payload, leaderId, deadlineMs }: ForwardedRequest,
+    attempt: CancelSource,
+  ): Promise<Buffer> {
+    const { memberId, transport, conditions } = this.options
+    conditions
+      .waitFor((status) => status.leaderId !== noMember && status.leaderId !== leaderId, {
+        ...{ signal: attempt, deadlineMs, timeoutCode: 'no-leader' },
+      })
+      .then(() => attempt.abort(new MetastoreError('not-leader')))
+      .catch(() => {})
+    try {
+      const isLocal = leaderId === memberId || transport === undefined
+      const response = isLocal
+        ? this.handle(payload, attempt)
+        : transport.sendRequest(leaderId, payload, attempt)
+      return await abortable(response, attempt)
+    } finally {
+      attempt.abort(undefined)
+    }
+  }
+}

@@ -1,0 +1,250 @@
+import { isNoSpace } from '../../base/io-errors.js'
+import type { LogPosition, Raft, SnapshotMetadata, StoredLog } from '../raft/index.js'
+import type { LogStorage } from '../wal/log-storage.js'
+import { isSingleMember } from './applier.js'
+import type { SnapshotStore } from './snapshots/snapshot-store.js'
+import type { SnapshotCapture, StateMachine } from './state-machine.js'
+
+interface LogCompactorOptions {
+  readonly raft: Raft
+  readonly log: LogStorage
+  readonly stateMachine: StateMachine
+  /** Present if the state machine is in memory and the member has a data directory. */
+  readonly snapshots: SnapshotStore | undefined
+  readonly snapshotThresholdBytes: number
+  readonly lastSnapshotBytes: number
+  readonly retention: LogRetention
+  /** The oldest index from which a follower resumes after a snapshot, or Infinity. */
+  readonly oldestNeededIndex: () => number
+  readonly onFailure: (error: Error) => void
+}
+
+/**
+ * Bounds the log in memory and on disk. Entries are removed once the state machine has persisted
+ * them and no follower is expected to need them. Also writes the snapshots of an in-memory state
+ * machine.
+ */
+export class LogCompactor {
+  /** The state is persisted outside the log up to this index. */
+  private durableIndex = 0
+  private compactedIndex = 0
+  private appendedAtSnapshot = 0
+  private lastSnapshotBytes: number
+  private saving: Promise<void> | undefined
+  private stopped = false
+
+  constructor(private readonly options: LogCompactorOptions) {
+    this.lastSnapshotBytes = options.lastSnapshotBytes
+    const { stateMachine } = options
+    if (stateMachine.persistence === 'in-memory') return
+    stateMachine.onDurable((index) => this.advanceDurable(index))
+  }
+
+  /** Called after each batch is applied. */
+  afterApply(applied: LogPosition): void {
+    const { raft, log, retention, oldestNeededIndex } = this.options
+    const isSingle = isSingleMember(raft.configuration)
+    const { index } = applied
+    const compactIndex = retention.advance(index, log.appendedBytes, isSingle, oldestNeededIndex())
+    if (compactIndex !== undefined) {
+      raft.compact(compactIndex)
+      this.compactStorage()
+    }
+    if (this.snapshotIsDue) this.startSnapshot(applied)
+  }
+
+  /** Called after a snapshot from the leader replaces the state and the log. */
+  snapshotInstalled({ index }: LogPosition): void {
+    const { log, snapshots, retention } = this.options
+    retention.restart(index, log.appendedBytes)
+    this.appendedAtSnapshot = log.appendedBytes
+    if (snapshots === undefined) return
+    this.lastSnapshotBytes = snapshots.newestBytes
+    this.advanceDurable(snapshots.compactIndex)
+  }
+
+  /** Cancels a snapshot that is being written. Idempotent. */
+  async stop(): Promise<void> {
+    this.stopped = true
+    await this.saving
+  }
+
+  private get snapshotIsDue(): boolean {
+    const { snapshots, snapshotThresholdBytes, log } = this.options
+    if (snapshots === undefined || this.saving !== undefined || this.stopped) return false
+    const newBytes = log.appendedBytes - this.appendedAtSnapshot
+    return newBytes > Math.max(snapshotThresholdBytes, this.lastSnapshotBytes)
+  }
+
+  private startSnapshot(applied: LogPosition): void {
+    this.appendedAtSnapshot = this.options.log.appendedBytes
+    const capture = this.options.stateMachine.capture()
+    const { configuration } = this.options.raft
+    this.saving = this.save(capture, { ...applied, configuration })
+      .catch((error) => {
+        // On a full disk the log is kept instead. The next snapshot may succeed.
+        if (!isNoSpace(error) && !this.stopped) this.options.onFailure(error)
+      })
+      .finally(() => {
+        capture.close()
+        this.saving = undefined
+      })
+  }
+
+  private async save(capture: SnapshotCapture, metadata: SnapshotMetadata): Promise<void> {
+    const { snapshots } = this.options
+    if (snapshots === undefined) return
+    const stoppable = {
+      index: capture.index,
+      chunks: this.untilStopped(capture.chunks),
+      close: () => {},
+    }
+    this.lastSnapshotBytes = await snapshots.save(stoppable, metadata)
+    this.advanceDurable(snapshots.compactIndex)
+  }
+
+  private async *untilStopped(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      if (this.stopped) throw new Error('the node is shutting down')
+      yield chunk
+    }
+  }
+
+  private advanceDurable(index: number): void {
+    this.durableIndex = index
+    this.compactStorage()
+  }
+
+  /**
+   * Compacts the on-disk log, retaining entries that followers may need so that they survive a
+   * restart.
+   */
+  private compactStorage(): void {
+    const { raft, log, retention } = this.options
+    const isSingle = isSingleMember(raft.configuration)
+    const index = isSingle ? this.durableIndex : Math.min(this.durableIndex, retention.compactIndex)
+    if (this.stopped || index <= this.compactedIndex) return
+    this.compactedIndex = index
+    log.compact(index).catch((error) => {
+      if (!this.stopped) this.options.onFailure(error)
+    })
+  }
+}
+
+/** Limits the retained entries by size too: 10,000 of the largest would be 15 GB. */
+export const maxRetainedBytes = 64 * 1024 * 1024
+/**
+ * The limit while a follower receives a snapshot. Removing the subsequent entries would immediately
+ * force another snapshot.
+ */
+const maxBytesDuringSnapshot = 256 * 1024 * 1024
+/** Entries are removed in batches of this size to amortize the cost. */
+const maxStepEntries = 256
+const stepBytes = 1024 * 1024
+
+/** A log index and the total bytes appended at the time it was applied. */
+interface Mark {
+  readonly index: number
+  readonly appendedBytes: number
+}
+
+const emptyLog: StoredLog = { previous: { index: 0, term: 0 }, entries: [] }
+
+/**
+ * Decides how many applied entries to retain for lagging followers: the last `catchUpEntries`, up
+ * to 64 MiB, and none in a single-member group. Either limit may be exceeded by one step.
+ */
+export class LogRetention {
+  /**
+   * Candidate start points for the retained entries, one per step, oldest first. The first is the
+   * current one.
+   */
+  readonly #marks: Mark[] = []
+  /** Marks for recovered entries that are not yet applied. */
+  readonly #unappliedMarks: Mark[] = []
+  readonly #catchUpEntries: number
+  readonly #stepEntries: number
+
+  /** `stored` is the recovered log, and `applied` is the applied index at startup. */
+  constructor(catchUpEntries: number, stored: StoredLog = emptyLog, applied = 0) {
+    this.#catchUpEntries = catchUpEntries
+    this.#stepEntries = Math.max(1, Math.min(maxStepEntries, catchUpEntries >> 3))
+    let appendedBytes = 0
+    for (const { index, data } of stored.entries) if (index <= applied) appendedBytes -= data.length
+    let last: Mark = { index: stored.previous.index, appendedBytes }
+    this.#marks.push(last)
+    for (const { index, data } of stored.entries) {
+      appendedBytes += data.length
+      if (!this.#isStep(last, index, appendedBytes)) continue
+      last = { index, appendedBytes }
+      if (index <= applied) this.#marks.push(last)
+      else this.#unappliedMarks.push(last)
+    }
+  }
+
+  /** Entries up to this index can be removed. */
+  get compactIndex(): number {
+    return this.#first.index
+  }
+
+  /**
+   * Called once entries up to `index` are applied. `appendedBytes` is
+   * {@link LogStorage.appendedBytes}. Entries after `oldestNeededIndex` are retained for a follower
+   * that is receiving a snapshot. Returns the new {@link compactIndex}, or undefined if there is
+   * too little to remove.
+   */
+  advance(
+    index: number,
+    appendedBytes: number,
+    isSingle: boolean,
+    oldestNeededIndex = Number.POSITIVE_INFINITY,
+  ): number | undefined {
+    if (!this.#reach(index, appendedBytes)) return undefined
+    const last = this.#last
+    const maxEntries = isSingle ? 0 : this.#catchUpEntries
+    const maxBytes = isSingle ? 0 : maxRetainedBytes
+    let begin = 0
+    while (begin < this.#marks.length - 1) {
+      const mark = this.#marks[begin] as Mark
+      const bytes = last.appendedBytes - mark.appendedBytes
+      if (last.index - mark.index <= maxEntries && bytes <= maxBytes) break
+      const next = this.#marks[begin + 1] as Mark
+      if (next.index > oldestNeededIndex && bytes <= maxBytesDuringSnapshot) break
+      begin++
+    }
+    this.#marks.splice(0, begin)
+    return begin === 0 ? undefined : this.compactIndex
+  }
+
+  /** Called when a snapshot has replaced all entries up to `index`. */
+  restart(index: number, appendedBytes: number): void {
+    this.#marks.splice(0, this.#marks.length, { index, appendedBytes })
+    this.#unappliedMarks.length = 0
+  }
+
+  /** Adds the marks that `index` has reached. Returns false if there was none. */
+  #reach(index: number, appendedBytes: number): boolean {
+    const before = this.#marks.length
+    while (this.#unappliedMarks.length > 0 && (this.#unappliedMarks[0] as Mark).index <= index) {
+      this.#marks.push(this.#unappliedMarks.shift() as Mark)
+    }
+    const isNew =
+      this.#unappliedMarks.length === 0 && this.#isStep(this.#last, index, appendedBytes)
+    if (isNew && index > this.#last.index) this.#marks.push({ index, appendedBytes })
+    return this.#marks.length > before
+  }
+
+  #isStep(last: Mark, index: number, appendedBytes: number): boolean {
+    return (
+      index - last.index >= this.#stepEntries || appendedBytes - last.appendedBytes >= stepBytes
+    )
+  }
+
+  get #first(): Mark {
+    return this.#marks[0] as Mark
+  }
+
+  get #last(): Mark {
+    return this.#marks.at(-1) as Mark
+  }
+}

@@ -1,0 +1,149 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import type { FileSystem } from '../../base/file-system.js'
+import type { Random } from '../../base/random.js'
+import { setImmediate } from '../../base/timers.js'
+import type { MemberId } from '../raft/index.js'
+import type { TornTail } from '../wal/log-storage.js'
+import type { StateMachine } from './state-machine.js'
+import type { PeerMessage, Transport } from './transport.js'
+
+/** Storage for a member's log and, with an in-memory state machine, its snapshots. */
+export interface NodeStorage {
+  readonly fileSystem: FileSystem
+  /** The log is in `<directory>/log`, snapshots are in `<directory>/snapshots`. */
+  readonly directory: string
+  /** The size of a log segment. Default 64 MiB. */
+  readonly segmentBytes?: number
+  /** Minimum log growth between snapshots. Default 64 MiB. */
+  readonly snapshotThresholdBytes?: number
+}
+
+/** Limits on unapplied proposals. When exceeded, `propose` rejects with `too-many-requests`. */
+export interface ProposalLimits {
+  /** Default 32,768. */
+  readonly count: number
+  /** Default 128 MiB. A follower whose apply backlog exceeds this stops accepting entries. */
+  readonly bytes: number
+}
+
+export interface RaftNodeOptions {
+  readonly memberId: MemberId
+  /** The cluster or group that owns the log. Another group's log is rejected. */
+  readonly groupId: bigint
+  /** The voters of a new group. An existing log has its own configuration. */
+  readonly initialVoters: readonly MemberId[]
+  readonly stateMachine: StateMachine
+  /**
+   * If set, removes all other members at startup. Returns the state machine payload for each
+   * removal.
+   */
+  readonly forceNewCluster?: ((removed: MemberId) => Buffer) | undefined
+  /** If omitted, nothing survives a restart. */
+  readonly storage?: NodeStorage
+  /** Omit for a single-member group. */
+  readonly transport?: Transport
+  readonly clock: Clock
+  readonly random: Random
+  /** Milliseconds between ticks. Default 100. */
+  readonly tickMs?: number
+  /** Ticks without a leader before a member starts an election. Default 10. */
+  readonly electionTicks?: number
+  /**
+   * Speeds up the first election after startup. Once a member can reach a majority, it waits one
+   * heartbeat interval instead of a full election timeout. In a new group, the voter with the
+   * lowest ID campaigns immediately. Default true.
+   */
+  readonly initialElectionTickAdvance?: boolean
+  /** Ticks between heartbeats. Default 1. */
+  readonly heartbeatTicks?: number
+  /** Default timeout for proposals and reads. Default 7,000. */
+  readonly requestTimeoutMs?: number
+  readonly proposalLimits?: ProposalLimits
+  /**
+   * Number of applied entries retained in memory and on disk for lagging followers, up to 64 MiB. A
+   * follower that is further behind receives a snapshot. A single-member group retains none.
+   * Default 10,000.
+   */
+  readonly catchUpEntries?: number
+  /** Called once on a fatal error. The node is then closed. */
+  readonly onFatal?: (error: Error) => void
+  /** Called when this member is removed from the group. The node is then closed. */
+  readonly onRemoved?: () => void
+  /** Called on every leader change. `leaderId` is 0n if there is no leader. */
+  readonly onLeaderChange?: (leaderId: MemberId, term: number) => void
+  /** Called with the latency of each WAL write and fsync. */
+  readonly onLogSynced?: (durationMs: number) => void
+  /** Called when an invalid peer message is dropped, with the reason. */
+  readonly onDropped?: (message: PeerMessage, problem: string) => void
+  /** Called on a background failure from which the node recovers automatically. */
+  readonly onBackgroundError?: (what: string, error: unknown) => void
+  /** Called when recovery discards a torn write at the end of the log. */
+  readonly onTornTail?: (tail: TornTail) => void
+  /** Defers a callback until the end of the current event loop turn. Default `setImmediate`. */
+  readonly defer?: (callback: () => void) => void
+}
+
+export interface ProposeOptions {
+  /**
+   * Aborting rejects immediately: with `request-timed-out` if the reason is a deadline, or else with
+   * `request-canceled`. The proposal may still take effect.
+   */
+  readonly signal?: CancelSignal | undefined
+  /** Time limit for applying the proposal. Defaults to, and is capped at, `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+  /**
+   * Rejects with `not-leader` unless this member is the leader in the given term. By default, the
+   * proposal is forwarded to the current leader.
+   */
+  readonly onlyInTerm?: number | undefined
+}
+
+export interface ReadIndexOptions {
+  /** Aborting rejects immediately, with the signal's reason or `context-canceled`. */
+  readonly signal?: CancelSignal | undefined
+  /** Defaults to, and is capped at, `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** How long a caller waits for a leader. */
+export interface WaitOptions {
+  /** Aborting rejects immediately, with the signal's reason or `context-canceled`. */
+  readonly signal?: CancelSignal | undefined
+  /** Default `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+  /**
+   * Whether the forwarded request changes state. Once sent, a write never fails with `no-leader`,
+   * since that error guarantees it had no effect.
+   */
+  readonly isWrite?: boolean
+}
+
+const mebibyte = 1024 * 1024
+
+/** Node options with defaults applied. */
+export interface NodeSettings {
+  readonly tickMs: number
+  readonly electionTicks: number
+  readonly heartbeatTicks: number
+  readonly initialElectionTickAdvance: boolean
+  readonly requestTimeoutMs: number
+  readonly proposalLimits: ProposalLimits
+  readonly snapshotThresholdBytes: number
+  readonly catchUpEntries: number
+  readonly defer: (callback: () => void) => void
+}
+
+export function settingsOf(options: RaftNodeOptions): NodeSettings {
+  return {
+    tickMs: options.tickMs ?? 100,
+    electionTicks: options.electionTicks ?? 10,
+    heartbeatTicks: options.heartbeatTicks ?? 1,
+    initialElectionTickAdvance: options.initialElectionTickAdvance ?? true,
+    requestTimeoutMs: options.requestTimeoutMs ?? 7_000,
+    proposalLimits: options.proposalLimits ?? { count: 32_768, bytes: 128 * mebibyte },
+    snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,
+    catchUpEntries: options.catchUpEntries ?? 10_000,
+    defer: options.defer ?? ((callback) => void setImmediate(callback)),
+  }
+}

@@ -1,0 +1,571 @@
+import { asBuffer, emptyBuffer } from '../../base/bytes.js'
+import { writeCanceledError } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import type { ErrorCode } from '../../base/error-catalogue.js'
+import { MetastoreError } from '../../base/errors.js'
+import {
+  type ChangeResult,
+  decodeChange,
+  type Entry,
+  type LogPosition,
+  type LogStatus,
+  type MemberChange,
+  type MemberId,
+  noMember,
+  type Proposal,
+  type Raft,
+} from '../raft/index.js'
+import type { ProposalLimits, ProposeOptions } from './options.js'
+import { PendingRequest, type PendingRequestOwner, PendingRequests } from './pending-requests.js'
+import type { AppliedEntry } from './state-machine.js'
+import type { NodeMessage, Transport } from './transport.js'
+
+type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
+
+/** Payload limits per forwarded message. A larger payload is sent alone. */
+const maxMessageBytes = 1024 * 1024
+const maxMessageCount = 1024
+
+interface ProposalsOptions {
+  readonly memberId: MemberId
+  readonly clock: Clock
+  readonly limits: ProposalLimits
+  readonly timeoutMs: number
+  readonly encoder: ProposalEncoder
+  /** Undefined if there are no other members. */
+  readonly transport: Transport | undefined
+}
+
+/**
+ * Tracks local proposals. Each waits first for a leader and then for its entry to be applied, both
+ * with a deadline. A proposal is resubmitted only if it is definitely lost, so none takes effect
+ * twice.
+ */
+export class Proposals {
+  private readonly pending: PendingRequests<PendingProposal>
+  private readonly inFlight = new InFlightProposals()
+  private waiting: PendingProposal[] = []
+  /** Set when the leader rejects proposals. Forwarding resumes on the next tick. */
+  private paused = false
+  private appliedTerm = 0
+  /** Number of proposals that failed for lack of a leader or timed out. */
+  failedCount = 0
+
+  constructor(private readonly options: ProposalsOptions) {
+    this.pending = new PendingRequests(options.limits)
+  }
+
+  /** Number of pending proposals. */
+  get count(): number {
+    return this.pending.count
+  }
+
+  get hasWaiting(): boolean {
+    return this.waiting.length > 0
+  }
+
+  add(envelope: Envelope, attachment: unknown, options: ProposeOptions): Promise<unknown> {
+    return this.admit(envelope, attachment, options, (proposal) => this.waiting.push(proposal))
+  }
+
+  /**
+   * Proposes a membership change with a state machine payload. Leader only: the change is neither
+   * forwarded nor held for the next leader.
+   */
+  addChange(
+    raft: Raft,
+    changes: readonly MemberChange[],
+    envelope: Envelope,
+    attachment: unknown,
+    options: ProposeOptions,
+  ): Promise<unknown> {
+    return this.admit(envelope, attachment, options, (proposal) => {
+      const { term, role } = raft.status()
+      if (!proposal.mayBeSubmitted(term, role === 'leader')) {
+        proposal.reject(new MetastoreError('not-leader'))
+        return
+      }
+      const { data: context } = this.encode(proposal)
+      const result = raft.proposeConfigurationChange(
+        { changes, transition: 'auto', context },
+        proposal,
+      )
+      if (result.outcome === 'accepted') {
+        proposal.index = result.firstIndex
+        proposal.submitted()
+      } else {
+        proposal.reject(new MetastoreError(changeRejections[result.outcome]))
+      }
+    })
+  }
+
+  /** Creates a proposal and passes it to `submit`, unless a limit is exceeded. */
+  private admit(
+    envelope: Envelope,
+    attachment: unknown,
+    options: ProposeOptions,
+    submit: (proposal: PendingProposal) => void,
+  ): Promise<unknown> {
+    const { signal } = options
+    const rejection = signal?.aborted
+      ? writeCanceledError(signal.reason)
+      : this.pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const timeoutMs = Math.min(options.timeoutMs ?? this.options.timeoutMs, this.options.timeoutMs)
+    const nowMs = this.options.clock.nowMs()
+    return new Promise((fulfill, fail) => {
+      const proposal = new PendingProposal(
+        this,
+        envelope,
+        attachment,
+        nowMs,
+        timeoutMs,
+        options,
+        fulfill,
+        fail,
+      )
+      this.pending.add(proposal)
+      submit(proposal)
+    })
+  }
+
+  /**
+   * Submits all waiting proposals, as a single append if this member is the leader. Without a
+   * leader, they keep waiting.
+   */
+  submit(raft: Raft): void {
+    const { role, term, leaderId, leadTransferee } = raft.status()
+    const leads = role === 'leader'
+    const batch: PendingProposal[] = []
+    for (const proposal of this.waiting) {
+      if (proposal.settled) continue
+      if (proposal.mayBeSubmitted(term, leads)) batch.push(proposal)
+      else proposal.reject(new MetastoreError('not-leader'))
+    }
+    this.waiting = []
+    if (batch.length === 0) return
+    const canSubmit = leads ? leadTransferee === noMember : leaderId !== noMember && !this.paused
+    if (!canSubmit) this.waiting = batch
+    else if (leads) this.propose(batch, raft)
+    else this.forward(batch, leaderId, term)
+  }
+
+  /** Looks up the proposal for a committed entry that has no attachment. */
+  proposalOf(entry: Entry): PendingProposal | undefined {
+    if (this.inFlight.isEmpty) return undefined
+    const counter = this.options.encoder.ownCounter(proposalDataOf(entry))
+    return counter === undefined ? undefined : this.inFlight.get(counter)
+  }
+
+  appliedTo({ index, term }: LogPosition): void {
+    const { count } = this
+    this.inFlight.appliedTo(index)
+    this.failedCount += count - this.count
+    if (term === this.appliedTerm) return
+    this.appliedTerm = term
+    const lost = this.inFlight.takeForwardedBefore(term)
+    for (const proposal of lost) proposal.resetToWaiting()
+    this.waiting = lost.concat(this.waiting)
+  }
+
+  /** Called after a snapshot replaces the state and the log up to `index`. */
+  snapshotInstalled(index: number): void {
+    this.inFlight.snapshotInstalled(index)
+  }
+
+  /** The leader did not append these proposals, and ignores all copies of the message. */
+  handleRejection({ from, run, counters, reason }: Rejection): void {
+    if (run !== this.options.encoder.run) return
+    const returned: PendingProposal[] = []
+    for (const counter of counters) {
+      const proposal = this.inFlight.get(counter)
+      if (proposal === undefined || proposal.forwardedTo !== from) continue
+      this.inFlight.delete(proposal)
+      if (reason === 'too-many-requests') {
+        proposal.reject(new MetastoreError(reason))
+      } else {
+        proposal.resetToWaiting()
+        returned.push(proposal)
+      }
+    }
+    this.paused ||= returned.length > 0
+    this.waiting = returned.concat(this.waiting)
+  }
+
+  /**
+   * Whether the new leader has the submitted proposals is unknown until its entries are applied.
+   */
+  leaderChanged(wasLeader: boolean): void {
+    this.paused = false
+    const appended: PendingProposal[] = []
+    for (const proposal of this.pending) {
+      if (!proposal.isSubmitted) continue
+      const isInOwnLog = wasLeader && proposal.forwardedTo === noMember
+      if (isInOwnLog && !proposal.leaderFailed) appended.push(proposal)
+      proposal.leaderFailed = true
+    }
+    if (appended.length > 0) this.inFlight.addAppended(appended)
+  }
+
+  /** Rejects unsubmitted proposals, which will never take effect. */
+  rejectWaiting(error: MetastoreError): void {
+    for (const proposal of this.waiting) proposal.reject(error)
+    this.waiting = []
+  }
+
+  /**
+   * Handles a full disk. Committed entries are still applied. Uncommitted ones may have reached
+   * followers, so only a single-member group can guarantee that they failed.
+   */
+  outOfSpace(error: MetastoreError, commit: number, isSingleMember: boolean): void {
+    this.pending.rejectFurther(error)
+    this.rejectWaiting(error)
+    const unknown = isSingleMember ? error : new MetastoreError('leader-failed')
+    for (const proposal of this.pending) {
+      const isCommitted = proposal.index > 0 && proposal.index <= commit
+      if (!isCommitted) proposal.reject(unknown)
+    }
+  }
+
+  /** Called on every tick. */
+  expire(nowMs: number): void {
+    this.paused = false
+    const { count } = this
+    this.pending.expire(nowMs)
+    this.failedCount += count - this.count
+  }
+
+  rejectAll(error: MetastoreError): void {
+    this.pending.rejectAll(error)
+    this.waiting = []
+  }
+
+  /** Called by a proposal when it is settled. */
+  delete(proposal: PendingProposal): void {
+    this.pending.delete(proposal)
+    if (!this.inFlight.isEmpty) this.inFlight.delete(proposal)
+  }
+
+  private propose(batch: PendingProposal[], raft: Raft): void {
+    const result = raft.propose(batch.map((proposal) => this.encode(proposal)))
+    const { outcome } = result
+    if (outcome === 'accepted') {
+      let index = result.firstIndex
+      for (const proposal of batch) {
+        proposal.index = index
+        index += 1
+        proposal.submitted()
+      }
+    } else if (outcome === 'not-leader' || outcome === 'transferring') {
+      this.waiting = batch
+    } else {
+      this.failedCount += batch.length
+      for (const proposal of batch) proposal.reject(new MetastoreError('too-many-requests'))
+    }
+  }
+
+  private forward(batch: PendingProposal[], to: MemberId, term: number): void {
+    const { memberId: from, transport } = this.options
+    const messages: NodeMessage[] = []
+    let payloads: Uint8Array[] = []
+    let bytes = 0
+    for (const proposal of batch) {
+      const { data } = this.encode(proposal)
+      if (payloads.length === maxMessageCount || bytes + data.length > maxMessageBytes) {
+        if (payloads.length > 0) messages.push({ type: 'proposals', from, to, term, payloads })
+        payloads = []
+        bytes = 0
+      }
+      payloads.push(data)
+      bytes += data.length
+      proposal.forwardedTo = to
+      proposal.forwardedTerm = term
+      proposal.submitted()
+      this.inFlight.add(proposal)
+    }
+    messages.push({ type: 'proposals', from, to, term, payloads })
+    transport?.send(messages)
+  }
+
+  private encode(proposal: PendingProposal): Proposal {
+    const { encoder } = this.options
+    const data = encoder.encode(proposal.envelope)
+    proposal.counter = encoder.counter
+    return { data, attachment: proposal }
+  }
+}
+
+/** Maps Raft's reasons for rejecting a membership change to error codes. */
+export const changeRejections: Readonly<
+  Record<Exclude<ChangeResult['outcome'], 'accepted'>, ErrorCode>
+> = {
+  'not-leader': 'not-leader',
+  transferring: 'not-leader',
+  'too-much-uncommitted': 'too-many-requests',
+  'change-pending': 'unhealthy-cluster',
+  'change-invalid': 'too-few-started-members',
+}
+
+/** Estimated memory overhead per pending proposal, excluding its envelope. */
+const proposalOverheadBytes = 48
+const noEnvelope: Envelope = { bytes: emptyBuffer }
+/** Fraction of the timeout that a proposal may spend waiting for submission. */
+const submitShare = 5 / 7
+
+/** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
+export class PendingProposal extends PendingRequest<unknown> implements AppliedEntry {
+  /** The local log index if appended as leader; later, the index at which it was committed. */
+  index = 0
+  term = 0
+  /** The counter in the {@link ProposalId} that it was last submitted with. */
+  counter = 0
+  isSubmitted = false
+  /** The leader it was forwarded to, or `noMember` if it is waiting or was appended locally. */
+  forwardedTo: MemberId = noMember
+  /**
+   * The only term in which that leader accepts it. Undefined if it was not forwarded or may be
+   * included in a snapshot.
+   */
+  forwardedTerm: number | undefined = undefined
+  /** Set if the leader it was submitted to has stepped down, in which case it may be lost. */
+  leaderFailed = false
+  envelope: Envelope
+  private readonly submitDeadlineMs: number
+  private readonly onlyInTerm: number | undefined
+
+  constructor(
+    owner: PendingRequestOwner,
+    envelope: Envelope,
+    public attachment: unknown,
+    nowMs: number,
+    private readonly timeoutMs: number,
+    options: ProposeOptions,
+    fulfill: (value: unknown) => void,
+    fail: (error: Error) => void,
+  ) {
+    const submitDeadlineMs = nowMs + timeoutMs * submitShare
+    const sizeBytes = envelope.bytes.length + proposalOverheadBytes
+    super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
+    this.submitDeadlineMs = submitDeadlineMs
+    this.onlyInTerm = options.onlyInTerm
+    this.envelope = envelope
+  }
+
+  get payload(): Buffer {
+    return payloadOf(this.envelope.bytes)
+  }
+
+  /** Releases the payload after apply, because the log retains this object. */
+  releasePayload(): void {
+    this.envelope = noEnvelope
+    this.attachment = undefined
+  }
+
+  /** Whether the caller's `onlyInTerm` restriction, if any, allows submission. */
+  mayBeSubmitted(term: number, leads: boolean): boolean {
+    const only = this.onlyInTerm
+    return only === undefined || (leads && only === term)
+  }
+
+  /** Marks the proposal as submitted and waiting to be committed and applied. */
+  submitted(): void {
+    this.isSubmitted = true
+    this.deadlineMs = this.submitDeadlineMs + this.timeoutMs * (1 - submitShare)
+  }
+
+  /** Requeues a proposal that the leader rejected or lost. */
+  resetToWaiting(): void {
+    // The next attempt gets a new ID. An unsent message may still reference the old envelope, so
+    // its ID must not be overwritten.
+    this.envelope = envelopeOf(this.payload)
+    this.isSubmitted = false
+    this.forwardedTo = noMember
+    this.forwardedTerm = undefined
+    this.leaderFailed = false
+    this.deadlineMs = this.submitDeadlineMs
+  }
+
+  protected override canceledError(reason: unknown): MetastoreError {
+    return writeCanceledError(reason)
+  }
+
+  override expire(): void {
+    const late = this.leaderFailed ? 'leader-failed' : 'request-timed-out'
+    this.reject(new MetastoreError(this.isSubmitted ? late : 'no-leader'))
+  }
+}
+
+/**
+ * Submitted proposals whose entries may be applied without an attachment, because they were
+ * forwarded or this member lost leadership. They are looked up by counter.
+ */
+class InFlightProposals {
+  private readonly byCounter = new Map<number, PendingProposal>()
+  /** Proposals appended locally while this member was the leader, in log order. */
+  private appended: PendingProposal[] = []
+
+  get isEmpty(): boolean {
+    return this.byCounter.size === 0
+  }
+
+  get(counter: number): PendingProposal | undefined {
+    return this.byCounter.get(counter)
+  }
+
+  add(proposal: PendingProposal): void {
+    this.byCounter.set(proposal.counter, proposal)
+  }
+
+  /** Adds the proposals that this member appended before losing leadership. */
+  addAppended(proposals: readonly PendingProposal[]): void {
+    for (const proposal of proposals) this.add(proposal)
+    const open = this.appended.filter(({ settled }) => !settled)
+    this.appended = open.concat(proposals).sort((left, right) => left.index - right.index)
+  }
+
+  delete(proposal: PendingProposal): void {
+    if (this.byCounter.get(proposal.counter) === proposal) this.byCounter.delete(proposal.counter)
+  }
+
+  /** A proposal is lost if a later leader's entry is applied at its index. */
+  appliedTo(index: number): void {
+    this.rejectAppended(index, 'leader-changed')
+  }
+
+  /**
+   * Call when an entry of `term` is applied. No entry of an earlier term can follow, so outstanding
+   * proposals forwarded in earlier terms are lost.
+   */
+  takeForwardedBefore(term: number): PendingProposal[] {
+    const lost = [...this.byCounter.values()].filter(
+      ({ forwardedTerm = term }) => forwardedTerm < term,
+    )
+    for (const proposal of lost) this.delete(proposal)
+    return lost
+  }
+
+  /** These proposals may have taken effect, since a snapshot does not list its entries. */
+  snapshotInstalled(index: number): void {
+    this.rejectAppended(index, 'request-timed-out')
+    for (const proposal of this.byCounter.values()) proposal.forwardedTerm = undefined
+  }
+
+  private rejectAppended(index: number, code: ErrorCode): void {
+    while (true) {
+      const [oldest] = this.appended
+      if (oldest === undefined || oldest.index > index) return
+      this.appended.shift()
+      oldest.reject(new MetastoreError(code))
+    }
+  }
+}
+
+/**
+ * Size of the ID that precedes a payload in the log and matches the entry to its waiter: member ID
+ * (8 bytes), run (4), counter (4).
+ */
+export const proposalIdBytes = 16
+
+/**
+ * A payload with reserved space for its proposal ID, so that it becomes an entry without a copy.
+ */
+export interface Envelope {
+  /** {@link proposalIdBytes} reserved bytes, followed by the payload. */
+  readonly bytes: Buffer
+}
+
+/** Copies a payload into a new envelope. */
+export function envelopeOf(payload: Uint8Array): Envelope {
+  const bytes = Buffer.allocUnsafe(proposalIdBytes + payload.length)
+  bytes.set(payload, proposalIdBytes)
+  return { bytes }
+}
+
+export interface ProposalId {
+  readonly memberId: MemberId
+  readonly run: number
+  readonly counter: number
+}
+
+/** Prefixes each payload with its proposal ID. */
+export class ProposalEncoder {
+  /** The last proposal's counter. Wraps at 32 bits. */
+  counter = 0
+  private readonly id = Buffer.alloc(proposalIdBytes)
+
+  constructor(
+    private readonly memberId: MemberId,
+    /** A random number chosen at startup. */
+    readonly run: number,
+  ) {
+    this.id.writeBigUInt64LE(memberId, 0)
+    this.id.writeUInt32LE(run, 8)
+  }
+
+  /** Writes the next ID into the envelope and returns it as entry data. */
+  encode({ bytes }: Envelope): Buffer {
+    this.counter = (this.counter + 1) >>> 0
+    this.id.writeUInt32LE(this.counter, 12)
+    bytes.set(this.id, 0)
+    return bytes
+  }
+
+  /**
+   * Returns the counter if the proposal belongs to this member's current run, otherwise undefined.
+   */
+  ownCounter(data: Uint8Array): number | undefined {
+    const buffer = asBuffer(data)
+    if (buffer.length <= proposalIdBytes || buffer.readUInt32LE(8) !== this.run) return undefined
+    return buffer.readBigUInt64LE(0) === this.memberId ? buffer.readUInt32LE(12) : undefined
+  }
+}
+
+/**
+ * Returns an entry's proposal ID and payload. A membership change stores them in its context, which
+ * is empty if the state machine is not involved.
+ */
+export function proposalDataOf({ kind, data }: Entry): Buffer {
+  return asBuffer(kind === 'configuration' ? decodeChange(data).context : data)
+}
+
+/** Returns the proposal ID in an entry's data, or undefined if there is no payload. */
+export function proposalIdOf(data: Uint8Array): ProposalId | undefined {
+  const buffer = asBuffer(data)
+  if (buffer.length <= proposalIdBytes) return undefined
+  return {
+    memberId: buffer.readBigUInt64LE(0),
+    run: buffer.readUInt32LE(8),
+    counter: buffer.readUInt32LE(12),
+  }
+}
+
+/** Returns a view of the payload in an entry's data. Empty if the entry has no data. */
+export function payloadOf(data: Buffer): Buffer {
+  if (data.length === 0) return data
+  if (data.length > proposalIdBytes) return data.subarray(proposalIdBytes)
+  throw new MetastoreError('log-corrupt', 'write-ahead log is damaged: an entry has no payload')
+}
+
+/** Maximum number of committed but unapplied entries, as in etcd. */
+const maxUnappliedEntries = 5_000
+
+/**
+ * Whether the commit or apply backlog is too large to accept proposals. Measured on the log, which
+ * also holds abandoned proposals.
+ */
+export function isOverloaded(status: LogStatus, limits: ProposalLimits): boolean {
+  const { lastIndex, commit, applied } = status
+  if (commit - applied > maxUnappliedEntries || lastIndex - commit >= limits.count) return true
+  return isApplyingBehind(status, limits)
+}
+
+/**
+ * Whether the apply backlog exceeds the memory limit. A follower then drops appends, and the leader
+ * resends them after a heartbeat.
+ */
+export function isApplyingBehind(
+  { unappliedBytes }: LogStatus,
+  { bytes }: ProposalLimits,
+): boolean {
+  return unappliedBytes > bytes
+}

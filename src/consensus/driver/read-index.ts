@@ -1,0 +1,202 @@
+import { readCanceledError } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import type { MetastoreError } from '../../base/errors.js'
+import { type MemberId, noMember, type Raft, type ReadState } from '../raft/index.js'
+import type { ReadIndexOptions } from './options.js'
+import { PendingRequest, PendingRequests } from './pending-requests.js'
+import type { NodeMessage, Transport } from './transport.js'
+
+type ReadIndexResponse = Extract<NodeMessage, { type: 'read-index-response' }>
+
+const maxPendingReads = 65_536
+
+type PendingRead = PendingRequest<void>
+
+interface LinearizableReadsOptions {
+  readonly memberId: MemberId
+  /** Identifies this process run. Responses to an earlier run are ignored. */
+  readonly run: number
+  readonly clock: Clock
+  readonly timeoutMs: number
+  /** Ticks to wait before retrying an unanswered request. */
+  readonly electionTicks: number
+  readonly transport: Transport | undefined
+  /** Returns a new id for each round. */
+  readonly nextId: () => number
+}
+
+/**
+ * Serves local linearizable reads. Waiting reads share one ReadIndex round, in which the leader
+ * confirms its leadership with a quorum and returns its commit index. They resolve once that index
+ * is applied here. Reads that arrive during a round wait for the next.
+ *
+ * A follower asks the leader to run the round. Each attempt has a new ID, so a late response cannot
+ * confirm newer reads.
+ */
+export class LinearizableReads {
+  private readonly pending = new PendingRequests<PendingRead>({
+    count: maxPendingReads,
+    bytes: Number.POSITIVE_INFINITY,
+  })
+  private waiting: PendingRead[] = []
+  private round: PendingRead[] = []
+  private roundId = 0
+  /** Ticks since the request to the leader. Undefined if this member runs the round itself. */
+  private ticksSinceRequest: number | undefined
+  private confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
+
+  constructor(private readonly options: LinearizableReadsOptions) {}
+
+  /** Number of pending reads. */
+  get count(): number {
+    return this.pending.count
+  }
+
+  get hasWaiting(): boolean {
+    return this.waiting.length > 0
+  }
+
+  add({ signal, timeoutMs: requestedMs }: ReadIndexOptions): Promise<void> {
+    const rejection = signal?.aborted
+      ? readCanceledError(signal.reason)
+      : this.pending.admissionError(0)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const timeoutMs = Math.min(requestedMs ?? this.options.timeoutMs, this.options.timeoutMs)
+    const deadlineMs = this.options.clock.nowMs() + timeoutMs
+    return new Promise((fulfill, fail) => {
+      const read = new PendingRequest<void>(this.pending, 0, deadlineMs, signal, fulfill, fail)
+      this.pending.add(read)
+      this.waiting.push(read)
+    })
+  }
+
+  /** Starts a round for the waiting reads, unless one is in progress or no leader is known. */
+  startRound(raft: Raft): void {
+    if (this.waiting.length === 0 || this.round.length > 0) return
+    const id = this.options.nextId()
+    const ownRound = raft.readIndex(id)
+    if (!ownRound && !this.askLeader(raft, id)) {
+      this.waiting = this.waiting.filter(isPending)
+      return
+    }
+    this.roundId = id
+    this.ticksSinceRequest = ownRound ? undefined : 0
+    this.round = this.waiting
+    this.waiting = []
+  }
+
+  /** Called with the leader's response to a follower. */
+  handleResponse({ run, requestId, index }: ReadIndexResponse, applied: number): void {
+    if (run !== this.options.run || this.ticksSinceRequest === undefined) return
+    this.confirm({ requestId, index }, applied)
+  }
+
+  /** Called when a round was confirmed. */
+  confirm({ requestId, index }: ReadState, applied: number): void {
+    if (requestId !== this.roundId) return
+    this.confirmed.push({ index, reads: this.round })
+    this.endRound()
+    this.appliedTo(applied)
+  }
+
+  appliedTo(applied: number): void {
+    while (this.confirmed.length > 0) {
+      const [oldest] = this.confirmed
+      if (oldest === undefined || oldest.index > applied) return
+      this.confirmed.shift()
+      for (const read of oldest.reads) read.respond()
+    }
+  }
+
+  /** Abandons the round. Its reads wait for the next leader. */
+  leaderChanged(): void {
+    this.waiting = this.round.concat(this.waiting)
+    this.endRound()
+  }
+
+  /**
+   * Called on every tick. Also drops settled reads, because a round or an apply may take a long
+   * time.
+   */
+  expire(nowMs: number): void {
+    this.pending.expire(nowMs)
+    if (this.waiting.length > 0) this.waiting = this.waiting.filter(isPending)
+    if (this.ticksSinceRequest !== undefined) {
+      this.ticksSinceRequest += 1
+      if (this.ticksSinceRequest >= this.options.electionTicks) this.leaderChanged()
+    }
+    if (this.confirmed.length === 0) return
+    this.confirmed = this.confirmed
+      .map(({ index, reads }) => ({ index, reads: reads.filter(isPending) }))
+      .filter(({ reads }) => reads.length > 0)
+  }
+
+  rejectAll(error: MetastoreError): void {
+    this.pending.rejectAll(error)
+    this.waiting = []
+    this.endRound()
+    this.confirmed = []
+  }
+
+  private endRound(): void {
+    this.round = []
+    this.roundId = 0
+    this.ticksSinceRequest = undefined
+  }
+
+  /** Asks the leader to run a round. Returns false if no leader is known. */
+  private askLeader(raft: Raft, requestId: number): boolean {
+    const { memberId, run, transport } = this.options
+    const { role, leaderId } = raft.status()
+    if (role === 'leader' || leaderId === noMember || transport === undefined) return false
+    const address = { from: memberId, to: leaderId }
+    transport.send([{ ...address, type: 'read-index-request', run, requestId }])
+    return true
+  }
+}
+
+function isPending({ settled }: PendingRead): boolean {
+  return !settled
+}
+
+type ReadIndexRequest = Extract<NodeMessage, { type: 'read-index-request' }>
+
+interface ForwardedReadsOptions {
+  readonly memberId: MemberId
+  readonly raft: Raft
+  readonly transport: Transport | undefined
+  /** Returns a new id for each round. */
+  readonly nextId: () => number
+}
+
+/** ReadIndex rounds run on behalf of other members. Raft limits their number. */
+export class ForwardedReads {
+  private readonly rounds = new Map<number, ReadIndexRequest>()
+
+  constructor(private readonly options: ForwardedReadsOptions) {}
+
+  /** A no-op on non-leaders; the follower will retry. */
+  start(request: ReadIndexRequest): void {
+    const { raft, nextId } = this.options
+    const id = nextId()
+    if (raft.readIndex(id)) this.rounds.set(id, request)
+  }
+
+  /**
+   * Responds to the follower that requested this round. Returns false if the round is not a
+   * forwarded one.
+   */
+  confirm({ requestId: id, index }: ReadState): boolean {
+    const request = this.rounds.get(id)
+    if (request === undefined) return false
+    this.rounds.delete(id)
+    const { memberId, transport } = this.options
+    const { from: to, run, requestId } = request
+    transport?.send([{ type: 'read-index-response', from: memberId, to, run, requestId, index }])
+    return true
+  }
+
+  leadershipLost(): void {
+    this.rounds.clear()
+  }
+}

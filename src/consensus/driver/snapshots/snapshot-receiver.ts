@@ -1,0 +1,325 @@
+import { abortable, CancelSource } from '../../../base/cancel-signal.js'
+import type { Clock } from '../../../base/clock.js'
+import { invariant, MetastoreError } from '../../../base/errors.js'
+import { noMember, type Raft, type SnapshotMetadata } from '../../raft/index.js'
+import type { RaftNodeOptions } from '../options.js'
+import type { RestoredState, StateMachine } from '../state-machine.js'
+import type { SnapshotRequest } from '../transport.js'
+import {
+  decodeSnapshotStream,
+  encodeSnapshotMetadata,
+  type SnapshotStore,
+} from './snapshot-store.js'
+
+interface SnapshotReceiverOptions {
+  readonly clock: Clock
+  readonly raft: Raft
+  readonly stateMachine: StateMachine
+  /** Present if the state machine is in memory and the member has a data directory. */
+  readonly snapshots: SnapshotStore | undefined
+  readonly onDropped: RaftNodeOptions['onDropped']
+  /** Passes a `snapshot-request` to Raft without its data. */
+  readonly step: (request: SnapshotRequest) => void
+  /**
+   * Called when a snapshot can be submitted to Raft. {@link SnapshotReceiver.submitStaged} must
+   * follow soon.
+   */
+  readonly onStaged: () => void
+}
+
+interface Staged {
+  readonly incoming: IncomingSnapshot
+  readonly state: RestoredState
+  resolve(): void
+  reject(error: unknown): void
+}
+
+/**
+ * Receives snapshots from the leader. A snapshot is staged (stored and verified alongside the
+ * current state), then submitted to Raft. If accepted, it replaces the state and then the log.
+ *
+ * One snapshot is received at a time. A new request cancels an incomplete one, because the leader
+ * only resends after a failure. A complete one is always installed, even across leader changes;
+ * otherwise a member slower than the leader's timeout would never catch up.
+ */
+export class SnapshotReceiver {
+  private current: IncomingSnapshot | undefined
+  /** Cancels the request queued behind the current one. */
+  private waiting: CancelSource | undefined
+  private staged: Staged | undefined
+  private submitted: Staged | undefined
+  private installing: Promise<void> | undefined
+  private stopped = false
+
+  constructor(private readonly options: SnapshotReceiverOptions) {}
+
+  /** See {@link PeerReceiver.receiveSnapshot}. */
+  async receive(
+    request: SnapshotRequest,
+    chunks: AsyncIterable<Buffer>,
+    onProgress: () => void = () => {},
+  ): Promise<void> {
+    const { raft, clock } = this.options
+    const problem = raft.validate(request)
+    if (problem !== undefined) {
+      this.options.onDropped?.(request, problem)
+      throw new MetastoreError('malformed-message', `snapshot rejected: ${problem}`)
+    }
+    while (this.current !== undefined) await this.waitForCurrent(this.current, request, onProgress)
+    if (this.stopped) throw new MetastoreError('server-stopped')
+    const { term, commit } = raft.status()
+    if (request.term < term || request.snapshot.index <= commit) {
+      this.options.step(request)
+      await chunks[Symbol.asyncIterator]().return?.()
+      if (request.term < term) throw new MetastoreError('leader-changed')
+      return
+    }
+    const incoming = new IncomingSnapshot(request, clock, onProgress)
+    this.current = incoming
+    const processing = this.process(incoming, chunks)
+    incoming.ended = processing.catch(() => {})
+    await processing
+  }
+
+  /** Called on every tick. Reports progress to the sender. */
+  tick(nowMs: number): void {
+    this.current?.tick(nowMs)
+  }
+
+  /** Whether a snapshot can be submitted to Raft. */
+  get hasStaged(): boolean {
+    return this.staged !== undefined && this.requestOf(this.staged) !== undefined
+  }
+
+  /** Submits the staged snapshot to Raft. Called when nothing is being applied or installed. */
+  submitStaged(): void {
+    const { staged } = this
+    const request = staged === undefined ? undefined : this.requestOf(staged)
+    if (staged === undefined || request === undefined) return
+    this.staged = undefined
+    staged.incoming.isSubmitted = true
+    this.submitted = staged
+    this.options.raft.step(request)
+  }
+
+  /**
+   * Called with each Ready's snapshot. Returns a function that installs the submitted snapshot, or
+   * undefined if there is none. A Ready without a snapshot means that Raft did not need it.
+   */
+  installerOf(snapshot: SnapshotMetadata | undefined): (() => Promise<void>) | undefined {
+    const { submitted } = this
+    invariant(
+      submitted !== undefined || snapshot === undefined,
+      'Raft installs only submitted snapshots',
+    )
+    if (submitted === undefined || this.installing !== undefined) return undefined
+    if (snapshot === undefined) {
+      this.submitted = undefined
+      submitted.resolve()
+      return undefined
+    }
+    return () => {
+      this.installing = submitted.state.install()
+      return this.installing
+    }
+  }
+
+  /** Called once the snapshot is installed and has durably replaced the log. */
+  installed(): void {
+    this.submitted?.resolve()
+    this.submitted = undefined
+    this.installing = undefined
+  }
+
+  /** Cancels any unsubmitted snapshot and waits for pending work. Idempotent. */
+  async close(): Promise<void> {
+    this.stopped = true
+    const error = new MetastoreError('server-stopped')
+    if (this.current !== undefined) this.cancel(this.current, error)
+    await this.installing?.catch(() => {})
+    this.submitted?.reject(error)
+    await this.current?.ended
+  }
+
+  /** Resolves when the current snapshot has finished and the new request can proceed. */
+  private async waitForCurrent(
+    current: IncomingSnapshot,
+    request: SnapshotRequest,
+    onProgress: () => void,
+  ): Promise<void> {
+    const superseded = new MetastoreError('leader-changed')
+    if (request.term < current.request.term) throw superseded
+    if (!current.isComplete) {
+      this.cancel(current, superseded)
+      await current.ended
+      return
+    }
+    this.waiting?.abort(superseded)
+    const waiting = new CancelSource()
+    this.waiting = waiting
+    current.onProgress = onProgress
+    await abortable(current.ended, waiting)
+    this.waiting = undefined
+    const { commit } = this.options.raft.status()
+    const installed = current.request.snapshot.index <= commit
+    if (!installed || this.stopped || request.snapshot.index <= commit) return
+    // The leader then probes for the missing entries, which are usually still in its log.
+    const message = 'snapshot rejected: another snapshot was just installed'
+    throw new MetastoreError('leader-changed', message)
+  }
+
+  /**
+   * Returns the request to submit to Raft, or undefined while no leader is known. Raft ignores
+   * stale terms, but the snapshot is committed and valid under any later leader, so it is
+   * attributed to the current one. If this member is the leader, Raft ignores it.
+   */
+  private requestOf({ incoming: { request } }: Staged): SnapshotRequest | undefined {
+    const { id, term, leaderId } = this.options.raft.status()
+    if (request.term >= term || leaderId === id) return request
+    return leaderId === noMember ? undefined : { ...request, term, from: leaderId }
+  }
+
+  private cancel(incoming: IncomingSnapshot, error: MetastoreError): void {
+    if (incoming.isSubmitted) return
+    incoming.source.abort(error)
+    if (this.staged?.incoming !== incoming) return
+    this.staged.reject(error)
+    this.staged = undefined
+  }
+
+  private async process(incoming: IncomingSnapshot, chunks: AsyncIterable<Buffer>): Promise<void> {
+    let state: RestoredState | undefined
+    try {
+      const decoded = decodeSnapshotStream(incoming.request.snapshot, incoming.received(chunks))
+      state = await this.stage(incoming, decoded)
+      incoming.noteProgress()
+      await this.waitForInstallation(incoming, state)
+    } finally {
+      await state?.discard()
+      this.current = undefined
+    }
+  }
+
+  private async stage(
+    incoming: IncomingSnapshot,
+    chunks: AsyncIterable<Buffer>,
+  ): Promise<RestoredState> {
+    const { stateMachine, snapshots } = this.options
+    const { snapshot } = incoming.request
+    const { index, term } = snapshot
+    if (snapshots === undefined) {
+      const metadata = encodeSnapshotMetadata(snapshot)
+      return stateMachine.restore({ index, term, chunks, metadata })
+    }
+    const stored = await snapshots.stage(snapshot, chunks)
+    let state: RestoredState | undefined
+    try {
+      await stored.load(async (source) => {
+        const read = incoming.stored(source.chunks)
+        state = await stateMachine.restore({ ...source, chunks: read })
+      })
+    } catch (error) {
+      await stored.discard()
+      throw error
+    }
+    return {
+      install: async () => {
+        await stored.publish()
+        await state?.install()
+      },
+      discard: async () => {
+        await state?.discard()
+        await stored.discard()
+      },
+    }
+  }
+
+  /** Stages the snapshot and resolves once it is installed or no longer needed. */
+  private waitForInstallation(incoming: IncomingSnapshot, state: RestoredState): Promise<void> {
+    if (incoming.source.aborted) throw incoming.source.reason
+    return new Promise((resolve, reject) => {
+      this.staged = { incoming, state, resolve, reject }
+      this.options.onStaged()
+    })
+  }
+}
+
+/** How often progress is reported. The sender's timeout is a multiple of this. */
+const reportIntervalMs = 5_000
+/**
+ * Progress reports stop if no chunk or step completes for this long. Syncing a large file can take
+ * minutes.
+ */
+const maxStepMs = 600_000
+
+/** A snapshot that is being received. */
+class IncomingSnapshot {
+  /** Aborts when the snapshot is canceled. */
+  readonly source = new CancelSource()
+  /** Whether all chunks have arrived, after which the sender is no longer needed. */
+  isComplete = false
+  /** Whether it has been submitted to Raft, after which it cannot be canceled. */
+  isSubmitted = false
+  ended: Promise<void> = Promise.resolve()
+  /** When the last chunk or step completed. Undefined while waiting for the sender. */
+  private progressAtMs: number | undefined
+  private reportedAtMs: number
+
+  /** `onProgress` reports progress to the waiting sender. */
+  constructor(
+    readonly request: SnapshotRequest,
+    private readonly clock: Clock,
+    public onProgress: () => void,
+  ) {
+    this.reportedAtMs = clock.nowMs()
+  }
+
+  noteProgress(): void {
+    this.progressAtMs = this.clock.nowMs()
+  }
+
+  tick(nowMs: number): void {
+    const { progressAtMs } = this
+    if (progressAtMs === undefined || nowMs - progressAtMs >= maxStepMs) return
+    if (nowMs - this.reportedAtMs < reportIntervalMs) return
+    this.reportedAtMs = nowMs
+    this.onProgress()
+  }
+
+  /**
+   * The chunks from the sender. Ends immediately when the snapshot is canceled, even while waiting for
+   * a chunk.
+   */
+  async *received(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const { source } = this
+    const iterator = chunks[Symbol.asyncIterator]()
+    const aborted = new Promise<never>((_resolve, reject) => {
+      source.addEventListener('abort', () => reject(source.reason))
+    })
+    aborted.catch(() => {})
+    try {
+      for (;;) {
+        if (source.aborted) throw source.reason
+        this.progressAtMs = undefined
+        const { done, value } = await Promise.race([iterator.next(), aborted])
+        this.noteProgress()
+        if (done === true) {
+          this.isComplete = true
+          return
+        }
+        yield value
+      }
+    } finally {
+      iterator.return?.()?.catch(() => {})
+    }
+  }
+
+  /** Yields the same chunks, read back from disk. */
+  async *stored(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      if (this.source.aborted) throw this.source.reason
+      this.noteProgress()
+      yield chunk
+    }
+  }
+}

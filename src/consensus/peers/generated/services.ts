@@ -1,0 +1,41 @@
+// Generated from proto/ by `npm run generate`. Do not edit.
+import type { MethodDescriptor } from '../../../net/rpc/method.js'
+import {
+  PeerAcknowledgement,
+  PeerBatch,
+  PeerCluster,
+  PeerClusterRequest,
+  PeerRequest,
+  PeerResponse,
+  PeerSnapshotPiece,
+  PeerSnapshotStatus,
+} from '../../../wire/index.js'
+
+type Service = Readonly<Record<string, MethodDescriptor<unknown, unknown>>>
+
+export const PeerService = {
+  exchange: {
+    path: '/metastore.v1.Peer/Exchange',
+    kind: 'bidi-stream',
+    request: PeerBatch,
+    response: PeerAcknowledgement,
+  },
+  ask: {
+    path: '/metastore.v1.Peer/Ask',
+    kind: 'unary',
+    request: PeerRequest,
+    response: PeerResponse,
+  },
+  sendSnapshot: {
+    path: '/metastore.v1.Peer/SendSnapshot',
+    kind: 'bidi-stream',
+    request: PeerSnapshotPiece,
+    response: PeerSnapshotStatus,
+  },
+  describe: {
+    path: '/metastore.v1.Peer/Describe',
+    kind: 'unary',
+    request: PeerClusterRequest,
+    response: PeerCluster,
+  },
+} as const satisfies Service

@@ -1,0 +1,245 @@
+import type { Codec } from '../../base/bytes.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { RateLimitedLogger } from '../../base/logger.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import { type ResponseSink, type Route, stream, unary } from '../../net/rpc/method.js'
+import {
+  type PeerAcknowledgement,
+  PeerBatch,
+  type PeerError,
+  type PeerGroupMessages,
+  type PeerRequest,
+  type PeerResponse,
+  type PeerSnapshotPiece,
+  type PeerSnapshotStatus,
+} from '../../wire/index.js'
+import type { PeerReceiver } from '../driver/index.js'
+import type { MemberId } from '../raft/index.js'
+import { incompatibleCaller, incompatiblePeer, peerProtocolVersion } from './compatibility.js'
+import { PeerService } from './generated/services.js'
+import { claimsOf, identifyCaller, type KnownCallers } from './handshake.js'
+import { fromWire, snapshotRequestOf } from './message-codec.js'
+import type { PeerSettings } from './options.js'
+import { readSnapshotData, readSnapshotHeader } from './snapshot-transfer.js'
+
+export interface PeerHandlersOptions {
+  readonly settings: PeerSettings
+  readonly callers: KnownCallers
+  /** Returns a group's receiver, or undefined if the group does not run here. */
+  readonly receiverOf: (groupId: bigint) => PeerReceiver | undefined
+  /** Called when a peer opens a message stream. */
+  readonly onStreamOpened: (id: MemberId) => void
+}
+
+/** Part of the protocol: the sender's window is at least this large. */
+const acknowledgeEveryBytes = 64 * 1024
+
+interface IncomingCall {
+  readonly from: MemberId
+  /** Undefined for a stream shared by all groups. */
+  readonly groupId: bigint | undefined
+}
+
+/** Handles incoming peer RPCs: message streams, requests and snapshots. */
+export class PeerHandlers {
+  readonly #options: PeerHandlersOptions
+  readonly #warnings: RateLimitedLogger
+  readonly #calls = new Map<CallContext, IncomingCall>()
+  #closed = false
+
+  constructor(options: PeerHandlersOptions) {
+    this.#options = options
+    const { logger, clock } = options.settings
+    this.#warnings = new RateLimitedLogger(
+      logger.with({ caller: 'consensus/peers/handlers.ts' }),
+      clock,
+    )
+  }
+
+  routes(): Route[] {
+    const { exchange, ask, sendSnapshot, describe } = PeerService
+    return [
+      stream({ ...exchange, request: receivedBatch }, (batches, sink, context) =>
+        this.#receiveMessages(batches, sink, context),
+      ),
+      unary(ask, (request, context) => this.#handleRequest(request, context)),
+      stream(sendSnapshot, (pieces, sink, context) => this.#receiveSnapshot(pieces, sink, context)),
+      unary(describe, async (request) => {
+        const cluster = await this.#options.settings.describeCluster(request)
+        if (cluster === undefined) throw new MetastoreError('no-leader')
+        return cluster
+      }),
+    ]
+  }
+
+  /** Aborts the calls for which `matches` returns true. */
+  abort(matches: (call: IncomingCall) => boolean): void {
+    for (const [context, call] of this.#calls) {
+      if (matches(call)) context.abort(new MetastoreError('server-stopped'))
+    }
+  }
+
+  /** Aborts all RPCs and rejects new ones. */
+  close(): void {
+    this.#closed = true
+    this.abort(() => true)
+  }
+
+  async #receiveMessages(
+    batches: AsyncIterable<ReceivedBatch>,
+    sink: ResponseSink<PeerAcknowledgement>,
+    context: CallContext,
+  ): Promise<void> {
+    const from = this.#identify(context)
+    this.#calls.set(context, { from, groupId: undefined })
+    try {
+      sink.send({ receivedBytes: 0, protocolVersion: peerProtocolVersion })
+      this.#options.onStreamOpened(from)
+      await this.#receiveBatches(batches, from, sink)
+    } catch (error) {
+      if (hasCode(error, 'malformed-message')) {
+        this.#warnings.warn('received a malformed message from a peer', {
+          ...claimsOf(context),
+          error,
+        })
+      }
+      throw error
+    } finally {
+      this.#calls.delete(context)
+    }
+  }
+
+  async #receiveBatches(
+    batches: AsyncIterable<ReceivedBatch>,
+    from: MemberId,
+    sink: ResponseSink<PeerAcknowledgement>,
+  ): Promise<void> {
+    let receivedBytes = 0
+    let acknowledgedBytes = 0
+    for await (const { bytes, groups } of batches) {
+      for (const group of groups) this.#deliver(group, from)
+      receivedBytes += bytes
+      this.#options.settings.onReceived(from, bytes)
+      if (receivedBytes - acknowledgedBytes < acknowledgeEveryBytes) continue
+      acknowledgedBytes = receivedBytes
+      sink.send({ receivedBytes, protocolVersion: peerProtocolVersion })
+    }
+  }
+
+  #deliver({ groupId, messages }: PeerGroupMessages, from: MemberId): void {
+    const receiver = this.#options.receiverOf(groupId)
+    // Members create and delete groups at different times.
+    if (receiver === undefined) return
+    for (const wire of messages) {
+      if (wire.proposals !== undefined && this.#rejectsUntrusted(from)) continue
+      const message = fromWire(wire, from, this.#options.settings.memberId)
+      if (message !== undefined) receiver.receive(message)
+      else this.#warnings.warn('dropped an invalid message', { from: toHexId(from) })
+    }
+  }
+
+  async #handleRequest(
+    { groupId, payload }: PeerRequest,
+    context: CallContext,
+  ): Promise<PeerResponse> {
+    const from = this.#identify(context)
+    const receiver = this.#options.receiverOf(groupId)
+    this.#calls.set(context, { from, groupId })
+    try {
+      // A new member retries on `no-leader` until this member learns of it.
+      if (receiver === undefined || this.#rejectsUntrusted(from))
+        throw new MetastoreError('no-leader')
+      const response = await receiver.handleRequest(from, payload, context.signal)
+      return { payload: response, error: undefined }
+    } catch (error) {
+      return { payload: undefined, error: this.#errorFor(error, from) }
+    } finally {
+      this.#calls.delete(context)
+    }
+  }
+
+  async #receiveSnapshot(
+    pieces: AsyncIterable<PeerSnapshotPiece>,
+    sink: ResponseSink<PeerSnapshotStatus>,
+    context: CallContext,
+  ): Promise<void> {
+    const from = this.#identify(context)
+    const iterator = pieces[Symbol.asyncIterator]()
+    const header = await readSnapshotHeader(iterator)
+    this.#calls.set(context, { from, groupId: header.groupId })
+    try {
+      const request = snapshotRequestOf(header, from, this.#options.settings.memberId)
+      if (request === undefined) throw new MetastoreError('malformed-message')
+      const receiver = this.#options.receiverOf(header.groupId)
+      if (receiver === undefined) throw new MetastoreError('no-leader')
+      await receiver.receiveSnapshot(request, readSnapshotData(iterator), () => {
+        sink.send({ error: undefined, inProgress: true })
+      })
+      sink.send({ error: undefined, inProgress: false })
+    } catch (error) {
+      sink.send({ error: this.#errorFor(error, from), inProgress: false })
+    } finally {
+      this.#calls.delete(context)
+    }
+  }
+
+  #rejectsUntrusted(from: MemberId): boolean {
+    if (!this.#options.settings.isUntrusted(from)) return false
+    this.#warnings.warn('rejected a request from an unknown peer', { from: toHexId(from) })
+    return true
+  }
+
+  /** @throws MetastoreError if the caller is rejected, after logging it */
+  #identify(context: CallContext): MemberId {
+    if (this.#closed) throw new MetastoreError('server-stopped')
+    const { settings, callers } = this.#options
+    try {
+      return identifyCaller(context, settings, callers)
+    } catch (error) {
+      this.#warnings.warn(rejectionMessage(error), {
+        ...claimsOf(context),
+        clusterId: toHexId(settings.clusterId),
+        memberId: toHexId(settings.memberId),
+      })
+      throw error
+    }
+  }
+
+  /**
+   * Unexpected errors are local faults, so they are logged here. The peer receives only the
+   * message.
+   */
+  #errorFor(error: unknown, from: MemberId): PeerError {
+    if (error instanceof MetastoreError) return { code: error.code, text: error.message }
+    this.#warnings.warn('failed to handle a peer request', { from: toHexId(from), error })
+    return { code: '', text: messageOf(error) }
+  }
+}
+
+function rejectionMessage(error: unknown): string {
+  if (messageOf(error) === incompatibleCaller) return incompatiblePeer
+  const reason = hasCode(error, 'cluster-mismatch') ? 'cluster ID mismatch' : messageOf(error)
+  return `rejected a peer: ${reason}`
+}
+
+interface ReceivedBatch {
+  /** The size of the batch in the stream. */
+  readonly bytes: number
+  readonly groups: readonly PeerGroupMessages[]
+}
+
+/** {@link PeerBatch} with its size. */
+const receivedBatch: Codec<ReceivedBatch> = {
+  name: PeerBatch.name,
+  encode: ({ groups }) => PeerBatch.encode({ groups }),
+  decode: (bytes) => ({ bytes: bytes.length, ...PeerBatch.decode(withoutSlack(bytes)) }),
+}
+
+/**
+ * Entries are long-lived views into their batch. If the batch is a small slice of a larger buffer,
+ * it is copied so that the buffer can be freed.
+ */
+function withoutSlack(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer.byteLength > 2 * bytes.length ? Buffer.from(bytes) : bytes
+}

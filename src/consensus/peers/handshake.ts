@@ -1,0 +1,75 @@
+import { MetastoreError } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import type { MemberId } from '../raft/index.js'
+import { incompatibleCaller } from './compatibility.js'
+
+/** Metadata keys sent with every peer RPC. */
+const keys = {
+  cluster: 'metastore-cluster-id',
+  from: 'metastore-from-member',
+  to: 'metastore-to-member',
+  /** Always sent, even if empty: its absence identifies cabc7d8. */
+  fromUrls: 'metastore-from-urls',
+} as const
+
+interface Identity {
+  readonly clusterId: bigint
+  readonly memberId: MemberId
+  /** This member's peer URLs. */
+  readonly ownUrls: () => readonly string[]
+}
+
+/** Admission checks for incoming peers. */
+export interface KnownCallers {
+  readonly isRemoved: (id: MemberId) => boolean
+  /**
+   * Whether to admit the caller. A member added while this one lagged is still unknown, so it
+   * supplies its URLs.
+   */
+  readonly admits: (id: MemberId, urls: readonly string[]) => boolean
+}
+
+/** Returns the metadata for an RPC to `peer`. */
+export function callMetadata(own: Identity, peer: MemberId): Readonly<Record<string, string>> {
+  return {
+    [keys.cluster]: toHexId(own.clusterId),
+    [keys.from]: toHexId(own.memberId),
+    [keys.to]: toHexId(peer),
+    [keys.fromUrls]: own.ownUrls().join(','),
+  }
+}
+
+/**
+ * Returns the caller's member ID.
+ * @throws MetastoreError `cluster-mismatch` for another cluster; `member-mismatch` if the caller
+ * addresses another member, is not a peer, or runs an incompatible release; `member-removed`
+ */
+export function identifyCaller(context: CallContext, own: Identity, known: KnownCallers): MemberId {
+  if (idIn(context, keys.cluster) !== own.clusterId) throw new MetastoreError('cluster-mismatch')
+  if (idIn(context, keys.to) !== own.memberId) throw new MetastoreError('member-mismatch')
+  const from = idIn(context, keys.from)
+  if (from !== undefined && known.isRemoved(from)) throw new MetastoreError('member-removed')
+  const fromUrls = context.metadata(keys.fromUrls)
+  if (fromUrls === undefined) throw new MetastoreError('member-mismatch', incompatibleCaller)
+  const urls = fromUrls.split(',').filter((url) => url !== '')
+  if (from === undefined || !known.admits(from, urls)) {
+    throw new MetastoreError('member-mismatch', 'not a peer of this member')
+  }
+  return from
+}
+
+/** The caller's unverified identity, for logging. */
+export function claimsOf(context: CallContext): Readonly<Record<string, string | undefined>> {
+  return {
+    address: context.peer.address,
+    claimedCluster: context.metadata(keys.cluster)?.slice(0, 16),
+    claimedMember: context.metadata(keys.from)?.slice(0, 16),
+    wantedMember: context.metadata(keys.to)?.slice(0, 16),
+  }
+}
+
+function idIn(context: CallContext, key: string): bigint | undefined {
+  const text = context.metadata(key)
+  return text !== undefined && /^[0-9a-f]{16}$/.test(text) ? BigInt(`0x${text}`) : undefined
+}

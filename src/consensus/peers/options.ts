@@ -1,0 +1,130 @@
+import type { ConnectionOptions } from 'node:tls'
+import type { Address } from '../../base/address.js'
+import type { Clock } from '../../base/clock.js'
+import type { Logger } from '../../base/logger.js'
+import type { Random } from '../../base/random.js'
+import { queueMicrotask } from '../../base/timers.js'
+import type { PeerCluster, PeerClusterRequest } from '../../wire/index.js'
+import type { MemberId } from '../raft/index.js'
+
+/** Where a peer listens. */
+export interface PeerAddress extends Address {
+  /** Whether the URL scheme is https. */
+  readonly isSecure: boolean
+}
+
+/** The URLs of each peer, which are tried in turn. */
+export type PeerUrls = ReadonlyMap<MemberId, readonly string[]>
+
+export interface PeerNetworkOptions {
+  readonly memberId: MemberId
+  readonly clusterId: bigint
+  /** May include this member, which is ignored. */
+  readonly peers: PeerUrls
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  /** Returns the TLS options for each new connection. Defaults to Node's defaults. */
+  readonly tls?: (() => ConnectionOptions) | undefined
+  readonly limits?: Partial<PeerLimits>
+  /** This member's peer URLs, advertised to peers that may not know it yet. Defaults to none. */
+  readonly ownUrls?: () => readonly string[]
+  /** Whether the member was removed, in which case it is rejected. Defaults to false. */
+  readonly isRemoved?: (id: MemberId) => boolean
+  /**
+   * Whether to reject the caller's requests and proposals. Its Raft messages are still delivered,
+   * because it may be a leader unknown to this member. By default, all callers are trusted.
+   */
+  readonly isUntrusted?: (id: MemberId) => boolean
+  /** Called when a peer reports that this member was removed. */
+  readonly onRemoved?: () => void
+  /**
+   * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
+   * yet known.
+   */
+  readonly describeCluster?: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
+  /** Called periodically with the round-trip time to a peer. */
+  readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
+  /** Called when a message for a peer was dropped, or the connection to it failed. */
+  readonly onSendFailed?: (peer: MemberId) => void
+  /** Called with the size of each message batch sent to or received from a peer. */
+  readonly onSent?: (peer: MemberId, bytes: number) => void
+  readonly onReceived?: (peer: MemberId, bytes: number) => void
+  /**
+   * Defers flushing until the current code has queued all its messages. Default `queueMicrotask`.
+   */
+  readonly defer?: (callback: () => void) => void
+}
+
+export interface PeerLimits {
+  /** Maximum size of a sent or received message. Default 16 MiB. */
+  readonly maxMessageBytes: number
+  /**
+   * Maximum queued bytes of appends and proposals per peer. The excess is dropped. Default 64 MiB.
+   */
+  readonly maxQueuedDataBytes: number
+  /** Maximum queued bytes of all other messages per peer. Default 4 MiB. */
+  readonly maxQueuedControlBytes: number
+  /** Maximum batch size. A single message may be larger. Default 256 KiB. */
+  readonly maxBatchBytes: number
+  /**
+   * Maximum unacknowledged bytes of appends and proposals, behind which heartbeats may queue in the
+   * sockets. Must be at least 64 KiB, the acknowledgement interval. Default 1 MiB.
+   */
+  readonly dataWindowBytes: number
+  /** Maximum outstanding requests per group and peer. Default 1,000. */
+  readonly maxPendingRequests: number
+  /** How long a peer may take to accept a connection. Default 1,000. */
+  readonly connectTimeoutMs: number
+  /** Initial reconnect delay, doubled after each failure. Default 50. */
+  readonly minReconnectDelayMs: number
+  /** Default 2,000. */
+  readonly maxReconnectDelayMs: number
+  /** A peer that misses pings for two to three intervals is disconnected. Default 2,000. */
+  readonly pingIntervalMs: number
+}
+
+const defaultPeerLimits: PeerLimits = {
+  maxMessageBytes: 16 * 1024 * 1024,
+  maxQueuedDataBytes: 64 * 1024 * 1024,
+  maxQueuedControlBytes: 4 * 1024 * 1024,
+  maxBatchBytes: 256 * 1024,
+  dataWindowBytes: 1024 * 1024,
+  maxPendingRequests: 1000,
+  connectTimeoutMs: 1000,
+  minReconnectDelayMs: 50,
+  maxReconnectDelayMs: 2000,
+  pingIntervalMs: 2000,
+}
+
+/** The options with all defaults filled in. */
+export interface PeerSettings extends PeerLimits {
+  readonly memberId: MemberId
+  readonly clusterId: bigint
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly tls: () => ConnectionOptions
+  readonly ownUrls: () => readonly string[]
+  readonly isRemoved: (id: MemberId) => boolean
+  readonly isUntrusted: (id: MemberId) => boolean
+  readonly onRemoved: () => void
+  readonly describeCluster: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
+  readonly onRoundTrip: (peer: MemberId, durationMs: number) => void
+  readonly onSendFailed: (peer: MemberId) => void
+  readonly onSent: (peer: MemberId, bytes: number) => void
+  readonly onReceived: (peer: MemberId, bytes: number) => void
+  readonly defer: (callback: () => void) => void
+}
+
+export function settingsOf(options: PeerNetworkOptions): PeerSettings {
+  const { memberId, clusterId, clock, random, logger, limits, defer = queueMicrotask } = options
+  const { tls = () => ({}), onRoundTrip = () => {}, onSendFailed = () => {} } = options
+  const { onSent = () => {}, onReceived = () => {}, onRemoved = () => {} } = options
+  const { ownUrls = () => [], isRemoved = () => false, isUntrusted = () => false } = options
+  const { describeCluster = () => Promise.resolve(undefined) } = options
+  const base = { memberId, clusterId, clock, random, logger, tls, defer }
+  const listeners = { onRoundTrip, onSendFailed, onSent, onReceived }
+  const membership = { ownUrls, isRemoved, isUntrusted, onRemoved, describeCluster }
+  return { ...defaultPeerLimits, ...limits, ...base, ...listeners, ...membership }
+}

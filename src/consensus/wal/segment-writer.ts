@@ -1,0 +1,223 @@
+import { dirname } from 'node:path'
+import type { Clock } from '../../base/clock.js'
+import type { FileSystem } from '../../base/file-system.js'
+import type { Random } from '../../base/random.js'
+import { asDiskError } from './disk-io.js'
+import { type ByteWriter, endFrame, frameBytes, frameHeaderBytes, isZero } from './format.js'
+import type { ReplayedSegments } from './recovery.js'
+import {
+  encodeSegmentHeader,
+  type OpenSegment,
+  type Segment,
+  SegmentAllocator,
+  type SegmentHeader,
+} from './segment.js'
+
+const mebibyte = 1024 * 1024
+const blockBytes = 4096
+const defaultSegmentBytes = 64 * mebibyte
+/** Kept small so that a new member does not wait for a large file to be zero-filled. */
+const firstSegmentBytes = 4 * mebibyte
+
+export interface SegmentWriterOptions {
+  readonly fileSystem: FileSystem
+  readonly directory: string
+  readonly random: Random
+  readonly clock?: Clock | undefined
+  /** Called with the latency of each write and fsync, measured on `clock`. */
+  readonly onSynced?: ((durationMs: number) => void) | undefined
+  /** 8 KiB to 2 GiB. An oversized write gets a larger segment. Default 64 MiB. */
+  readonly segmentBytes?: number | undefined
+  /**
+   * Skips zero-filling new segments. Writes are slightly slower, but a high-volume log never waits
+   * for preallocation. Default false.
+   */
+  readonly isSparse?: boolean | undefined
+}
+
+/** The preceding log state, recorded in a new segment's header. */
+export type LogStart = Pick<SegmentHeader, 'previous' | 'hardState' | 'configuration'>
+
+/** Writes and syncs frames to segment files, and removes old segments. */
+export class SegmentWriter {
+  /**
+   * Set until a later frame confirms that the last one was synced. Until then, corruption could be
+   * mistaken for a torn write.
+   */
+  lastWriteUnconfirmed = false
+  private readonly allocator: SegmentAllocator
+
+  private constructor(
+    private readonly options: SegmentWriterOptions,
+    /** Full segments, oldest first. */
+    private readonly sealed: Segment[],
+    private current: OpenSegment,
+    /** End offset of the current segment's frames, all of which are on disk. */
+    private position: number,
+  ) {
+    this.allocator = newAllocator(options)
+  }
+
+  /** Creates the first segment of a new log. */
+  static async create(
+    options: SegmentWriterOptions,
+    owner: Pick<SegmentHeader, 'groupId' | 'memberId'>,
+    start: LogStart,
+  ): Promise<SegmentWriter> {
+    const { segmentBytes = defaultSegmentBytes, random } = options
+    const header = {
+      ...{ ...owner, ...start },
+      sequence: 1,
+      segmentBytes: Math.min(segmentBytes, firstSegmentBytes),
+      salt: random.below(0x1_0000_0000),
+      previousEnd: 0,
+    }
+    const current = await newAllocator(options).create(sizedFor(header, 0))
+    return new SegmentWriter(options, [], current, current.headerBytes)
+  }
+
+  /** Reopens a replayed log for appending. */
+  static async continue(
+    options: SegmentWriterOptions,
+    read: ReplayedSegments,
+  ): Promise<SegmentWriter> {
+    const last = read.segments.at(-1) as Segment
+    const current = await openForWriting(options.fileSystem, last, read)
+    return new SegmentWriter(options, read.segments.slice(0, -1), current, read.end)
+  }
+
+  /** The file that is being written. */
+  get path(): string {
+    return this.current.path
+  }
+
+  /** The number of the segment that holds the last frame. */
+  get sequence(): number {
+    return this.current.header.sequence
+  }
+
+  /** Sequence number of the oldest full segment, if any. */
+  get oldestSealed(): number | undefined {
+    return this.sealed[0]?.header.sequence
+  }
+
+  get sealedBytes(): number {
+    return this.sealed.reduce((sum, { header }) => sum + header.segmentBytes, 0)
+  }
+
+  /** Bytes remaining in the current segment. */
+  get remainingBytes(): number {
+    return this.current.header.segmentBytes - this.position
+  }
+
+  /**
+   * Completes, writes and syncs `frame`, and returns its size. `before` is the preceding log state,
+   * used if a new segment header is needed. Calls must not overlap.
+   */
+  async write(frame: ByteWriter, before: LogStart): Promise<number> {
+    const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
+    if (sizeBytes > this.remainingBytes) await this.startSegment(before, sizeBytes)
+    endFrame(frame, this.current.header.salt, this.position, this.position)
+    const { clock, onSynced } = this.options
+    const startedMs = clock?.nowMs() ?? 0
+    await this.current.handle.writeSynced(frame.view(), this.position)
+    if (clock !== undefined) onSynced?.(clock.nowMs() - startedMs)
+    this.position += sizeBytes
+    this.lastWriteUnconfirmed = true
+    const { segmentBytes } = this.current.header
+    if (this.position * 4 > segmentBytes) this.allocator.preallocate(this.nextSegmentBytes)
+    return sizeBytes
+  }
+
+  /**
+   * Removes full segments, oldest first, while `isUnneeded` returns true for the following
+   * segment's header. Removal is sequential so that a crash leaves no gap.
+   */
+  async removeOldest(isUnneeded: (next: SegmentHeader) => boolean): Promise<void> {
+    const { fileSystem, directory } = this.options
+    for (;;) {
+      const [oldest, next = this.current] = this.sealed
+      if (oldest === undefined || !isUnneeded(next.header)) return
+      try {
+        await fileSystem.remove(oldest.path)
+        await fileSystem.syncDirectory(directory)
+      } catch (error) {
+        throw asDiskError(`removing ${oldest.path}`, error)
+      }
+      this.sealed.shift()
+    }
+  }
+
+  /** Call after the last write. `writeLast` may write a final frame. */
+  async close(writeLast: () => Promise<void>): Promise<void> {
+    await this.allocator.close()
+    try {
+      await writeLast()
+    } catch (error) {
+      throw asDiskError(`writing ${this.path}`, error)
+    } finally {
+      await this.current.handle.close()
+    }
+  }
+
+  /**
+   * Segments grow gradually to the full size, so that early writes do not wait long for allocation.
+   */
+  private get nextSegmentBytes(): number {
+    const { segmentBytes = defaultSegmentBytes } = this.options
+    return Math.min(segmentBytes, this.current.header.segmentBytes * 4)
+  }
+
+  private async startSegment(before: LogStart, neededBytes: number): Promise<void> {
+    const full = this.current
+    const header: SegmentHeader = {
+      ...full.header,
+      ...before,
+      sequence: full.header.sequence + 1,
+      segmentBytes: this.nextSegmentBytes,
+      salt: this.options.random.below(0x1_0000_0000),
+      previousEnd: this.position,
+    }
+    const next = await this.allocator.create(sizedFor(header, neededBytes))
+    this.current = next
+    this.position = next.headerBytes
+    this.sealed.push(full)
+    await full.handle.close()
+  }
+}
+
+function newAllocator({ fileSystem, directory, isSparse = false }: SegmentWriterOptions) {
+  return new SegmentAllocator(fileSystem, directory, isSparse)
+}
+
+/** `header`, with a larger segment size if a write of `neededBytes` would not fit otherwise. */
+function sizedFor(header: SegmentHeader, neededBytes: number): SegmentHeader {
+  const smallest = encodeSegmentHeader(header).length + neededBytes
+  const rounded = Math.ceil(smallest / blockBytes) * blockBytes
+  return rounded > header.segmentBytes ? { ...header, segmentBytes: rounded } : header
+}
+
+/**
+ * Opens the last segment for appending and zeroes any torn tail. After a process crash, the last
+ * complete frame may exist only in the page cache. It is rewritten and synced, because after a
+ * failed fsync the kernel may mark unwritten pages as clean.
+ */
+async function openForWriting(
+  fileSystem: FileSystem,
+  segment: Segment,
+  { end, tornTail, lastFrame }: ReplayedSegments,
+): Promise<OpenSegment> {
+  try {
+    const handle = await fileSystem.open(segment.path, 'read-write')
+    for (let at = end; tornTail !== undefined && at < segment.header.segmentBytes; at += mebibyte) {
+      const part = await handle.read(mebibyte, at)
+      if (!isZero(part)) await handle.write(Buffer.alloc(part.length), at)
+    }
+    if (lastFrame !== undefined) await handle.write(lastFrame, end - lastFrame.length)
+    await handle.sync()
+    await fileSystem.syncDirectory(dirname(segment.path))
+    return { ...segment, handle }
+  } catch (error) {
+    throw asDiskError(`opening ${segment.path}`, error)
+  }
+}

@@ -1,0 +1,251 @@
+import { join } from 'node:path'
+import { crc32c } from '../../base/crc32c.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { currentFormat } from '../../base/formats.js'
+import type { HardState, LogPosition } from '../raft/index.js'
+import { asDiskError, creationFailed } from './disk-io.js'
+import {
+  ByteReader,
+  ByteWriter,
+  putConfiguration,
+  putHardState,
+  takeConfiguration,
+  takeHardState,
+} from './format.js'
+import type { LoggedConfiguration } from './log-storage.js'
+
+const namePattern = /^[0-9a-f]{16}\.log$/
+
+/** One file of the log. */
+export interface Segment {
+  readonly path: string
+  readonly header: SegmentHeader
+  readonly headerBytes: number
+}
+
+/** The segment that is being written. */
+export interface OpenSegment extends Segment {
+  readonly handle: FileHandle
+}
+
+function segmentPath(directory: string, sequence: number): string {
+  return join(directory, `${sequence.toString(16).padStart(16, '0')}.log`)
+}
+
+/** The sequence number in a file name; undefined if the file is not a segment. */
+export function segmentSequence(name: string): number | undefined {
+  return namePattern.test(name) ? Number.parseInt(name, 16) : undefined
+}
+
+const formatVersion = currentFormat('wal')
+const magic = Buffer.from('MSTRWAL\n', 'latin1')
+const fixedBytes = 20
+const headerUnitBytes = 4096
+
+/**
+ * A segment header. Holds the state needed to recover from this segment once older ones are
+ * removed.
+ */
+export interface SegmentHeader {
+  /** A random seed for frame checksums, so that client data cannot imitate a frame. */
+  readonly salt: number
+  readonly groupId: bigint
+  readonly memberId: bigint
+  /** Consecutive segment number, starting at 1. Also used as the file name. */
+  readonly sequence: number
+  /** The size of the whole file. */
+  readonly segmentBytes: number
+  /** End offset of the previous segment's frames, or 0 in the first segment. */
+  readonly previousEnd: number
+  /** The entry, or snapshot, just before the first entry of this segment. */
+  readonly previous: LogPosition
+  readonly hardState: HardState
+  readonly configuration: LoggedConfiguration
+}
+
+/** Encodes a header in blocks of 4 KiB: magic, version, length, checksum, fields. */
+export function encodeSegmentHeader(header: SegmentHeader): Buffer {
+  const writer = new ByteWriter()
+  writer.bytes(magic)
+  writer.zeros(fixedBytes - magic.length)
+  writer.uint64(header.groupId)
+  writer.uint64(header.memberId)
+  writer.uint53(header.sequence)
+  writer.uint53(header.segmentBytes)
+  writer.uint32(header.salt)
+  writer.uint53(header.previousEnd)
+  writer.uint53(header.previous.index)
+  writer.uint53(header.previous.term)
+  putHardState(writer, header.hardState)
+  putConfiguration(writer, header.configuration)
+  writer.uint53(header.configuration.index)
+  writer.zeros(Math.ceil(writer.length / headerUnitBytes) * headerUnitBytes - writer.length)
+  writer.uint32At(8, formatVersion)
+  writer.uint32At(12, writer.length)
+  writer.uint32At(16, checksum(writer.view()))
+  return writer.view()
+}
+
+/**
+ * The size of the header that begins with `start`, which is at least the first 4 KiB of the file.
+ * @throws MetastoreError `log-corrupt`; `data-directory-unusable` for an unknown format version
+ */
+export function segmentHeaderBytes(start: Buffer): number {
+  const corrupt = start.length < headerUnitBytes || !start.subarray(0, magic.length).equals(magic)
+  if (corrupt) throw new MetastoreError('log-corrupt')
+  const version = start.readUInt32LE(8)
+  const bytes = start.readUInt32LE(12)
+  const isUnknown = version !== formatVersion
+  if (isUnknown && bytes === start.length && checksum(start) === storedSum(start)) {
+    const message = `unsupported WAL format ${version} (expected ${formatVersion})`
+    throw new MetastoreError('data-directory-unusable', message)
+  }
+  if (bytes === 0 || bytes % headerUnitBytes !== 0) throw new MetastoreError('log-corrupt')
+  return bytes
+}
+
+/** @throws MetastoreError `log-corrupt` */
+export function decodeSegmentHeader(bytes: Buffer): SegmentHeader {
+  const damaged = bytes.length !== segmentHeaderBytes(bytes) || checksum(bytes) !== storedSum(bytes)
+  if (damaged) throw new MetastoreError('log-corrupt')
+  const reader = new ByteReader(bytes.subarray(fixedBytes))
+  return {
+    groupId: reader.uint64(),
+    memberId: reader.uint64(),
+    sequence: reader.uint53(),
+    segmentBytes: reader.uint53(),
+    salt: reader.uint32(),
+    previousEnd: reader.uint53(),
+    previous: { index: reader.uint53(), term: reader.uint53() },
+    hardState: takeHardState(reader),
+    configuration: { ...takeConfiguration(reader), index: reader.uint53() },
+  }
+}
+
+function checksum(bytes: Buffer): number {
+  return crc32c(bytes, crc32c(bytes, 0, 0, 16), fixedBytes)
+}
+
+function storedSum(bytes: Buffer): number {
+  return bytes.readUInt32LE(16)
+}
+
+const temporaryName = 'next.tmp'
+/**
+ * Write size for zero-filling. The page cache keeps a file in units of the initial write size and
+ * processes a whole unit on each later write. A synced 400-byte write took 38 us with 1 MiB units
+ * and 33 us with this size.
+ */
+const zeroingBytes = 64 * 1024
+/** Bytes to zero-fill between syncs. */
+const syncedBytes = 256 * 1024
+
+interface ZeroedFile {
+  readonly handle: FileHandle
+  readonly sizeBytes: number
+}
+
+/**
+ * Creates segments: zero-fills a temporary file, writes the header, syncs, renames, then syncs the
+ * directory. Zero-filling can run ahead of time so that rollover does not block writes.
+ */
+export class SegmentAllocator {
+  private preallocated: Promise<ZeroedFile> | undefined
+  private stopping = false
+
+  constructor(
+    private readonly fileSystem: FileSystem,
+    private readonly directory: string,
+    /** See `SegmentWriterOptions`. */
+    private readonly isSparse: boolean,
+  ) {}
+
+  /** Starts zero-filling the next file in the background, unless one already exists. */
+  preallocate(sizeBytes: number): void {
+    if (this.preallocated !== undefined || this.stopping) return
+    this.preallocated = this.zeroedFile(sizeBytes)
+    this.preallocated.catch(() => {})
+  }
+
+  /**
+   * Creates a segment of `header.segmentBytes`. It is durable when this resolves.
+   * @throws MetastoreError `no-space`: nothing was created; `disk-failed`
+   */
+  async create(header: SegmentHeader): Promise<OpenSegment> {
+    const path = segmentPath(this.directory, header.sequence)
+    const headerBytes = encodeSegmentHeader(header)
+    const file = await this.take(header.segmentBytes)
+    try {
+      await file.handle.write(headerBytes, 0)
+      await file.handle.sync()
+      await this.fileSystem.rename(this.temporaryPath, path)
+    } catch (error) {
+      await this.discard(file)
+      throw creationFailed(`creating ${path}`, error)
+    }
+    try {
+      await this.fileSystem.syncDirectory(this.directory)
+    } catch (error) {
+      await file.handle.close()
+      throw asDiskError(`syncing ${this.directory}`, error)
+    }
+    return { path, header, headerBytes: headerBytes.length, handle: file.handle }
+  }
+
+  /** Removes the preallocated file. Idempotent. */
+  async close(): Promise<void> {
+    this.stopping = true
+    const file = await this.preallocated?.catch(() => undefined)
+    this.preallocated = undefined
+    if (file !== undefined) await this.discard(file)
+  }
+
+  private get temporaryPath(): string {
+    return join(this.directory, temporaryName)
+  }
+
+  /** The preallocated file if it has the right size, or a new one. */
+  private async take(sizeBytes: number): Promise<ZeroedFile> {
+    const ahead = await this.preallocated?.catch(() => undefined)
+    this.preallocated = undefined
+    if (ahead?.sizeBytes === sizeBytes) return ahead
+    if (ahead !== undefined) await this.discard(ahead)
+    return this.zeroedFile(sizeBytes)
+  }
+
+  private async zeroedFile(sizeBytes: number): Promise<ZeroedFile> {
+    let handle: FileHandle | undefined
+    try {
+      await this.fileSystem.remove(this.temporaryPath)
+      handle = await this.fileSystem.open(this.temporaryPath, 'create')
+      if (this.isSparse) {
+        await handle.write(Buffer.alloc(1), sizeBytes - 1)
+        await handle.sync()
+        return { handle, sizeBytes }
+      }
+      const zeros = Buffer.alloc(Math.min(zeroingBytes, sizeBytes))
+      for (let at = 0; at < sizeBytes && !this.stopping; at += zeros.length) {
+        await handle.write(zeros.subarray(0, sizeBytes - at), at)
+        if ((at + zeros.length) % syncedBytes === 0) await handle.sync()
+      }
+      await handle.sync()
+      return { handle, sizeBytes }
+    } catch (error) {
+      await this.discard({ handle, sizeBytes })
+      throw creationFailed(`creating ${this.temporaryPath}`, error)
+    }
+  }
+
+  private async discard(file: {
+    handle: FileHandle | undefined
+    sizeBytes: number
+  }): Promise<void> {
+    try {
+      await file.handle?.close()
+      await this.fileSystem.remove(this.temporaryPath)
+    } catch {
+      // Keep the original error. The file is removed before the next one is created.
+    }
+  }
+}

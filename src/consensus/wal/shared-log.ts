@@ -1,0 +1,474 @@
+import { invariant, MetastoreError } from '../../base/errors.js'
+import {
+  type Entry,
+  type HardState,
+  initialHardState,
+  type MemberId,
+  type SnapshotMetadata,
+} from '../raft/index.js'
+import { creationFailed, makeDurableDirectory } from './disk-io.js'
+import {
+  ByteReader,
+  ByteWriter,
+  beginFrame,
+  frameHeaderBytes,
+  putSnapshot,
+  readRecords,
+  takeSnapshot,
+  writeEntry,
+  writeHardState,
+} from './format.js'
+import type { TornTail } from './log-storage.js'
+import { corruptAt, listSegments, replaySegments } from './recovery.js'
+import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
+
+/** Placeholder for the group ID in segment headers. */
+const sharedGroupId = 0n
+const mebibyte = 1024 * 1024
+
+/** Segment headers hold no group state. Live data is rewritten before an old segment is removed. */
+const emptyStart: LogStart = {
+  previous: { index: 0, term: 0 },
+  hardState: initialHardState,
+  configuration: {
+    ...{ voters: [], votersOutgoing: [], learners: [], learnersNext: [] },
+    ...{ autoLeave: false, index: 0 },
+  },
+}
+
+/** A frame is a list of sections, each with a group ID and a length. */
+const sectionKind = { records: 1, checkpoint: 2, replacement: 3, removal: 4 } as const
+
+/** A group's durable state machine position. Only later log entries are needed. */
+export interface GroupCheckpoint {
+  readonly snapshot: SnapshotMetadata
+  /** Opaque data with which the state machine locates its state. */
+  readonly state: Buffer
+}
+
+export interface GroupWrite {
+  /**
+   * `replacesLog` marks a checkpoint from the leader, which replaces the whole log. Otherwise later
+   * entries are kept.
+   */
+  readonly checkpoint?: (GroupCheckpoint & { readonly replacesLog: boolean }) | undefined
+  /** Replaces any existing entries from the first one's index onward. */
+  readonly entries: readonly Entry[]
+  readonly hardState: HardState | undefined
+  /** False if this write holds only a new commit index that may safely be lost in a crash. */
+  readonly mustSync: boolean
+}
+
+export interface RecoveredGroup {
+  readonly checkpoint: GroupCheckpoint
+  readonly hardState: HardState
+  /** All entries after the checkpoint. */
+  readonly entries: readonly Entry[]
+}
+
+/** Callbacks used to reclaim log space. */
+export interface SharedLogUser {
+  /** Advances these groups' checkpoints as far as currently possible. */
+  makeCheckpoints(groupIds: readonly bigint[]): Promise<void>
+  /** The entries after the last checkpoint that was written. */
+  entriesAfterCheckpoint(groupId: bigint): readonly Entry[]
+}
+
+export interface SharedLogOptions extends SegmentWriterOptions {
+  readonly memberId: MemberId
+  /** Full segments are removed once their total size exceeds this. Default 128 MiB. */
+  readonly maxSealedBytes?: number | undefined
+}
+
+interface OpenedSharedLog {
+  readonly log: SharedLog
+  readonly groups: ReadonlyMap<bigint, RecoveredGroup>
+  /** Removed groups still recorded in the log. Some of their data may remain. */
+  readonly removed: ReadonlySet<bigint>
+  readonly tornTail: TornTail | undefined
+}
+
+/**
+ * The WAL shared by all groups of a process except the first. Appends made in one event loop turn,
+ * or during a write, share one write and one fsync.
+ *
+ * Idle groups do not pin old segments: their live data is rewritten first.
+ */
+export class SharedLog {
+  readonly #segments: SegmentWriter
+  readonly #maxSealedBytes: number
+  readonly #groups: Map<bigint, GroupState>
+  #next = new Batch(new ByteWriter())
+  /** The second buffer; batches alternate between the two. */
+  #spare = new ByteWriter()
+  #writing: Promise<void> | undefined
+  /** Resolves once all appends so far are durable. */
+  #lastWritten: Promise<void> = Promise.resolve()
+  #reclaiming: Promise<void> | undefined
+  #user: SharedLogUser | undefined
+  #failure: MetastoreError | undefined
+  #closing: Promise<void> | undefined
+
+  private constructor(
+    segments: SegmentWriter,
+    maxSealedBytes: number,
+    groups: Map<bigint, GroupState>,
+  ) {
+    this.#segments = segments
+    this.#maxSealedBytes = maxSealedBytes
+    this.#groups = groups
+  }
+
+  /**
+   * Opens the log in a directory, or creates one.
+   * @throws MetastoreError `log-corrupt` with file and offset; `data-directory-unusable` when it belongs to another
+   *   member; `no-space`; `disk-failed`
+   */
+  static async open(given: SharedLogOptions): Promise<OpenedSharedLog> {
+    const options = { ...given, isSparse: true }
+    const { fileSystem, directory, memberId, maxSealedBytes = 128 * mebibyte } = options
+    await makeDurableDirectory(fileSystem, directory)
+    const segments = await listSegments(fileSystem, directory)
+    const stranger = segments.find(({ header }) => {
+      return header.memberId !== memberId || header.groupId !== sharedGroupId
+    })
+    if (stranger !== undefined) {
+      const message = `${stranger.path} belongs to another member or is not part of a shared log`
+      throw new MetastoreError('data-directory-unusable', message)
+    }
+    if (segments.length === 0) {
+      const owner = { groupId: sharedGroupId, memberId }
+      const writer = await SegmentWriter.create(options, owner, emptyStart)
+      const log = new SharedLog(writer, maxSealedBytes, new Map())
+      return { log, groups: new Map(), removed: new Set(), tornTail: undefined }
+    }
+    const replay = new Replay()
+    const read = await replaySegments(fileSystem, segments, (payload) => replay.read(payload))
+    const groups = new Map<bigint, RecoveredGroup>()
+    for (const [id, group] of replay.groups) {
+      const recovered = group.recovered()
+      if (recovered === undefined) {
+        const reason = `entries of group ${id.toString(16)} are missing`
+        throw corruptAt(segments.at(-1)?.path ?? directory, read.end, reason)
+      }
+      groups.set(id, recovered)
+    }
+    const oldest = segments[0]?.header.sequence ?? 1
+    const states = [...groups].map(([id, group]) => [id, GroupState.of(group, oldest)] as const)
+    const writer = await SegmentWriter.continue(options, read)
+    const log = new SharedLog(writer, maxSealedBytes, new Map(states))
+    return { log, groups, removed: replay.removed, tornTail: read.tornTail }
+  }
+
+  /** Must be called before the first {@link append}. */
+  attach(user: SharedLogUser): void {
+    this.#user = user
+  }
+
+  /**
+   * Appends to a group's log and resolves once the write is durable. A group's first write must be
+   * a checkpoint. After a failure, this and all later appends reject with `no-space` if nothing was
+   * written, or with `disk-failed`.
+   */
+  append(groupId: bigint, write: GroupWrite): Promise<void> {
+    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const known = this.#groups.get(groupId)
+    invariant(
+      known !== undefined || write.checkpoint !== undefined,
+      'a log begins with a checkpoint',
+    )
+    const group = known ?? new GroupState()
+    this.#groups.set(groupId, group)
+    if (write.hardState !== undefined) group.hardState = write.hardState
+    // The caller may rely on its earlier appends being durable.
+    if (!write.mustSync) return this.#lastWritten
+    this.#next.add(groupId, group, write)
+    return this.#written()
+  }
+
+  /** Removes a group and resolves once the removal is durable. */
+  remove(groupId: bigint): Promise<void> {
+    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    if (rejection !== undefined) return Promise.reject(rejection)
+    if (!this.#groups.delete(groupId)) return Promise.resolve()
+    this.#next.addRemoval(groupId)
+    return this.#written()
+  }
+
+  /** Waits for pending writes and closes the files. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  #written(): Promise<void> {
+    this.#writing ??= this.#writeAll()
+    this.#lastWritten = this.#next.written
+    return this.#lastWritten
+  }
+
+  async #writeAll(): Promise<void> {
+    // Let other groups' appends from this event loop turn join the first batch.
+    await Promise.resolve()
+    while (!this.#next.isEmpty && this.#failure === undefined) {
+      const batch = this.#next
+      this.#next = new Batch(this.#spare)
+      this.#spare = batch.frame
+      try {
+        await this.#segments.write(batch.frame, emptyStart)
+        batch.finish(this.#segments.sequence)
+      } catch (error) {
+        // On a full disk, a partial write is recovered as a torn tail.
+        this.#failure = creationFailed(`writing ${this.#segments.path}`, error)
+        batch.fail(this.#failure)
+      }
+      if (this.#segments.sealedBytes > this.#maxSealedBytes) this.#reclaim()
+    }
+    this.#writing = undefined
+    if (this.#failure !== undefined) this.#next.fail(this.#failure)
+  }
+
+  #reclaim(): void {
+    if (this.#closing !== undefined || this.#failure !== undefined) return
+    this.#reclaiming ??= this.#removeOldest()
+      // Write failures are reported through `append`.
+      .catch(() => {})
+      .finally(() => {
+        this.#reclaiming = undefined
+      })
+  }
+
+  /** Rewrites the oldest segment's live data, then removes the segment. */
+  async #removeOldest(): Promise<void> {
+    const oldest = this.#segments.oldestSealed
+    const user = this.#user
+    if (oldest === undefined || user === undefined) return
+    const needing = [...this.#groups].filter(([, group]) => group.needs(oldest))
+    await user.makeCheckpoints(needing.map(([id]) => id))
+    if (this.#closing !== undefined) return
+    for (const [id, group] of this.#groups) {
+      const { checkpoint, hardState } = group
+      if (checkpoint === undefined) continue
+      const entries = group.needs(oldest) ? user.entriesAfterCheckpoint(id) : []
+      if (entries.length > 0) group.entriesRewritten()
+      const write = { checkpoint: { ...checkpoint, replacesLog: false }, entries, hardState }
+      this.#next.add(id, group, { ...write, mustSync: true })
+    }
+    if (!this.#next.isEmpty) await this.#written()
+    await this.#segments.removeOldest(({ sequence }) => sequence <= oldest + 1)
+  }
+
+  async #close(): Promise<void> {
+    await this.#writing
+    await this.#reclaiming
+    await this.#segments.close(async () => {
+      // An empty frame confirms that earlier frames are synced, so corruption is never mistaken for
+      // a torn write.
+      const { lastWriteUnconfirmed, remainingBytes } = this.#segments
+      const last = new Batch(this.#spare)
+      const isWanted = this.#failure === undefined && lastWriteUnconfirmed
+      if (isWanted && remainingBytes > 2 * frameHeaderBytes) {
+        await this.#segments.write(last.frame, emptyStart)
+      }
+    })
+  }
+}
+
+/** Locates a group's live entries in a segment. */
+interface Mark {
+  readonly segment: number
+  /** The first entry that was written to this segment. */
+  readonly firstIndex: number
+}
+
+class GroupState {
+  checkpoint: GroupCheckpoint | undefined
+  hardState: HardState = initialHardState
+  #lastIndex = 0
+  /** Oldest first. */
+  #marks: Mark[] = []
+
+  static of({ checkpoint, hardState, entries }: RecoveredGroup, oldestSegment: number): GroupState {
+    const state = new GroupState()
+    state.checkpoint = checkpoint
+    state.hardState = hardState
+    const [first] = entries
+    if (first === undefined) return state
+    state.#lastIndex = entries.at(-1)?.index ?? 0
+    state.#marks = [{ segment: oldestSegment, firstIndex: first.index }]
+    return state
+  }
+
+  /** Whether entries after the checkpoint are in this segment or an older one. */
+  needs(segment: number): boolean {
+    const [oldest] = this.#marks
+    return oldest !== undefined && oldest.segment <= segment
+  }
+
+  checkpointed(checkpoint: GroupCheckpoint, replacesLog: boolean): void {
+    this.checkpoint = checkpoint
+    const { index } = checkpoint.snapshot
+    if (replacesLog || this.#lastIndex <= index) this.#marks = []
+    while ((this.#marks[1]?.firstIndex ?? Number.POSITIVE_INFINITY) <= index + 1) {
+      this.#marks.shift()
+    }
+  }
+
+  entriesRewritten(): void {
+    this.#marks = []
+  }
+
+  entriesWritten(firstIndex: number, lastIndex: number, segment: number): void {
+    this.#lastIndex = lastIndex
+    if (lastIndex <= (this.checkpoint?.snapshot.index ?? 0)) return
+    if (this.#marks.at(-1)?.segment !== segment) this.#marks.push({ segment, firstIndex })
+  }
+}
+
+/** Writes that are flushed together as one frame. */
+class Batch {
+  readonly frame: ByteWriter
+  readonly written: Promise<void>
+  #resolve: () => void = () => {}
+  #reject: (error: Error) => void = () => {}
+  readonly #entries: { group: GroupState; firstIndex: number; lastIndex: number }[] = []
+
+  constructor(frame: ByteWriter) {
+    this.frame = frame
+    beginFrame(frame)
+    this.written = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+    this.written.catch(() => {})
+  }
+
+  get isEmpty(): boolean {
+    return this.frame.length === frameHeaderBytes
+  }
+
+  add(groupId: bigint, group: GroupState, { checkpoint, entries }: GroupWrite): void {
+    if (checkpoint !== undefined) {
+      const { snapshot, state, replacesLog } = checkpoint
+      group.checkpointed(checkpoint, replacesLog)
+      this.#section(groupId, replacesLog ? 'replacement' : 'checkpoint', () => {
+        putSnapshot(this.frame, snapshot)
+        this.frame.uint32(state.length)
+        this.frame.bytes(state)
+      })
+    }
+    this.#section(groupId, 'records', () => {
+      for (const entry of entries) writeEntry(this.frame, entry)
+      writeHardState(this.frame, group.hardState)
+    })
+    const firstIndex = entries[0]?.index
+    const lastIndex = entries.at(-1)?.index
+    if (firstIndex === undefined || lastIndex === undefined) return
+    this.#entries.push({ group, firstIndex, lastIndex })
+  }
+
+  addRemoval(groupId: bigint): void {
+    this.#section(groupId, 'removal', () => {})
+  }
+
+  finish(segment: number): void {
+    for (const { group, firstIndex, lastIndex } of this.#entries) {
+      group.entriesWritten(firstIndex, lastIndex, segment)
+    }
+    this.#resolve()
+  }
+
+  fail(error: Error): void {
+    this.#reject(error)
+  }
+
+  #section(groupId: bigint, kind: keyof typeof sectionKind, write: () => void): void {
+    const { frame } = this
+    frame.uint64(groupId)
+    frame.uint8(sectionKind[kind])
+    frame.uint32(0)
+    const start = frame.length
+    write()
+    frame.uint32At(start - 4, frame.length - start)
+  }
+}
+
+/** The state of all groups, accumulated during replay. */
+class Replay {
+  readonly groups = new Map<bigint, ReplayedGroup>()
+  readonly removed = new Set<bigint>()
+
+  /** Returns a description of any problem with the payload, or throws `log-corrupt`. */
+  read(payload: Buffer): string | undefined {
+    const reader = new ByteReader(payload)
+    while (reader.remaining > 0) {
+      const id = reader.uint64()
+      const kind = reader.uint8()
+      const section = new ByteReader(reader.bytes(reader.uint32()))
+      if (kind === sectionKind.removal) {
+        this.groups.delete(id)
+        this.removed.add(id)
+        continue
+      }
+      const group = this.groups.get(id) ?? new ReplayedGroup()
+      this.groups.set(id, group)
+      if (kind === sectionKind.records) readRecords(section, group)
+      else if (kind === sectionKind.checkpoint || kind === sectionKind.replacement) {
+        const snapshot = takeSnapshot(section)
+        const state = Buffer.from(section.bytes(section.uint32()))
+        group.checkpointed({ snapshot, state }, kind === sectionKind.replacement)
+      } else throw new MetastoreError('log-corrupt')
+      if (group.hasGap) return `entries of group ${id.toString(16)} have a gap`
+    }
+    return undefined
+  }
+}
+
+class ReplayedGroup {
+  hasGap = false
+  #checkpoint: GroupCheckpoint | undefined
+  #hardState = initialHardState
+  #entries: Entry[] = []
+
+  /** Returns undefined if the group's data is incomplete. */
+  recovered(): RecoveredGroup | undefined {
+    const checkpoint = this.#checkpoint
+    const first = this.#entries[0]?.index
+    if (checkpoint === undefined) return undefined
+    if (first !== undefined && first !== checkpoint.snapshot.index + 1) return undefined
+    // Copy, so that the entries do not pin the large read buffers.
+    const entries = this.#entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data) }))
+    return { checkpoint, hardState: this.#hardState, entries }
+  }
+
+  checkpointed(checkpoint: GroupCheckpoint, replacesLog: boolean): void {
+    this.#checkpoint = checkpoint
+    const { index } = checkpoint.snapshot
+    this.#entries = replacesLog ? [] : this.#entries.filter((entry) => entry.index > index)
+  }
+
+  /**
+   * The first entry's predecessors may have been in removed segments; a later checkpoint covers
+   * them.
+   */
+  entry(entry: Entry): void {
+    const first = this.#entries[0]?.index ?? entry.index
+    const position = entry.index - first
+    if (position > this.#entries.length) this.hasGap = true
+    this.#entries.splice(Math.max(position, 0))
+    this.#entries.push(entry)
+  }
+
+  hardState(hardState: HardState): void {
+    this.#hardState = hardState
+  }
+
+  snapshot(): void {
+    throw new MetastoreError('log-corrupt')
+  }
+
+  configuration(): void {
+    throw new MetastoreError('log-corrupt')
+  }
+}

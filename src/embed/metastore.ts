@@ -1,0 +1,424 @@
+import '../base/text-globals.js'
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import { endpointOf } from '../base/address.js'
+import { systemClock } from '../base/clock.js'
+import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
+import { ProcessRef, withProcessRef } from '../base/process-ref.js'
+import { type Client, textClient } from '../client/index.js'
+import { maxMessageBytes } from '../member/client-host.js'
+import {
+  configurationError,
+  deprecatedSettings,
+  deprecationWarning,
+  type MemberConfiguration,
+  type RawValue,
+  resolveConfiguration,
+  type SettingName,
+} from '../member/configuration/index.js'
+import { Member, type MemberOverrides } from '../member/member.js'
+import type { ReplicatedStore } from '../store/index.js'
+import { type AuthOptions, authOptionsSchema, checkRoles, enableAuth } from './auth-options.js'
+import { CheckedStore } from './checked-store.js'
+import type { EmbeddedStore } from './embedded-store.js'
+import { type Seed, SeedData } from './seed.js'
+import { clockUserOf, TestClock } from './test-clock.js'
+
+/** Options for an embedded server. */
+export interface MetastoreOptions {
+  /** An IP address or `localhost`. Default: `127.0.0.1`. */
+  readonly host?: string
+  /** 0 to 65535. Default: 0, which picks a free port. */
+  readonly port?: number
+  /** Default: `level` with a data directory, `memory` without. */
+  readonly engine?: 'memory' | 'level'
+  /** Created if it does not exist. Default: none, and all data is lost at {@link Metastore.close}. */
+  readonly dataDirectory?: string
+  /** Default: `default`. */
+  readonly name?: string
+  /**
+   * The cluster's initial members. Maps each name to its comma-separated peer URLs, such as
+   * `http://10.0.0.1:2380`. {@link name} selects this member. Ignored if data already exists.
+   * Default: a single-member cluster that does not listen for peers.
+   */
+  readonly initialCluster?: Readonly<Record<string, string>>
+  /** Gives clusters with the same peer URLs different IDs. Default: `etcd-cluster`. */
+  readonly initialClusterToken?: string
+  /** URLs to listen on for peers. Default: this member's URLs in {@link initialCluster}. */
+  readonly listenPeerUrls?: string
+  /** How long to wait for a leader at startup before serving clients anyway. Default: 5,000. */
+  readonly waitClusterReadyTimeoutMs?: number
+  /** 1 to 10,000. Default: 100. */
+  readonly heartbeatIntervalMs?: number
+  /** At least five heartbeat intervals, at most 50,000. Default: 1,000. */
+  readonly electionTimeoutMs?: number
+  /** Interval between progress notifications for idle watches. Default: 10 minutes. */
+  readonly watchProgressIntervalMs?: number
+  /** Unit of {@link autoCompactionRetention}: time or revisions. Default: `periodic`. */
+  readonly autoCompactionMode?: 'periodic' | 'revision'
+  /**
+   * History to retain: a duration such as `30m`, a number of hours, or a number of revisions.
+   * Default: all history.
+   */
+  readonly autoCompactionRetention?: string
+  /** Maximum number of operations in each list of a transaction. Default: 128. */
+  readonly maxTxnOps?: number
+  /** Maximum size of a write request. Default: 1.5 MiB. */
+  readonly maxRequestBytes?: number
+  /**
+   * Storage quota. Until compacted, each key version counts as its key and value plus 256 bytes;
+   * each lease counts as 64 bytes. A write that would exceed the quota fails with `no-space`, as do
+   * later writes that add data, until space is freed. Default: 0 (no limit).
+   */
+  readonly quotaBytes?: number
+  /**
+   * Whether the NOSPACE alarm clears automatically once space is freed. If false, it must be
+   * disarmed, as in etcd. Default: true.
+   */
+  readonly quotaAlarmClears?: boolean
+  /**
+   * Serves clients only over TLS. The files can be replaced while the server runs. Default:
+   * plaintext.
+   */
+  readonly tls?: {
+    /** Server certificate (PEM). */
+    readonly certFile: string
+    readonly keyFile: string
+    /** CA certificates (PEM). If set, clients must present a certificate signed by one of them. */
+    readonly trustedCaFile?: string
+  }
+  /**
+   * Enables authentication with these users and roles. Has no effect if authentication is already
+   * enabled. {@link Metastore.client} and {@link Metastore.store} have all permissions.
+   */
+  readonly auth?: AuthOptions
+  /** gRPC server implementation: the faster built-in one, or `@grpc/grpc-js`. Default: `own`. */
+  readonly grpcServer?: 'own' | 'grpc-js'
+  /**
+   * Size of the cache for recently read or written keys and values; 0 disables it. Default: 64 MiB.
+   */
+  readonly rowCacheBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly rangeCacheBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly rangeCacheFileBytes?: number
+  /** @deprecated Has no effect. Use {@link rowCacheBytes}. */
+  readonly keyFactsBytes?: number
+  /**
+   * Client connections beyond this limit are closed. Set it if your program needs many file
+   * descriptors. Default: 0, which allows as many as the descriptor limit does after a reserve for
+   * storage and peers.
+   */
+  readonly maxClientConnections?: number
+  /**
+   * Initial keys and values, also restored by {@link Metastore.reset}. Strings and bytes are stored
+   * as is, and anything else as JSON. They share one revision if they fit in one transaction.
+   * Ignored if data already exists.
+   */
+  readonly seed?: Seed
+  /** Clock for lease expiry. Default: the system clock. */
+  readonly clock?: TestClock
+  /** `console`, a pino logger or a `Logger`. Default: nothing is logged. */
+  readonly logger?: LoggerOption
+  /** Called once on a fatal error, such as a disk failure. The server then closes itself. */
+  readonly onFatal?: (error: Error) => void
+}
+
+const schema = v.strictObject({
+  host: v.optional(v.string()),
+  port: v.optional(v.number()),
+  engine: v.optional(v.string()),
+  dataDirectory: v.optional(v.pipe(v.string(), v.nonEmpty())),
+  name: v.optional(v.string()),
+  initialCluster: v.optional(v.record(v.string(), v.string())),
+  initialClusterToken: v.optional(v.string()),
+  listenPeerUrls: v.optional(v.string()),
+  waitClusterReadyTimeoutMs: v.optional(v.number()),
+  heartbeatIntervalMs: v.optional(v.number()),
+  electionTimeoutMs: v.optional(v.number()),
+  watchProgressIntervalMs: v.optional(v.number()),
+  autoCompactionMode: v.optional(v.string()),
+  autoCompactionRetention: v.optional(v.string()),
+  maxTxnOps: v.optional(v.number()),
+  maxRequestBytes: v.optional(v.number()),
+  quotaBytes: v.optional(v.pipe(v.number(), v.minValue(0))),
+  quotaAlarmClears: v.optional(v.boolean()),
+  rowCacheBytes: v.optional(v.number()),
+  rangeCacheBytes: v.optional(v.number()),
+  rangeCacheFileBytes: v.optional(v.number()),
+  keyFactsBytes: v.optional(v.number()),
+  maxClientConnections: v.optional(v.number()),
+  tls: v.optional(
+    v.strictObject({
+      certFile: v.pipe(v.string(), v.nonEmpty()),
+      keyFile: v.pipe(v.string(), v.nonEmpty()),
+      trustedCaFile: v.optional(v.pipe(v.string(), v.nonEmpty())),
+    }),
+  ),
+  auth: v.optional(authOptionsSchema),
+  grpcServer: v.optional(v.string()),
+  seed: v.optional(v.record(v.string(), v.unknown())),
+  clock: v.optional(v.instance(TestClock, 'must be a TestClock')),
+  logger: v.optional(
+    v.custom<LoggerOption>(
+      isLoggerOption,
+      'must be console, a pino logger or an object with debug, info, warn and error methods',
+    ),
+  ),
+  onFatal: v.optional(v.function()),
+})
+
+/**
+ * Validates options with the same rules as the command line.
+ * @internal
+ * @throws MetastoreError `configuration-invalid`, naming the option
+ */
+export function configurationFrom(options: MetastoreOptions): MemberConfiguration {
+  const parsed = v.safeParse(schema, options, { abortEarly: true })
+  if (!parsed.success) {
+    const [issue] = parsed.issues
+    const problem = issue.expected === 'never' ? 'unknown option' : issue.message
+    throw configurationError(`${v.getDotPath(issue) ?? 'options'}: ${problem}`)
+  }
+  const { dataDirectory, host = '127.0.0.1', port = 0 } = parsed.output
+  const engine = options.engine ?? (dataDirectory === undefined ? 'memory' : 'level')
+  if (engine === 'level' && dataDirectory === undefined) {
+    throw configurationError('engine: "level" requires a dataDirectory')
+  }
+  const { tls, auth } = options
+  if (auth !== undefined) checkRoles(auth)
+  const url = `${tls === undefined ? 'http' : 'https'}://${endpointOf({ host, port })}`
+  const texts: readonly OptionText[] = [
+    ['engine', 'engine', engine],
+    ['name', 'name', options.name],
+    ['listen-client-urls', 'host and port', url],
+    ...clusterTexts(options),
+    ['heartbeat-interval', 'heartbeatIntervalMs', options.heartbeatIntervalMs?.toString()],
+    ['election-timeout', 'electionTimeoutMs', options.electionTimeoutMs?.toString()],
+    [
+      'watch-progress-notify-interval',
+      'watchProgressIntervalMs',
+      milliseconds(options.watchProgressIntervalMs),
+    ],
+    ['auto-compaction-mode', 'autoCompactionMode', options.autoCompactionMode],
+    ['auto-compaction-retention', 'autoCompactionRetention', options.autoCompactionRetention],
+    ['max-txn-ops', 'maxTxnOps', options.maxTxnOps?.toString()],
+    ['max-request-bytes', 'maxRequestBytes', options.maxRequestBytes?.toString()],
+    ['quota-backend-bytes', 'quotaBytes', options.quotaBytes?.toString()],
+    ['quota-alarm-clears', 'quotaAlarmClears', options.quotaAlarmClears?.toString()],
+    ['row-cache-bytes', 'rowCacheBytes', options.rowCacheBytes?.toString()],
+    ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
+    ['grpc-server', 'grpcServer', options.grpcServer],
+    ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
+    ['cert-file', 'tls.certFile', tls?.certFile],
+    ['key-file', 'tls.keyFile', tls?.keyFile],
+    ['trusted-ca-file', 'tls.trustedCaFile', tls?.trustedCaFile],
+  ]
+  const raw = new Map<SettingName, RawValue>()
+  for (const [name, origin, text] of texts) if (text !== undefined) raw.set(name, { origin, text })
+  return {
+    ...resolveConfiguration(raw),
+    dataDirectory: dataDirectory === undefined ? undefined : resolve(dataDirectory),
+  }
+}
+
+/** A setting, the option it comes from, and its text. */
+type OptionText = readonly [SettingName, string, string | undefined]
+
+function clusterTexts(options: MetastoreOptions): OptionText[] {
+  const { initialCluster = {}, name = 'default' } = options
+  const members = Object.entries(initialCluster)
+  const founders = members.flatMap(([member, urls]) =>
+    urls.split(',').map((url) => `${member}=${url.trim()}`),
+  )
+  const own = Object.hasOwn(initialCluster, name) ? initialCluster[name] : undefined
+  return [
+    ['initial-cluster', 'initialCluster', members.length === 0 ? undefined : founders.join(',')],
+    ['initial-advertise-peer-urls', 'initialCluster', own],
+    ['initial-cluster-token', 'initialClusterToken', options.initialClusterToken],
+    ['listen-peer-urls', 'listenPeerUrls', options.listenPeerUrls ?? own],
+    [
+      'wait-cluster-ready-timeout',
+      'waitClusterReadyTimeoutMs',
+      milliseconds(options.waitClusterReadyTimeoutMs),
+    ],
+  ]
+}
+
+/** Without a logger, uses Node's deprecation warnings, which `--no-deprecation` silences. */
+function warnOfDeprecatedOptions(options: MetastoreOptions): void {
+  for (const name of Object.values(deprecatedSettings)) {
+    if (options[name] === undefined) continue
+    const warning = deprecationWarning(name, 'rowCacheBytes')
+    if (options.logger !== undefined) toLogger(options.logger).warn(warning)
+    else process.emitWarning(`metastore: ${warning}`, 'DeprecationWarning')
+  }
+}
+
+function milliseconds(value: number | undefined): string | undefined {
+  return value === undefined ? undefined : `${value}ms`
+}
+
+/**
+ * An embedded server, identical to the one that the command runs. Any number of independent servers
+ * can run in one process. An open server does not keep the process alive unless
+ * {@link Metastore.ref} is called.
+ */
+export class Metastore implements AsyncDisposable {
+  readonly name: string
+  /**
+   * Client endpoints, such as `127.0.0.1:35251`, or `https://127.0.0.1:35251` with `tls`. Can be
+   * passed to etcd3 as `hosts`.
+   */
+  readonly endpoints: readonly string[]
+  /** A client that calls the server directly, not over the network. It is closed with the server. */
+  readonly client: Client
+  /** In-process access to the same data through etcd's request API. */
+  readonly store: EmbeddedStore
+  readonly #member: Member
+  readonly #seedData: SeedData
+  readonly #processRef: ProcessRef
+  #leaveClock = () => {}
+  #isRef = false
+
+  private constructor(
+    name: string,
+    member: Member,
+    store: EmbeddedStore,
+    seedData: SeedData,
+    processRef: ProcessRef,
+  ) {
+    // The private modifier is not enforced in plain JavaScript.
+    if (member === undefined)
+      throw new TypeError('use await Metastore.create() instead of new Metastore()')
+    this.name = name
+    this.#member = member
+    this.#seedData = seedData
+    this.#processRef = processRef
+    this.store = withProcessRef(processRef, store)
+    const close = async (): Promise<void> => {}
+    this.client = textClient({
+      calls: withProcessRef(processRef, member.store),
+      clock: systemClock,
+      processRef,
+      close,
+    })
+    this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
+  }
+
+  /**
+   * Starts a server and resolves once it is serving. If startup fails, all resources are released.
+   * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`,
+   * `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`
+   */
+  static async create(options: MetastoreOptions = {}): Promise<Metastore> {
+    const { clock } = options
+    const server = await Metastore.start(options, { leaseClock: clock })
+    const { store } = server.#member
+    try {
+      if (store.header().revision === 1)
+        await server.#processRef.during(server.#seedData.write(store))
+    } catch (error) {
+      await server.close()
+      throw error
+    }
+    if (clock !== undefined) server.#leaveClock = clock.join(clockUserOf([store]))
+    return server
+  }
+
+  /**
+   * Starts a server without writing its seed.
+   * @internal
+   */
+  static start(options: MetastoreOptions, overrides: MemberOverrides): Promise<Metastore> {
+    const processRef = new ProcessRef()
+    return processRef.during(Metastore.#start(options, overrides, processRef))
+  }
+
+  static async #start(
+    options: MetastoreOptions,
+    overrides: MemberOverrides,
+    processRef: ProcessRef,
+  ): Promise<Metastore> {
+    const configuration = configurationFrom(options)
+    const seedData = new SeedData(options.seed, configuration)
+    const logger = toLogger(options.logger)
+    warnOfDeprecatedOptions(options)
+    const onFatal = (error: Error) => {
+      options.onFatal?.(error)
+      starting
+        .then((member) => member.close())
+        .catch((closeError: unknown) =>
+          logger.error('failed to shut down cleanly', { error: closeError }),
+        )
+    }
+    const { auth } = options
+    const prepare = auth && ((store: ReplicatedStore) => enableAuth(store, auth))
+    const starting = Member.start({ configuration, overrides, logger, onFatal, prepare })
+    const member = await starting
+    const store = new CheckedStore(member.store, {
+      maxRequestBytes: maxMessageBytes(configuration),
+      onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
+    })
+    return new Metastore(configuration.name, member, store, seedData, processRef)
+  }
+
+  /** @internal */
+  get replicatedStore(): ReplicatedStore {
+    return this.#member.store
+  }
+
+  /**
+   * Restores the initial data, typically between tests. When this resolves:
+   * - All keys and leases that existed at the call are deleted. A concurrent write is either
+   * deleted or kept in full.
+   * - Clients stay connected. Their watches remain active and have been sent the deletions.
+   * - Revisions keep increasing. History up to the deletions is compacted, so reading or watching
+   * it fails with `compacted`. A watch can miss events only if its client has not read for a
+   * second.
+   * - The `seed` is rewritten. Users and roles are unchanged.
+   *
+   * Concurrent calls run sequentially.
+   */
+  reset(): Promise<void> {
+    const { store } = this.#member
+    return this.#processRef.during(this.#seedData.reset(store, [store]))
+  }
+
+  /** Keeps the process alive until the server is closed. Use it in a program that only serves. */
+  ref(): this {
+    if (!this.#isRef) this.#processRef.ref()
+    this.#isRef = true
+    return this
+  }
+
+  /** Undoes {@link ref}. */
+  unref(): this {
+    if (this.#isRef) this.#processRef.unref()
+    this.#isRef = false
+    return this
+  }
+
+  /**
+   * Stops accepting connections, drains in-flight requests and releases all resources. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#leaveClock()
+    this.unref()
+    return this.#processRef.during(this.#member.close())
+  }
+
+  /**
+   * Simulates a crash: connections drop and in-flight requests get no response. With a data
+   * directory, acknowledged writes survive. Resolves once all resources are released.
+   */
+  kill(): Promise<void> {
+    this.#leaveClock()
+    this.unref()
+    return this.#processRef.during(this.#member.kill())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}

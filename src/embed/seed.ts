@@ -1,0 +1,171 @@
+import { topicKeeper } from '../base/caller.js'
+import { hasCode, messageOf } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
+import { isUint8Array } from '../base/realm.js'
+import { monotonicMs, sleep } from '../base/timers.js'
+import { configurationError } from '../member/configuration/index.js'
+import type { Store } from '../store/store.js'
+import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
+
+/** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
+export type Seed = Readonly<Record<string, unknown>>
+
+/** The puts of a seed, divided into transactions that a server accepts. */
+type SeedTransactions = readonly (readonly RequestOp[])[]
+
+interface SeedLimits {
+  /** Operations in one transaction. */
+  readonly maxTxnOps: number
+  /** Size of an encoded transaction. */
+  readonly maxRequestBytes: number
+}
+
+/** Upper bound on the encoding overhead of an operation or request. */
+const encodingOverheadBytes = 32
+/**
+ * Keys deleted per request. Larger batches would block the server and produce messages too large
+ * for watchers.
+ */
+const deleteBatchSize = 5000
+/** Leases revoked at the same time. */
+const revokeBatchSize = 1000
+/** How long a reset waits for slow watchers before compacting their unread history. */
+const watchersTimeoutMs = 1000
+const watchersPollMs = 1
+
+/** Allows deleting topic and broker metadata too. */
+const asTopicKeeper = { caller: topicKeeper }
+const firstKey = Buffer.of(0)
+/** Range end that selects all keys from the start key onward. */
+const noEnd = Buffer.of(0)
+
+function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
+  const transactions: RequestOp[][] = []
+  let sizeBytes = Number.POSITIVE_INFINITY
+  for (const [key, value] of Object.entries(seed)) {
+    const requestPut = PutRequest.create({ key: Buffer.from(key), value: seedValue(key, value) })
+    const putBytes = PutRequest.encode(requestPut).length + encodingOverheadBytes
+    const last = transactions.at(-1)
+    const fits = sizeBytes + putBytes <= limits.maxRequestBytes
+    if (last !== undefined && fits && last.length < limits.maxTxnOps) {
+      last.push(RequestOp.create({ requestPut }))
+      sizeBytes += putBytes
+    } else {
+      transactions.push([RequestOp.create({ requestPut })])
+      sizeBytes = encodingOverheadBytes + putBytes
+    }
+  }
+  return transactions
+}
+
+/** Writes the `seed` option's keys to a new server, and restores them on reset. */
+export class SeedData {
+  readonly #transactions: SeedTransactions
+  #resetting: Promise<void> = Promise.resolve()
+
+  /** @throws MetastoreError `configuration-invalid` for a value that JSON cannot represent */
+  constructor(seed: Seed = {}, limits: SeedLimits) {
+    this.#transactions = seedTransactions(seed, limits)
+  }
+
+  async write(store: Store): Promise<void> {
+    for (const success of this.#transactions) await store.txn({ success: [...success] })
+  }
+
+  /**
+   * Deletes everything and rewrites the seed. `members` are the stores of all members; see
+   * {@link emptyStore}. Concurrent calls run sequentially.
+   */
+  reset(store: Store, members: readonly Store[]): Promise<void> {
+    const turn = this.#resetting.then(async () => {
+      await emptyStore(store, members)
+      await this.write(store)
+    })
+    this.#resetting = turn.catch(() => {})
+    return turn
+  }
+}
+
+/**
+ * Deletes all keys, leases and alarms, then compacts the history once the watchers of all `members`
+ * have received the deletions or a timeout expires.
+ */
+async function emptyStore(store: Store, members: readonly Store[]): Promise<void> {
+  await deactivateAlarms(store)
+  await revokeLeases(store)
+  const revision = await deleteKeys(store)
+  const deadlineMs = monotonicMs() + watchersTimeoutMs
+  while (!members.every((member) => hasNotified(member, revision)) && monotonicMs() < deadlineMs) {
+    await sleep(watchersPollMs)
+  }
+  try {
+    await store.compact({ revision })
+  } catch (error) {
+    if (!hasCode(error, 'compacted')) throw error
+  }
+}
+
+function seedValue(key: string, value: unknown): Buffer {
+  if (key === '') throw configurationError('seed: a key must not be empty')
+  if (typeof value === 'string') return Buffer.from(value)
+  if (isUint8Array(value)) return Buffer.from(value)
+  let json: string | undefined
+  try {
+    json = JSON.stringify(value)
+  } catch (error) {
+    throw configurationError(
+      `seed: the value of ${quote(key)} is not JSON-serializable: ${messageOf(error)}`,
+    )
+  }
+  if (json === undefined) {
+    throw configurationError(
+      `seed: the value of ${quote(key)} has type ${typeof value}, which is not JSON-serializable`,
+    )
+  }
+  return Buffer.from(json)
+}
+
+/** An active alarm would block the writes that follow. */
+async function deactivateAlarms(store: Store): Promise<void> {
+  const { alarms } = await store.alarm({})
+  for (const alarm of alarms) await store.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })
+}
+
+async function revokeLeases(store: Store): Promise<void> {
+  const { leases } = await store.leaseLeases()
+  for (let from = 0; from < leases.length; from += revokeBatchSize) {
+    const batch = leases.slice(from, from + revokeBatchSize)
+    await Promise.all(batch.map(({ id }) => revoke(store, id)))
+  }
+}
+
+/** Ignores a lease that has already expired or been revoked. */
+async function revoke(store: Store, id: bigint): Promise<void> {
+  try {
+    await store.leaseRevoke({ id })
+  } catch (error) {
+    if (!hasCode(error, 'lease-not-found')) throw error
+  }
+}
+
+/** Deletes all existing keys. Returns the revision of the last deletion. */
+async function deleteKeys(store: Store): Promise<number> {
+  const all = { key: firstKey, rangeEnd: noEnd }
+  const { count } = await store.range({ ...all, countOnly: true })
+  let from: Buffer = firstKey
+  for (let left = count; left > deleteBatchSize; left -= deleteBatchSize) {
+    const limit = deleteBatchSize + 1
+    const { kvs } = await store.range({ key: from, rangeEnd: noEnd, limit, keysOnly: true })
+    const next = kvs[deleteBatchSize]?.key
+    if (next === undefined) break
+    await store.deleteRange({ key: from, rangeEnd: next }, asTopicKeeper)
+    from = next
+  }
+  const { header } = await store.deleteRange({ key: from, rangeEnd: noEnd }, asTopicKeeper)
+  return header?.revision ?? 0
+}
+
+/** Whether all watchers of a member have received the events up to `revision`. */
+function hasNotified(store: Store, revision: number): boolean {
+  return store.header().revision >= revision && store.watchStatus().behind === 0
+}

@@ -1,0 +1,192 @@
+import {
+  callCosts,
+  errorMapping,
+  loadTracing,
+  type MemberStatuses,
+  memberServices,
+} from '../api/grpc/index.js'
+import { type SiteOptions, WebServer, type WorkCounts } from '../api/http/index.js'
+import { endpointOf } from '../base/address.js'
+import { systemClock } from '../base/clock.js'
+import { invariant } from '../base/errors.js'
+import { type Logger, RateLimitedLogger } from '../base/logger.js'
+import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
+import type { CallStarter, Host, HostOptions } from '../net/rpc/host.js'
+import { Http2Host } from '../net/rpc/http2-host.js'
+import type { TlsServerOptions } from '../net/tls/index.js'
+import type { ReplicatedStore } from '../store/index.js'
+import type { Topics } from '../topics/controller/index.js'
+import { addressOf, reachableUrl } from './addresses.js'
+import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
+import { limitConnections } from './connection-limits.js'
+
+/** Maximum message size: the largest request plus overhead. */
+export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
+  return maxRequestBytes + 512 * 1024
+}
+
+export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
+
+/** Grace period for in-flight requests at shutdown. */
+const closeGraceMs = 700
+
+export interface ClientHostOptions {
+  readonly configuration: MemberConfiguration
+  readonly store: ReplicatedStore
+  readonly topics: Topics
+  readonly statuses: MemberStatuses
+  /** Used for https URLs. */
+  readonly tls: TlsServerOptions | undefined
+  readonly work: WorkCounts
+  readonly logger: Logger
+}
+
+interface OpenedHosts {
+  readonly hosts: readonly Host[]
+  readonly urls: readonly string[]
+  readonly advertisedUrls: readonly string[]
+  readonly metricsUrls: readonly string[]
+}
+
+/** Listens for clients and serves their requests. */
+export class ClientHost {
+  /** Bound URLs, in configuration order. */
+  readonly urls: readonly string[]
+  readonly advertisedUrls: readonly string[]
+  /** URLs that serve only metrics and health. */
+  readonly metricsUrls: readonly string[]
+  readonly #hosts: readonly Host[]
+
+  private constructor({ hosts, urls, advertisedUrls, metricsUrls }: OpenedHosts) {
+    this.#hosts = hosts
+    this.urls = urls
+    this.advertisedUrls = advertisedUrls
+    this.metricsUrls = metricsUrls
+  }
+
+  /** @throws MetastoreError `address-unusable` */
+  static async open(options: ClientHostOptions): Promise<ClientHost> {
+    const { configuration, store, topics, statuses, tls } = options
+    const logger = options.logger.with({ caller: 'member/client-host.ts' })
+    const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
+    const { routes, interceptors = [] } = memberServices({
+      ...{ store, topics, statuses, versions, clock: systemClock, electionTimeoutMs },
+      maxTxnOps: configuration.maxTxnOps,
+      maxReceiveBytes: maxMessageBytes(configuration),
+    })
+    const tracing = await loadTracing(systemClock)
+    const services = {
+      routes,
+      interceptors: [
+        callCosts({ clock: systemClock, logger, tracing, ...configuration }),
+        options.work.clientRequests.interceptor,
+        ...interceptors,
+      ],
+    }
+    const site = siteOf({ ...options, logger })
+    const hosts: Host[] = []
+    let calls: CallStarter | undefined
+    const serve = async (
+      pages: SiteOptions['pages'],
+      served: Pick<HostOptions, 'routes' | 'interceptors'>,
+      urls: readonly (HostUrl | SocketUrl)[],
+    ): Promise<string[]> => {
+      // Every listener reports the request metrics of the client listener.
+      const web = (own: CallStarter) => {
+        calls ??= own
+        return new WebServer({ ...site, pages }, calls)
+      }
+      const { admit } = limitConnections(pages === 'all' ? 'client' : 'metrics', options)
+      const host = await makeHost(configuration, logger, { ...served, web, admit })
+      hosts.push(host)
+      const bound: string[] = []
+      for (const url of urls) bound.push(await bind(host, url, tls))
+      return bound
+    }
+    try {
+      const urls = await serve('all', services, listenClientUrls)
+      const metricsUrls =
+        listenMetricsUrls.length === 0
+          ? []
+          : await serve('monitoring', { routes: [] }, listenMetricsUrls)
+      const { advertiseClientUrls } = configuration
+      const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
+      return new ClientHost({ hosts, urls, advertisedUrls, metricsUrls })
+    } catch (error) {
+      await Promise.all(hosts.map((host) => host.close({ graceMs: 0 })))
+      throw error
+    }
+  }
+
+  /** Drops all connections immediately. */
+  async destroy(): Promise<void> {
+    await Promise.all(this.#hosts.map((host) => host.destroy()))
+  }
+
+  /** Stops accepting connections and gives in-flight requests a grace period. Idempotent. */
+  async close(): Promise<void> {
+    await Promise.all(this.#hosts.map((host) => host.close({ graceMs: closeGraceMs })))
+  }
+}
+
+/** HTTP options shared by the client and metrics listeners. */
+function siteOf({
+  configuration,
+  store,
+  work,
+  logger,
+}: ClientHostOptions): Omit<SiteOptions, 'pages'> {
+  const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
+  return {
+    store,
+    work,
+    versions,
+    access: { origins: new Set(corsOrigins), hosts: new Set(allowedHosts) },
+    hasGateway,
+    hasWebUi,
+    maxReceiveBytes: maxMessageBytes(configuration),
+    logger,
+  }
+}
+
+/** Returns the URL with the bound port. */
+async function bind(
+  host: Host,
+  url: HostUrl | SocketUrl,
+  tls: TlsServerOptions | undefined,
+): Promise<string> {
+  if ('path' in url) {
+    await host.bindSocket(url.path)
+    return url.text
+  }
+  invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
+  const address = addressOf(url)
+  const port = await host.bind(address, url.port, url.isSecure ? tls : undefined)
+  return `${url.isSecure ? 'https' : 'http'}://${endpointOf({ host: address, port })}`
+}
+
+/** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
+async function makeHost(
+  configuration: MemberConfiguration,
+  logger: Logger,
+  served: Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>,
+): Promise<Host> {
+  const { grpcServer, maxConcurrentStreams, timesCalls } = configuration
+  const options = {
+    ...served,
+    errorToStatus: errorMapping(logger),
+    maxReceiveBytes: maxMessageBytes(configuration),
+    maxConcurrentStreams,
+    timesCalls,
+    onInternalError: (error: unknown) =>
+      logger.error('closed a client connection after an internal error', { error }),
+  }
+  if (grpcServer === 'grpc-js') {
+    const { GrpcJsHost } = await import('../net/rpc/grpc-js-host.js')
+    return new GrpcJsHost(options)
+  }
+  const warnings = new RateLimitedLogger(logger, systemClock)
+  const onWrongProtocol = (client: string, reason: string) =>
+    warnings.warn(`rejected a connection: ${reason}`, { client })
+  return new Http2Host({ ...options, clock: systemClock, onWrongProtocol })
+}

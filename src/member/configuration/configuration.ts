@@ -1,0 +1,526 @@
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import { quote } from '../../base/quoting.js'
+import type {
+  ClientCheck,
+  CredentialFile,
+  CredentialFiles,
+  TlsProtocol,
+} from '../../net/tls/index.js'
+import type { CompactionRetention, MemberLimits } from '../../store/index.js'
+import type { Setting } from './setting.js'
+import {
+  configurationError,
+  type GrpcServerKind,
+  type InitialClusterState,
+  type LogLevel,
+  type LogOutput,
+  type RawValues,
+  type SettingName,
+  type SettingValues,
+  settingNames,
+  settings,
+} from './settings.js'
+import { type HostUrl, type InitialMember, parseInitialMembers, type SocketUrl } from './urls.js'
+import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
+
+/** A member's validated configuration. */
+export interface Configuration {
+  readonly name: string
+  readonly engine: 'memory' | 'level'
+  /** Absolute path. */
+  readonly dataDirectory: string
+  /** Absolute path. Undefined if the log is in the data directory. */
+  readonly walDirectory: string | undefined
+  readonly listenClientUrls: readonly (HostUrl | SocketUrl)[]
+  /** Defaults to the listen URLs, with wildcard hosts replaced by a routable address. */
+  readonly advertiseClientUrls: readonly string[] | undefined
+  /** Undefined if client TLS is not configured. */
+  readonly clientTls: TlsConfiguration | undefined
+  /** Undefined for the default, which depends on whether there are other members. */
+  readonly listenPeerUrls: readonly HostUrl[] | undefined
+  /** Used for incoming and outgoing https peer connections. */
+  readonly peerTls: TlsConfiguration | undefined
+  readonly initialAdvertisePeerUrls: readonly string[]
+  /** Includes this member. */
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialClusterState: InitialClusterState
+  readonly initialClusterToken: string
+  /**
+   * Whether the member's identity was configured explicitly. If not, any member's data is accepted.
+   */
+  readonly identityGiven: boolean
+  readonly initialElectionTickAdvance: boolean
+  /** Name of the member to replace when starting without data. Empty for none. */
+  readonly replacedMember: string
+  /** How long the replaced member must have been unreachable. */
+  readonly replaceAfterMs: number
+  /** Whether to rejoin as a new member if local data is lost or corrupt. */
+  readonly autoReplace: boolean
+  /** How long a member that lost its data must have been unreachable before it is replaced. */
+  readonly autoReplaceAfterMs: number
+  /** Whether to remove all other members at startup. */
+  readonly forceNewCluster: boolean
+  /** Policy for rejecting membership changes and promoting learners. */
+  readonly memberLimits: MemberLimits
+  /** How long to wait for a leader before serving clients anyway. */
+  readonly waitClusterReadyTimeoutMs: number
+  /**
+   * Log entries retained for slow followers. A follower that is further behind receives a snapshot.
+   */
+  readonly snapshotCatchUpEntries: number
+  readonly corruptionChecks: CorruptionCheckConfiguration
+  readonly heartbeatIntervalMs: number
+  /** At least five heartbeat intervals, at most 50 s. */
+  readonly electionTimeoutMs: number
+  readonly watchProgressIntervalMs: number
+  /** Undefined if auto-compaction is disabled. */
+  readonly autoCompaction: CompactionRetention | undefined
+  /** Undefined if scheduled backups are disabled. */
+  readonly backups: BackupConfiguration | undefined
+  /** Whether leases keep their remaining time when the leader changes. */
+  readonly leaseCheckpoints: boolean
+  /** Undefined for simple tokens. */
+  readonly jwt: JwtConfiguration | undefined
+  readonly authTokenTtlMs: number
+  readonly bcryptCost: number
+  readonly maxTxnOps: number
+  readonly maxRequestBytes: number
+  /** Storage quota, or 0 for no limit. */
+  readonly quotaBytes: number
+  /** Whether the NOSPACE alarm clears automatically once space is freed. */
+  readonly quotaAlarmClears: boolean
+  /** Size of the cache for recently used keys and values; 0 disables it. */
+  readonly rowCacheBytes: number
+  readonly maxConcurrentStreams: number
+  /** 0 means as many as the file descriptor limit allows. */
+  readonly maxClientConnections: number
+  /** Additional URLs that serve only metrics and health. */
+  readonly listenMetricsUrls: readonly HostUrl[]
+  /** Whether to record request latency. */
+  readonly timesCalls: boolean
+  /** Unary requests that take longer are logged. */
+  readonly slowCallMs: number
+  /** Requests that take longer to apply or to read their keys are logged. */
+  readonly slowApplyMs: number
+  /** Whether to serve the HTTP/JSON API. */
+  readonly hasGateway: boolean
+  /** Whether to serve the web UI. */
+  readonly hasWebUi: boolean
+  /** Origins allowed by CORS; `*` allows all. */
+  readonly corsOrigins: readonly string[]
+  /** Host names accepted in HTTP requests without TLS; `*` allows all. */
+  readonly allowedHosts: readonly string[]
+  readonly grpcServer: GrpcServerKind
+  readonly logLevel: LogLevel
+  readonly logOutputs: readonly LogOutput[]
+  /** Defaults to `console` on a terminal, otherwise `json`. */
+  readonly logFormat: 'json' | 'console' | undefined
+}
+
+/** Schedule for comparing data across members. */
+export interface CorruptionCheckConfiguration {
+  /** Whether a member compares its data with its peers before serving clients. */
+  readonly beforeServing: boolean
+  /** How often the leader checks for a new compaction to compare; 0 disables the check. */
+  readonly compactionMs: number
+  /** How often the leader compares all data; 0 disables this and the check after startup. */
+  readonly everythingMs: number
+}
+
+export interface BackupConfiguration {
+  /** Absolute path. */
+  readonly directory: string
+  readonly everyMs: number
+  /** Number of backups to keep. */
+  readonly keep: number
+}
+
+/**
+ * The configuration that a member needs. Without a data directory, its data is lost when it stops.
+ */
+export interface MemberConfiguration
+  extends Omit<Configuration, 'dataDirectory' | 'logLevel' | 'logOutputs' | 'logFormat'> {
+  readonly dataDirectory: string | undefined
+}
+
+/**
+ * Validates the given values and fills in defaults. `problems` are earlier errors to report as
+ * well.
+ * @throws MetastoreError `configuration-invalid`, naming the origin of each invalid value
+ */
+export function resolveConfiguration(
+  raw: RawValues,
+  problems: readonly string[] = [],
+): Configuration {
+  const checks = new Checks(raw, problems)
+  const { values } = checks
+  const heartbeatIntervalMs = values['heartbeat-interval']
+  const electionTimeoutMs = values['election-timeout']
+  checks.compare('election-timeout', ['heartbeat-interval'], () =>
+    electionTimeoutMs < 5 * heartbeatIntervalMs
+      ? `must be at least 5 times the heartbeat interval of ${heartbeatIntervalMs} ms, ` +
+        `not ${electionTimeoutMs} ms`
+      : undefined,
+  )
+  const autoCompaction = checks.readRetention()
+  const clusterSettings = clusterConfiguration(raw, checks)
+  const clientTls = tlsConfiguration(checks, 'client')
+  const peerTls = tlsConfiguration(checks, 'peer')
+  const webSettings = webConfiguration(checks, clientTls)
+  checks.throwProblems()
+  const walDirectory = values['wal-dir']
+  return {
+    name: values.name,
+    engine: values.engine,
+    dataDirectory: resolve(values['data-dir'] ?? `${values.name}.metastore`),
+    walDirectory: walDirectory === undefined ? undefined : resolve(walDirectory),
+    listenClientUrls: values['listen-client-urls'],
+    advertiseClientUrls: values['advertise-client-urls']?.map((url) => url.text),
+    clientTls,
+    peerTls,
+    ...clusterSettings,
+    snapshotCatchUpEntries: values['snapshot-catchup-entries'],
+    corruptionChecks: corruptionChecks(values),
+    heartbeatIntervalMs,
+    electionTimeoutMs,
+    watchProgressIntervalMs: values['watch-progress-notify-interval'],
+    autoCompaction,
+    backups: backupConfiguration(values),
+    leaseCheckpoints: values['feature-gates'].has('LeaseCheckpoint'),
+    jwt: values['auth-token'].jwt,
+    authTokenTtlMs: values['auth-token-ttl'] * 1000,
+    bcryptCost: values['bcrypt-cost'],
+    maxTxnOps: values['max-txn-ops'],
+    maxRequestBytes: values['max-request-bytes'],
+    quotaBytes: values['quota-backend-bytes'],
+    quotaAlarmClears: values['quota-alarm-clears'],
+    rowCacheBytes: values['row-cache-bytes'],
+    maxConcurrentStreams: values['max-concurrent-streams'],
+    maxClientConnections: values['max-client-connections'],
+    ...webSettings,
+    slowCallMs: values['warning-unary-request-duration'],
+    slowApplyMs: values['warning-apply-duration'],
+    grpcServer: values['grpc-server'],
+    logLevel: values['log-level'],
+    logOutputs: values['log-outputs'],
+    logFormat: values['log-format'],
+  }
+}
+
+function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
+  const gates = values['feature-gates']
+  return {
+    beforeServing: gates.has('InitialCorruptCheck'),
+    compactionMs: gates.has('CompactHashCheck') ? values['compact-hash-check-time'] : 0,
+    everythingMs: values['corrupt-check-time'],
+  }
+}
+
+function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
+  const directory = values['backup-directory']
+  if (directory === undefined) return undefined
+  const { 'backup-every': everyMs, 'backup-keep': keep } = values
+  return { directory: resolve(directory), everyMs, keep }
+}
+
+type WebSettings = Pick<
+  Configuration,
+  'listenMetricsUrls' | 'timesCalls' | 'hasGateway' | 'hasWebUi' | 'corsOrigins' | 'allowedHosts'
+>
+
+function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefined): WebSettings {
+  const { values } = checks
+  const listenMetricsUrls = values['listen-metrics-urls'] ?? []
+  const secureUrl = listenMetricsUrls.find(({ isSecure }) => isSecure)
+  checks.compare('listen-metrics-urls', ['cert-file'], () =>
+    secureUrl !== undefined && clientTls === undefined
+      ? `${secureUrl.text} requires --cert-file and --key-file`
+      : undefined,
+  )
+  return {
+    listenMetricsUrls,
+    timesCalls: values.metrics === 'extensive',
+    hasGateway: values['enable-grpc-gateway'],
+    hasWebUi: values.ui,
+    corsOrigins: values.cors ?? [],
+    allowedHosts: values['host-whitelist'],
+  }
+}
+
+type ClusterSettings = Pick<
+  Configuration,
+  | 'listenPeerUrls'
+  | 'initialAdvertisePeerUrls'
+  | 'initialCluster'
+  | 'initialClusterState'
+  | 'replacedMember'
+  | 'replaceAfterMs'
+  | 'autoReplace'
+  | 'autoReplaceAfterMs'
+  | 'forceNewCluster'
+  | 'initialClusterToken'
+  | 'identityGiven'
+  | 'initialElectionTickAdvance'
+  | 'memberLimits'
+  | 'waitClusterReadyTimeoutMs'
+>
+
+const identitySettings: readonly SettingName[] = [
+  'initial-advertise-peer-urls',
+  'initial-cluster',
+  'initial-cluster-token',
+]
+
+function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
+  const { values } = checks
+  const peerUrls = values['initial-advertise-peer-urls'].map((url) => url.text)
+  const text = values['initial-cluster']
+  const founders =
+    text === ''
+      ? [{ name: values.name, peerUrls }]
+      : parseInitialMembers(text, values.name, peerUrls)
+  checks.compare('initial-cluster', ['name', 'initial-advertise-peer-urls'], () =>
+    typeof founders === 'string' ? `${founders}, in ${quote(text)}` : undefined,
+  )
+  return {
+    listenPeerUrls: values['listen-peer-urls'],
+    initialAdvertisePeerUrls: peerUrls,
+    initialCluster: typeof founders === 'string' ? [] : founders,
+    initialClusterState: values.replace === '' ? values['initial-cluster-state'] : 'existing',
+    replacedMember: values.replace,
+    replaceAfterMs: 0,
+    autoReplace: values['auto-replace'],
+    autoReplaceAfterMs: values['auto-replace-after'],
+    forceNewCluster: values['force-new-cluster'],
+    initialClusterToken: values['initial-cluster-token'],
+    identityGiven: identitySettings.some((name) => raw.has(name)),
+    initialElectionTickAdvance: values['initial-election-tick-advance'],
+    memberLimits: {
+      maxLearners: values['max-learners'],
+      strict: values['strict-reconfig-check'],
+      autoPromote: values['auto-promote'],
+    },
+    waitClusterReadyTimeoutMs: values['wait-cluster-ready-timeout'],
+  }
+}
+
+/** Validates all settings and collects the errors, so that users see them all at once. */
+class Checks {
+  /** Invalid values are replaced by their defaults. */
+  readonly values: SettingValues
+  readonly #raw: RawValues
+  readonly #problems: string[]
+  readonly #wrong = new Set<SettingName>()
+
+  constructor(raw: RawValues, problems: readonly string[]) {
+    this.#raw = raw
+    this.#problems = [...problems]
+    const checked = settingNames.map((name) => {
+      const { schema, defaultText }: Setting<unknown> = settings[name]
+      const fallback = () => v.parse(schema, defaultText)
+      return [name, this.#read(name, schema, defaultText, fallback)] as const
+    })
+    this.values = Object.fromEntries(checked) as SettingValues
+  }
+
+  /** Validates a setting against `others`, unless one of them is already invalid. */
+  compare(
+    name: SettingName,
+    others: readonly SettingName[],
+    problemOf: () => string | undefined,
+  ): void {
+    if ([name, ...others].some((each) => this.#wrong.has(each))) return
+    const problem = problemOf()
+    if (problem !== undefined) this.#add(name, problem)
+  }
+
+  /** Returns the flag, variable or file key that set the value. Defaults to the flag name. */
+  originOf(name: SettingName): string {
+    return this.#raw.get(name)?.origin ?? `--${name}`
+  }
+
+  /** The unit depends on `auto-compaction-mode`. */
+  readRetention(): CompactionRetention | undefined {
+    const name = 'auto-compaction-retention'
+    if (this.#wrong.has('auto-compaction-mode')) return undefined
+    const schema = retention(this.values['auto-compaction-mode'])
+    return this.#read(name, schema, this.values[name], () => undefined)
+  }
+
+  /** @throws MetastoreError `configuration-invalid` if any setting is invalid */
+  throwProblems(): void {
+    if (this.#problems.length > 0) throw configurationError(this.#problems.join('\n'))
+  }
+
+  #read<T>(name: SettingName, schema: ValueSchema<T>, defaultText: string, fallback: () => T): T {
+    const text = this.#raw.get(name)?.text ?? defaultText
+    const read = readValue(schema, text)
+    if ('value' in read) return read.value
+    this.#add(name, `${read.problem}, not ${quote(text)}`)
+    return fallback()
+  }
+
+  #add(name: SettingName, problem: string): void {
+    this.#wrong.add(name)
+    this.#problems.push(`${this.originOf(name)}: ${problem}`)
+  }
+}
+
+/** TLS configuration for client or peer connections. */
+export interface TlsConfiguration {
+  /**
+   * Set if the member generates a self-signed certificate in its data directory instead of using
+   * `files`.
+   */
+  readonly ownCertificate: OwnCertificateConfiguration | undefined
+  readonly files: CredentialFiles
+  readonly protocol: TlsProtocol
+  readonly clients: ClientCheck
+}
+
+export interface OwnCertificateConfiguration {
+  /** The setting that enabled it, such as `--auto-tls`. */
+  readonly setting: string
+  /** Subject alternative names. */
+  readonly hosts: readonly string[]
+  readonly validityYears: number
+}
+
+/** Names of the client and peer TLS settings. */
+const settingsOf = {
+  client: {
+    urls: 'listen-client-urls',
+    advertisedUrls: 'advertise-client-urls',
+    auto: 'auto-tls',
+    certificate: 'cert-file',
+    key: 'key-file',
+    requires: 'client-cert-auth',
+    authorities: 'trusted-ca-file',
+    revocationList: 'client-crl-file',
+    allowedHosts: 'client-cert-allowed-hostname',
+    allowedCommonNames: undefined,
+  },
+  peer: {
+    urls: 'listen-peer-urls',
+    advertisedUrls: 'initial-advertise-peer-urls',
+    auto: 'peer-auto-tls',
+    certificate: 'peer-cert-file',
+    key: 'peer-key-file',
+    requires: 'peer-client-cert-auth',
+    authorities: 'peer-trusted-ca-file',
+    revocationList: 'peer-crl-file',
+    allowedHosts: 'peer-cert-allowed-hostname',
+    allowedCommonNames: 'peer-cert-allowed-cn',
+  },
+} as const satisfies Record<string, Record<string, SettingName | undefined>>
+
+/** Returns undefined if TLS is not configured. */
+function tlsConfiguration(
+  checks: Checks,
+  kind: keyof typeof settingsOf,
+): TlsConfiguration | undefined {
+  const { values } = checks
+  const names = settingsOf[kind]
+  checkTogether(checks, names)
+  if (values[names.certificate] === undefined && !values[names.auto]) return undefined
+  const file = (name: SettingName): CredentialFile | undefined => {
+    const path = values[name]
+    return typeof path === 'string' ? { setting: checks.originOf(name), path } : undefined
+  }
+  return {
+    ownCertificate: values[names.auto]
+      ? {
+          setting: checks.originOf(names.auto),
+          hosts: hostsOf([...(values[names.urls] ?? []), ...(values[names.advertisedUrls] ?? [])]),
+          validityYears: values['self-signed-cert-validity'],
+        }
+      : undefined,
+    files: {
+      certificate: file(names.certificate),
+      key: file(names.key),
+      authorities: file(names.authorities),
+      revocationList: file(names.revocationList),
+    },
+    protocol: protocolOf(checks),
+    clients: {
+      isRequired: values[names.requires] || values[names.authorities] !== undefined,
+      allowedHosts: values[names.allowedHosts],
+      allowedCommonNames: names.allowedCommonNames && values[names.allowedCommonNames],
+    },
+  }
+}
+
+/**
+ * Includes both `localhost` and 127.0.0.1, because Go resolves one to the other and clients may use
+ * either.
+ */
+function hostsOf(urls: readonly (HostUrl | SocketUrl)[]): readonly string[] {
+  const hosts = urls.flatMap((url) => ('host' in url ? url.host : []))
+  return [...new Set(['localhost', '127.0.0.1', ...hosts])]
+}
+
+/** Reports the first conflict between TLS settings. */
+function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof settingsOf]): void {
+  const { values } = checks
+  const urls = (values[names.urls] ?? []).filter((url) => 'port' in url)
+  const plainUrl = urls.find(({ isSecure }) => !isSecure)
+  const secureUrl = urls.find(({ isSecure }) => isSecure)
+  const isGiven = (name: SettingName | undefined) =>
+    name !== undefined && values[name] !== undefined && values[name] !== false
+  const hasIdentity = isGiven(names.certificate)
+  const { requires, revocationList, allowedHosts, allowedCommonNames } = names
+  const checking = [requires, revocationList, allowedHosts, allowedCommonNames].find(isGiven)
+  const required = checking ?? (isGiven(names.authorities) ? names.authorities : undefined)
+  const isAuto = values[names.auto]
+  const conflicting = [names.certificate, names.key, required].find(isGiven)
+  const pair = `--${names.certificate} and --${names.key}`
+  const rules: readonly (readonly [SettingName | undefined | false, string])[] = [
+    [
+      isAuto && conflicting && names.auto,
+      `generates a self-signed certificate and cannot be combined with --${conflicting}`,
+    ],
+    [hasIdentity && !isGiven(names.key) && names.certificate, `requires --${names.key}`],
+    [!hasIdentity && isGiven(names.key) && names.key, `requires --${names.certificate}`],
+    [!hasIdentity && !isAuto && secureUrl && names.urls, `${secureUrl?.text} requires ${pair}`],
+    [!hasIdentity && required, `requires ${pair}, and an https URL in --${names.urls}`],
+    [
+      !isGiven(names.authorities) && checking,
+      `requires --${names.authorities} to verify certificates`,
+    ],
+    [
+      required && plainUrl && names.urls,
+      `${plainUrl?.text} would accept connections without a certificate despite --${required}; use https`,
+    ],
+    [
+      plainUrl && !secureUrl && (isAuto ? names.auto : hasIdentity && names.certificate),
+      `requires an https URL, but --${names.urls} has only ${plainUrl?.text}`,
+    ],
+  ]
+  for (const [name, problem] of rules) {
+    if (!name) continue
+    checks.compare(name, [names.urls], () => problem)
+    return
+  }
+}
+
+function protocolOf(checks: Checks): TlsProtocol {
+  const {
+    'tls-min-version': minVersion,
+    'tls-max-version': maxVersion = 'TLS1.3',
+    'cipher-suites': ciphers,
+  } = checks.values
+  checks.compare('tls-max-version', ['tls-min-version'], () =>
+    maxVersion < minVersion ? `must not be lower than --tls-min-version ${minVersion}` : undefined,
+  )
+  checks.compare('cipher-suites', ['tls-min-version'], () =>
+    ciphers !== undefined && minVersion === 'TLS1.3'
+      ? 'applies only to TLS1.2, which --tls-min-version excludes'
+      : undefined,
+  )
+  return {
+    minVersion: `TLSv${minVersion.slice('TLS'.length) as '1.2' | '1.3'}`,
+    maxVersion: `TLSv${maxVersion.slice('TLS'.length) as '1.2' | '1.3'}`,
+    ciphers: ciphers?.openSslList,
+  }
+}

@@ -1,0 +1,60 @@
+import type { WorkCounts } from '../api/http/index.js'
+import { systemClock } from '../base/clock.js'
+import { type Logger, RateLimitedLogger } from '../base/logger.js'
+import { ConnectionLimit, type ConnectionPool } from '../net/rpc/connection-limit.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import {
+  type DescriptorBudget,
+  descriptorBudget,
+  readDescriptorLimit,
+} from './descriptor-budget.js'
+
+interface ProcessBudget {
+  readonly descriptorLimit: number
+  readonly budget: DescriptorBudget
+  readonly clientPool: ConnectionPool
+}
+
+/** Descriptors belong to the process, so all members in it share one budget for clients. */
+let processBudget: ProcessBudget | undefined
+
+function readProcessBudget(): ProcessBudget {
+  const descriptorLimit = readDescriptorLimit()
+  const budget = descriptorBudget(descriptorLimit)
+  return { descriptorLimit, budget, clientPool: { max: budget.client, open: 0 } }
+}
+
+export interface PortLimitOptions {
+  readonly configuration: Pick<MemberConfiguration, 'maxClientConnections'>
+  readonly work: WorkCounts
+  readonly logger: Logger
+}
+
+/** Creates the connection limit for all listeners of one kind, and registers it for `/metrics`. */
+export function limitConnections(
+  listener: keyof DescriptorBudget,
+  options: PortLimitOptions,
+): ConnectionLimit {
+  processBudget ??= readProcessBudget()
+  const { descriptorLimit, budget, clientPool } = processBudget
+  const logger = options.logger.with({ caller: 'member/connection-limits.ts' })
+  const requested = listener === 'client' ? options.configuration.maxClientConnections : 0
+  const max = requested === 0 ? budget[listener] : Math.min(requested, budget[listener])
+  const fields = { maxConnections: max, descriptorLimit }
+  if (requested > max) {
+    logger.warn('lowered --max-client-connections to fit the file descriptor limit', fields)
+  }
+  const warnings = new RateLimitedLogger(logger, systemClock)
+  const remedy = max === requested ? '--max-client-connections' : 'the file descriptor limit'
+  const message =
+    listener === 'client'
+      ? `rejected a connection: too many client connections; raise ${remedy}`
+      : `closed a connection: too many connections to the ${listener} port`
+  const limit = new ConnectionLimit({
+    max,
+    ...(listener === 'client' ? { closes: 'newest', pool: clientPool } : { closes: 'oldest' }),
+    onRejected: (client) => warnings.warn(message, { client, ...fields }),
+  })
+  options.work.connections.set(listener, limit)
+  return limit
+}

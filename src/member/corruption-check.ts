@@ -1,0 +1,204 @@
+import { BackgroundTask } from '../base/background-task.js'
+import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
+import { type Clock, pause } from '../base/clock.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import { toHexId } from '../base/ids.js'
+import type { Logger } from '../base/logger.js'
+import type { ReplicatedStore } from '../store/index.js'
+import { AlarmAction, AlarmType, type HashKVResponse } from '../wire/index.js'
+import type { CorruptionCheckConfiguration } from './configuration/index.js'
+
+export interface CorruptionCheckOptions {
+  readonly configuration: CorruptionCheckConfiguration
+  readonly store: ReplicatedStore
+  readonly memberId: bigint
+  /** The other members. */
+  readonly peerIds: () => readonly bigint[]
+  /** Requests another member's hash, optionally bypassing its hash cache. */
+  readonly hashOf: (
+    id: bigint,
+    revision: number,
+    bypassCache: boolean,
+    signal: CancelSignal,
+  ) => Promise<HashKVResponse>
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** A member that takes longer to return its hash is skipped. */
+const responseTimeoutMs = 600_000
+
+/** Gives a restarted member time to catch up and accept reconnecting clients. */
+const afterStartMs = 5000
+
+type Check = (signal: CancelSignal) => Promise<unknown>
+
+/** A member's hash, or undefined if it did not respond. */
+type Comparable = string | undefined
+
+/**
+ * The hash covers a different revision range, because one member has compacted or has restarted
+ * since the compaction.
+ */
+const incomparable = 'incomparable'
+/**
+ * The member cannot read its rows. Such members never form a majority, since their data is not
+ * known to match.
+ */
+const damaged = 'damaged'
+
+interface Verdict {
+  /** The members whose data differs from that of a majority. */
+  readonly corrupt: readonly bigint[]
+  /**
+   * Whether all members returned comparable hashes, the hashes differ, and there is no majority.
+   */
+  readonly isUndecided: boolean
+  /** Whether all members responded and none differs, so there is no need to repeat the check. */
+  readonly isSettled: boolean
+}
+
+/** Identifies corrupt members, assuming that the majority hash is correct. */
+export function judge(hashes: ReadonlyMap<bigint, Comparable>): Verdict {
+  const known = [...hashes].filter(([, hash]) => hash !== undefined && hash !== incomparable)
+  const count = (wanted: Comparable) => known.filter(([, hash]) => hash === wanted).length
+  const right = known.find(([, hash]) => hash !== damaged && count(hash) * 2 > hashes.size)
+  const differ = new Set(known.map(([, hash]) => hash)).size > 1
+  const isSettled = !differ && ![...hashes.values()].includes(undefined)
+  if (right === undefined) {
+    return { corrupt: [], isUndecided: differ && known.length === hashes.size, isSettled }
+  }
+  const corrupt = known.filter(([, hash]) => hash !== right[1]).map(([id]) => id)
+  return { corrupt, isUndecided: false, isSettled }
+}
+
+/**
+ * Compares data hashes across members. Every member checks after startup. The leader also checks
+ * after each compaction, using the hashes computed during it, and periodically checks all data. A
+ * member that differs from the majority is stopped. Without a majority, an alarm blocks all writes,
+ * as in etcd.
+ */
+export class CorruptionCheck {
+  readonly #options: CorruptionCheckOptions
+  readonly #tasks: BackgroundTask[] = []
+  /** Revision of the last compaction whose check is settled. */
+  #checkedCompaction = -1
+
+  constructor(options: CorruptionCheckOptions) {
+    const logger = options.logger.with({ caller: 'member/corruption-check.ts' })
+    this.#options = { ...options, logger }
+    const { compactionMs, everythingMs } = options.configuration
+    if (compactionMs > 0) this.#repeat(compactionMs, (signal) => this.#checkCompaction(signal))
+    if (everythingMs > 0) this.#repeat(everythingMs, (signal) => this.#compare(0, signal))
+  }
+
+  /** Cancels running checks. Idempotent. */
+  async close(): Promise<void> {
+    await Promise.all(this.#tasks.map((task) => task.close()))
+  }
+
+  /**
+   * Compares this member with its peers.
+   * @throws MetastoreError `data-corrupt` if it differs from the majority
+   */
+  async checkThisMember(signal?: CancelSignal): Promise<void> {
+    const { memberId } = this.#options
+    const { corrupt } = judge(await this.#hashes(0, signal))
+    if (corrupt.includes(memberId)) throw corruptError(memberId)
+  }
+
+  /**
+   * Schedules a background comparison of this member's current data with its peers. Call only once.
+   */
+  checkAfterStart(): void {
+    const { configuration, store, clock } = this.#options
+    if (configuration.everythingMs === 0) return
+    // Later writes were not loaded from disk, and peers may not have applied them yet.
+    const { revision } = store.header()
+    const check: Check = (signal) =>
+      this.#compare(revision > store.compactedRevision ? revision : 0, signal)
+    const task = new BackgroundTask(async (closing) => {
+      await pause(clock, afterStartMs, closing)
+      await this.#attempt(check, closing)
+    })
+    this.#tasks.push(task)
+  }
+
+  /** The interval starts when a check finishes, so that slow checks do not pile up. */
+  #repeat(intervalMs: number, check: Check): void {
+    const { clock, store } = this.#options
+    const task = new BackgroundTask(async (closing) => {
+      while (!closing.aborted) {
+        await pause(clock, intervalMs, closing)
+        if (store.getRaftStatus().state === 'leader') await this.#attempt(check, closing)
+      }
+    })
+    this.#tasks.push(task)
+  }
+
+  async #attempt(check: Check, closing: CancelSignal): Promise<void> {
+    const { peerIds, logger } = this.#options
+    if (closing.aborted || peerIds().length === 0) return
+    await check(closing).catch((error: unknown) => {
+      if (!closing.aborted) logger.warn('corruption check failed to complete', { error })
+    })
+  }
+
+  async #checkCompaction(signal: CancelSignal): Promise<void> {
+    const { compactedRevision } = this.#options.store
+    if (compactedRevision <= this.#checkedCompaction) return
+    const { isSettled } = await this.#compare(compactedRevision, signal)
+    if (isSettled) this.#checkedCompaction = compactedRevision
+  }
+
+  async #compare(revision: number, signal: CancelSignal): Promise<Verdict> {
+    const { store, memberId, logger } = this.#options
+    const hashes = await this.#hashes(revision, signal).catch(async (error: unknown) => {
+      // A local checksum failure needs no confirmation from a majority.
+      if (hasCode(error, 'data-corrupt')) await store.stopCorruptMember(memberId)
+      throw error
+    })
+    const verdict = judge(hashes)
+    if (verdict.corrupt.length > 0 || verdict.isUndecided) {
+      const members = [...hashes].map(([id, hash]) => `${toHexId(id)}: ${hash}`)
+      logger.error('data hash mismatch between members', { members })
+    }
+    for (const id of verdict.corrupt) await store.stopCorruptMember(id)
+    if (verdict.isUndecided) {
+      await store.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT })
+    }
+    return verdict
+  }
+
+  /** Returns the hashes of all members at a revision, or at the current one for 0. */
+  #hashes(revision: number, signal?: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
+    return withLinkedSource(signal, (source) => {
+      const giveUp = () => source.abort(new MetastoreError('request-timed-out'))
+      const timer = this.#options.clock.schedule(responseTimeoutMs, giveUp)
+      return this.#askAll(revision, source).finally(() => timer.cancel())
+    })
+  }
+
+  async #askAll(revision: number, signal: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
+    const { store, memberId, peerIds, hashOf } = this.#options
+    const own = await store.comparableHash(revision, { signal })
+    const hashes = new Map<bigint, Comparable>([[memberId, String(own.hash)]])
+    const asked = peerIds().map(async (id) => {
+      hashes.set(id, undefined)
+      try {
+        const { hash, compactRevision } = await hashOf(id, own.hashRevision, revision === 0, signal)
+        hashes.set(id, compactRevision === own.compactRevision ? String(hash) : incomparable)
+      } catch (error) {
+        if (hasCode(error, 'data-corrupt')) hashes.set(id, damaged)
+      }
+    })
+    await Promise.all(asked)
+    return hashes
+  }
+}
+
+/** The fatal error for a member whose data differs from that of its peers. */
+export function corruptError(memberId: bigint): MetastoreError {
+  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; delete its data directory and start it with --replace and its name`
+  return new MetastoreError('data-corrupt', message)
+}

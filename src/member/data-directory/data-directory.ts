@@ -1,0 +1,517 @@
+import { access, constants, readFile } from 'node:fs/promises'
+import { dirname, isAbsolute, join, relative, sep } from 'node:path'
+import * as v from 'valibot'
+import { MetastoreError, messageOf } from '../../base/errors.js'
+import { systemFileSystem as files } from '../../base/file-system.js'
+import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { toHexId } from '../../base/ids.js'
+import { systemCodeOf } from '../../base/io-errors.js'
+import type { NodeStorage } from '../../consensus/driver/index.js'
+import type { IndexFolder } from '../../store/mvcc/index.js'
+import { DirectoryLock, lockFolderName } from './directory-lock.js'
+import { MinVersion } from './min-version.js'
+import { rejectNewerData } from './version-check.js'
+
+export interface DataDirectoryOptions {
+  /** Absolute path. */
+  readonly dataDirectory: string
+  /** Absolute path. Undefined if the log and snapshots are in the data directory. */
+  readonly walDirectory: string | undefined
+  /** The configured identity. An identity recorded on disk takes precedence. */
+  readonly configured: ConfiguredIdentity
+}
+
+const inUse = 'is in use by another process'
+const logFolders = ['log', 'snapshots'] as const
+/** Holds self-signed certificates. It can exist before the data does. */
+export const tlsFolderName = 'tls'
+/** Identifies the member that owns a directory. */
+export const recordFileName = 'member.json'
+/** The record is written under this name first, and renamed when it is complete. */
+const newRecordFileName = `${recordFileName}.new`
+/** Marker file that schedules the directory's data for deletion. */
+const discardedName = 'discarded'
+/**
+ * Entries allowed in a new data directory: the lock, leftovers from an interrupted start, and
+ * `lost+found`.
+ */
+const namesInNewDirectory: readonly string[] = [
+  ...[lockFolderName, newRecordFileName, tlsFolderName, 'lost+found'],
+]
+
+/**
+ * A member's data directory, locked by one process at a time. It contains `member.json` (identity
+ * and format version), `min-version`, `lock`, `log` and `snapshots`, plus `level` (rows) and
+ * `index-…` (the saved key index) with the LevelDB engine. With `--wal-dir`, the log and snapshots
+ * are in a separate directory with its own record and lock.
+ */
+export class DataDirectory {
+  /** Location of the log and snapshots. */
+  readonly storage: NodeStorage
+  readonly levelFolder: string
+  /** Location of the saved key index, which speeds up the next start. */
+  readonly indexFolder: IndexFolder
+  readonly identity: MemberIdentity
+  readonly minVersion: MinVersion
+  readonly #locks: readonly DirectoryLock[]
+
+  private constructor(
+    options: DataDirectoryOptions,
+    identity: MemberIdentity,
+    locks: readonly DirectoryLock[],
+  ) {
+    this.identity = identity
+    const directory = options.walDirectory ?? options.dataDirectory
+    this.storage = { fileSystem: files, directory }
+    this.levelFolder = join(options.dataDirectory, 'level')
+    this.indexFolder = { fileSystem: files, directory: options.dataDirectory }
+    this.minVersion = new MinVersion(files, [...new Set([options.dataDirectory, directory])])
+    this.#locks = locks
+  }
+
+  /**
+   * Returns the identity of the member that owns the data, or undefined if there is none. Does not
+   * modify the disk.
+   * @throws MetastoreError `data-directory-unusable` or `program-too-old`, with a one-line message
+   */
+  static async inspect(options: DataDirectoryOptions): Promise<MemberIdentity | undefined> {
+    await DataDirectory.checkVersions(options)
+    return inspectAll(directorySpecs(options))
+  }
+
+  /**
+   * Rejects data from a newer release. Does not modify the disk.
+   * @throws MetastoreError `data-directory-unusable` or `program-too-old`
+   */
+  static async checkVersions(options: DataDirectoryOptions): Promise<void> {
+    for (const spec of directorySpecs(options)) {
+      await withReason(spec, async () => {
+        const entries = await entriesOf(spec.path)
+        if (entries === undefined || entries.includes(discardedName)) return
+        await rejectNewerData(files, spec)
+      })
+    }
+  }
+
+  /**
+   * Validates and locks the directory, creating it if needed. A rejected directory is left
+   * unchanged. Call {@link inspect} first, because this checks only the format of the member
+   * record.
+   * @throws MetastoreError `data-directory-unusable`, with a one-line message
+   */
+  static async open(options: DataDirectoryOptions): Promise<DataDirectory> {
+    const specs = directorySpecs(options)
+    let identity = await inspectAll(specs)
+    const locks: DirectoryLock[] = []
+    try {
+      for (const spec of specs) {
+        const configured =
+          identity === undefined ? spec.configured : { ...spec.configured, identity }
+        const opened = await openDirectory({ ...spec, configured })
+        locks.push(opened.lock)
+        requireSameMember(spec, opened.identity, identity)
+        identity = opened.identity
+      }
+      return new DataDirectory(options, identity ?? options.configured.identity, locks)
+    } catch (error) {
+      await releaseAll(locks)
+      throw error
+    }
+  }
+
+  /**
+   * Deletes a member's data but keeps its certificates. If a crash interrupts this, the next start
+   * finishes it.
+   * @throws MetastoreError `data-directory-unusable`
+   */
+  static async discard(options: DataDirectoryOptions): Promise<void> {
+    await DataDirectory.checkVersions(options)
+    for (const spec of directorySpecs(options)) {
+      await withReason(spec, async () => {
+        const lock = await lockDirectory(spec)
+        try {
+          await lockRecord(spec, lock)
+          await (await files.open(join(spec.path, discardedName), 'create')).close()
+          await files.syncDirectory(spec.path)
+          await removeDiscarded(spec.path)
+        } finally {
+          await lock.close()
+        }
+      })
+    }
+  }
+
+  /** See {@link DirectoryLock.isFragile}. */
+  get hasFragileLock(): boolean {
+    return this.#locks.some((lock) => lock.isFragile)
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    await this.minVersion.settled()
+    return releaseAll(this.#locks)
+  }
+}
+
+/** The log's directory comes first, because a data directory whose log is missing must not look complete. */
+function directorySpecs({
+  dataDirectory,
+  walDirectory,
+  configured,
+}: DataDirectoryOptions): DirectorySpec[] {
+  const levelFolders = configured.identity.engine === 'level' ? ['level'] : []
+  const data = { path: dataDirectory, role: 'data directory', configured }
+  if (walDirectory === undefined) {
+    return [{ ...data, holds: 'everything', folders: [...logFolders, ...levelFolders] }]
+  }
+  if (contains(dataDirectory, walDirectory) || contains(walDirectory, dataDirectory)) {
+    throw directoryError(
+      `log directory ${walDirectory}: must not contain or be inside the data directory`,
+    )
+  }
+  return [
+    { path: walDirectory, role: 'log directory', configured, holds: 'log', folders: logFolders },
+    { ...data, holds: 'data', folders: levelFolders },
+  ]
+}
+
+async function inspectAll(specs: readonly DirectorySpec[]): Promise<MemberIdentity | undefined> {
+  const [first, second] = await Promise.all(specs.map(inspectDirectory))
+  const [log, data] = specs
+  if (log === undefined || data === undefined || second === undefined) return first
+  if (first === undefined) {
+    throw directoryError(`${log.role} ${log.path}: does not contain this member's write-ahead log`)
+  }
+  requireSameMember(data, second, first)
+  return first
+}
+
+function requireSameMember(
+  { role, path }: DirectorySpec,
+  found: MemberIdentity,
+  known: MemberIdentity | undefined,
+): void {
+  if (known === undefined || isSameMember(found, known)) return
+  throw directoryError(`${role} ${path}: belongs to a different member than the log directory`)
+}
+
+async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
+  await Promise.all(locks.map((lock) => lock.close()))
+}
+
+function contains(outer: string, inner: string): boolean {
+  // `relative` ignores case on Windows, and returns an absolute path for another drive.
+  const path = relative(outer, inner)
+  return !isAbsolute(path) && path.split(sep)[0] !== '..'
+}
+
+/** The expected layout of one of a member's directories. */
+interface DirectorySpec {
+  readonly path: string
+  /** Its name in messages, such as `data directory`. */
+  readonly role: string
+  readonly configured: ConfiguredIdentity
+  readonly holds: DirectoryContent
+  readonly folders: readonly string[]
+}
+
+interface OpenedDirectory {
+  readonly lock: DirectoryLock
+  readonly identity: MemberIdentity
+}
+
+/**
+ * Validates a directory against `spec` without modifying it. Returns its owner, or undefined if it
+ * is missing or has only leftovers from an interrupted start.
+ * @throws MetastoreError `data-directory-unusable`
+ */
+async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | undefined> {
+  return withReason(spec, async () => {
+    const entries = await entriesOf(spec.path)
+    if (entries === undefined) return undefined
+    if (entries.includes(discardedName)) return undefined
+    if (!entries.includes(recordFileName)) {
+      await requireNoForeignFiles(spec, entries)
+      await access(spec.path, constants.W_OK | constants.X_OK)
+      return undefined
+    }
+    const text = await readFile(join(spec.path, recordFileName), 'utf8')
+    const found = readRecord(text, spec.configured, spec.holds)
+    if (typeof found === 'string') throw unusable(spec, found)
+    await access(spec.path, constants.W_OK | constants.X_OK)
+    const missing = spec.folders.find((folder) => !entries.includes(folder))
+    if (missing !== undefined) throw unusable(spec, `subdirectory "${missing}" is missing`)
+    return found
+  })
+}
+
+/**
+ * Locks a directory, creating it if needed. The record is written last, so a directory without one
+ * is incomplete and is re-created.
+ * @throws MetastoreError `data-directory-unusable`
+ */
+async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
+  return withReason(spec, async () => {
+    await makeSyncedDirectory(spec.path)
+    const lock = await lockDirectory(spec)
+    try {
+      await removeDiscarded(spec.path)
+      // Another process may have initialized the directory before releasing the lock.
+      const found = await inspectDirectory(spec)
+      if (found === undefined) await createContents(spec)
+      await lockRecord(spec, lock)
+      return { lock, identity: found ?? spec.configured.identity }
+    } catch (error) {
+      await lock.close()
+      throw error
+    }
+  })
+}
+
+async function lockDirectory(spec: DirectorySpec): Promise<DirectoryLock> {
+  const lock = await DirectoryLock.acquire(spec.path)
+  if (lock === undefined) throw unusable(spec, inUse)
+  return lock
+}
+
+async function lockRecord(spec: DirectorySpec, lock: DirectoryLock): Promise<void> {
+  if (!(await lock.extendTo(join(spec.path, recordFileName)))) throw unusable(spec, inUse)
+}
+
+/** Removes the marker file last. */
+async function removeDiscarded(path: string): Promise<void> {
+  const names = await files.list(path)
+  if (!names.includes(discardedName)) return
+  const discarded = names.filter((name) => {
+    return name !== discardedName && !namesInNewDirectory.includes(name)
+  })
+  for (const name of discarded) await files.remove(join(path, name))
+  await files.syncDirectory(path)
+  await files.remove(join(path, discardedName))
+}
+
+async function createContents(spec: DirectorySpec): Promise<void> {
+  for (const folder of spec.folders) await files.makeDirectory(join(spec.path, folder))
+  const newRecord = join(spec.path, newRecordFileName)
+  await files.remove(newRecord)
+  const handle = await files.open(newRecord, 'create')
+  try {
+    await handle.write(Buffer.from(encodeRecord(spec.configured.identity, spec.holds)), 0)
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+  await files.rename(newRecord, join(spec.path, recordFileName))
+  await files.syncDirectory(spec.path)
+}
+
+/** Rejects a directory with unrelated files. Leftovers from an interrupted start are allowed. */
+async function requireNoForeignFiles(
+  spec: DirectorySpec,
+  entries: readonly string[],
+): Promise<void> {
+  for (const entry of entries) {
+    if (namesInNewDirectory.includes(entry)) continue
+    const isFolder = spec.folders.includes(entry)
+    if (!isFolder || (await files.list(join(spec.path, entry))).length > 0) {
+      throw unusable(
+        spec,
+        `is not empty and has no ${recordFileName}, so it is not a metastore directory`,
+      )
+    }
+  }
+}
+
+async function makeSyncedDirectory(path: string): Promise<void> {
+  if (await files.exists(path)) return
+  const parent = dirname(path)
+  // A drive that does not exist on Windows is its own parent.
+  if (parent !== path) await makeSyncedDirectory(parent)
+  await files.makeDirectory(path)
+  await files.syncDirectory(parent)
+}
+
+/** Returns undefined if the directory does not exist. */
+async function entriesOf(path: string): Promise<string[] | undefined> {
+  try {
+    return await files.list(path)
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** Adds the path and reason to system errors. */
+async function withReason<T>(spec: DirectorySpec, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work()
+  } catch (error) {
+    if (error instanceof MetastoreError) throw error
+    throw unusable(spec, reasonOf(error), error)
+  }
+}
+
+function reasonOf(error: unknown): string {
+  switch (systemCodeOf(error)) {
+    case 'ENOTDIR':
+    case 'EEXIST':
+      return 'a component of the path is not a directory'
+    case 'EACCES':
+    case 'EPERM':
+      return 'permission denied: it must be readable and writable'
+    case 'EROFS':
+      return 'read-only file system'
+    case 'ENOSPC':
+    case 'EDQUOT':
+      return 'no space left on device'
+    default:
+      return `cannot be used: ${messageOf(error).split('\n')[0]}`
+  }
+}
+
+function unusable(spec: DirectorySpec, problem: string, cause?: unknown): MetastoreError {
+  return directoryError(`${spec.role} ${spec.path}: ${problem}`, cause)
+}
+
+/** The format that this version writes. Older formats are accepted and newer ones rejected. */
+const formatVersion = currentFormat('memberRecord')
+
+export interface ClusterMember {
+  readonly id: bigint
+  readonly name: string
+  readonly peerUrls: readonly string[]
+}
+
+/** A member's identity, fixed for the lifetime of its data. */
+export interface MemberIdentity {
+  readonly engine: 'memory' | 'level'
+  readonly clusterId: bigint
+  readonly memberId: bigint
+  /** The name at the time the directory was created. Informational only. */
+  readonly name: string
+  /**
+   * The cluster's initial members, which are the voters at the start of the log. Includes this
+   * member unless it joined later.
+   */
+  readonly founders: readonly ClusterMember[]
+}
+
+export interface ConfiguredIdentity {
+  readonly identity: MemberIdentity
+  /**
+   * The flags that determine the identity, phrased for an error message. Undefined if none was set.
+   */
+  readonly source: string | undefined
+}
+
+/** A directory holds everything or, with `--wal-dir`, either the data or the log. */
+export type DirectoryContent = 'everything' | 'data' | 'log'
+
+const hexId = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))
+
+const recordSchema = v.object({
+  formatVersion: v.literal(formatVersion),
+  holds: v.picklist(['everything', 'data', 'log']),
+  engine: v.picklist(['memory', 'level']),
+  clusterId: hexId,
+  memberId: hexId,
+  name: v.string(),
+  /** Absent in records written before multi-member clusters were supported. */
+  founders: v.optional(
+    v.array(
+      v.object({
+        id: hexId,
+        name: v.string(),
+        peerUrls: v.pipe(v.array(v.string()), v.readonly()),
+      }),
+    ),
+  ),
+})
+
+type MemberRecord = v.InferOutput<typeof recordSchema>
+
+function encodeRecord(identity: MemberIdentity, holds: DirectoryContent): string {
+  const record: MemberRecord = {
+    formatVersion,
+    holds,
+    engine: identity.engine,
+    clusterId: toHexId(identity.clusterId),
+    memberId: toHexId(identity.memberId),
+    name: identity.name,
+    founders: identity.founders.map((member) => ({ ...member, id: toHexId(member.id) })),
+  }
+  return `${JSON.stringify(record, undefined, 2)}\n`
+}
+
+/**
+ * Parses a directory's record. Returns its owner, or the reason why the `configured` member cannot
+ * use the directory.
+ */
+function readRecord(
+  text: string,
+  configured: ConfiguredIdentity,
+  holds: DirectoryContent,
+): MemberIdentity | string {
+  const json = parseJson(text)
+  const version = v.safeParse(v.object({ formatVersion: v.number() }), json)
+  if (version.success && version.output.formatVersion > formatVersion) {
+    return newerFormatProblem(recordFileName, 'memberRecord', version.output.formatVersion)
+  }
+  const parsed = v.safeParse(recordSchema, json)
+  if (!parsed.success) return `${recordFileName} is corrupt`
+  const record = parsed.output
+  if (record.holds !== holds) return contentProblem(record.holds, holds)
+  const { identity } = configured
+  if (record.engine !== identity.engine) {
+    return `was created with engine "${record.engine}", not "${identity.engine}" (--engine)`
+  }
+  const found = identityOf(record)
+  // The initial members are fixed once data exists, so the cluster ID may differ from the
+  // configured one. The ID of a member that joined later is not derived from its configuration.
+  const hasJoined = found.founders.every(({ id }) => id !== found.memberId)
+  if (configured.source === undefined || hasJoined || found.memberId === identity.memberId) {
+    return found
+  }
+  return `belongs to ${describe(found)}; ${configured.source} ${describe(identity)}`
+}
+
+/** Whether both are the same member of the same cluster. */
+export function isSameMember(left: MemberIdentity, right: MemberIdentity): boolean {
+  return left.memberId === right.memberId && left.clusterId === right.clusterId
+}
+
+export function directoryError(message: string, cause?: unknown): MetastoreError {
+  return new MetastoreError('data-directory-unusable', message, { cause })
+}
+
+function identityOf(record: MemberRecord): MemberIdentity {
+  const memberId = BigInt(`0x${record.memberId}`)
+  const founders = record.founders?.map((member) => ({ ...member, id: BigInt(`0x${member.id}`) }))
+  return {
+    engine: record.engine,
+    clusterId: BigInt(`0x${record.clusterId}`),
+    memberId,
+    name: record.name,
+    founders: founders ?? [{ id: memberId, name: record.name, peerUrls: [] }],
+  }
+}
+
+function contentProblem(found: DirectoryContent, wanted: DirectoryContent): string {
+  if (found === 'log') return "contains only a member's write-ahead log (--wal-dir), not its data"
+  if (wanted === 'log') return "is a member's data directory and cannot be used as --wal-dir"
+  return found === 'data'
+    ? 'was created with a separate log directory; specify it with --wal-dir'
+    : 'contains its own write-ahead log; --wal-dir cannot be added later'
+}
+
+function describe({ memberId, clusterId }: MemberIdentity): string {
+  return `member ${toHexId(memberId)} of cluster ${toHexId(clusterId)}`
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

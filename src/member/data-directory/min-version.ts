@@ -1,0 +1,71 @@
+import { join } from 'node:path'
+import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { systemCodeOf } from '../../base/io-errors.js'
+import { isOlder } from '../../base/version.js'
+
+/**
+ * The first line is the oldest release that can open the directory. This is separate from
+ * `member.json`, which is locked and so cannot be replaced by a rename. Releases before 0.2.0
+ * ignore it.
+ */
+const minVersionFileName = 'min-version'
+const maxBytes = 200
+
+/** Undefined if the file is missing or damaged. */
+export async function readMinVersion(
+  files: FileSystem,
+  directory: string,
+): Promise<string | undefined> {
+  try {
+    const path = join(directory, minVersionFileName)
+    const bytes = await readingFile(files, path, (file) => file.read(maxBytes, 0))
+    return /^\d+\.\d+\.\d+[\w.+-]*/.exec(bytes.toString('latin1'))?.[0]
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** Maintains the `min-version` files of a member's directories. The owner holds their locks. */
+export class MinVersion {
+  readonly #files: FileSystem
+  readonly #directories: readonly string[]
+  #writing: Promise<void> = Promise.resolve()
+
+  constructor(files: FileSystem, directories: readonly string[]) {
+    this.#files = files
+    this.#directories = directories
+  }
+
+  /** Records `version` atomically and durably, unless the same or a later one is recorded. */
+  raise(version: string): Promise<void> {
+    const raised = this.#writing.then(async () => {
+      for (const directory of this.#directories) await this.#raiseIn(directory, version)
+    })
+    this.#writing = raised.catch(() => {})
+    return raised
+  }
+
+  /** Resolves when no write is pending. */
+  settled(): Promise<void> {
+    return this.#writing
+  }
+
+  async #raiseIn(directory: string, version: string): Promise<void> {
+    const files = this.#files
+    const recorded = await readMinVersion(files, directory)
+    if (recorded !== undefined && !isOlder(recorded, version)) return
+    const path = join(directory, minVersionFileName)
+    const staged = `${path}.new`
+    await files.remove(staged)
+    const file = await files.open(staged, 'create')
+    try {
+      await file.write(Buffer.from(`${version}\n`), 0)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    await files.rename(staged, path)
+    await files.syncDirectory(directory)
+  }
+}

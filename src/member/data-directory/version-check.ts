@@ -1,0 +1,115 @@
+import { join } from 'node:path'
+import { MetastoreError } from '../../base/errors.js'
+import { type FileHandle, type FileSystem, readingFile } from '../../base/file-system.js'
+import { currentFormat, type FormatKind, newerFormatProblem } from '../../base/formats.js'
+import { excerpt } from '../../base/quoting.js'
+import { isOlder, metastoreVersion } from '../../base/version.js'
+import {
+  peekSegmentFormat,
+  peekSnapshotFormat,
+  snapshotChunksFromEnd,
+} from '../../consensus/driver/index.js'
+import { peekRows } from '../../store/engine/index.js'
+import {
+  type StoredVersions,
+  snapshotVersions,
+  storedVersions,
+  versionRows,
+} from '../../store/mvcc/index.js'
+import { readMinVersion } from './min-version.js'
+
+const segmentName = /^[0-9a-f]{16}\.log$/
+const snapshotName = /^[0-9a-f]{16}\.snapshot$/
+
+interface CheckedDirectory {
+  readonly path: string
+  /** Its name in messages, such as `data directory`. */
+  readonly role: string
+}
+
+/**
+ * Rejects a data or WAL directory written by a newer release. Read-only and takes no lock. Older
+ * formats pass, as do corrupt or unreadable files, which are reported when they are opened.
+ * @throws MetastoreError `program-too-old` if the required release is known,
+ * `data-directory-unusable` if only the format number is; a system error if `min-version` is
+ * unreadable
+ */
+export async function rejectNewerData(
+  files: FileSystem,
+  directory: CheckedDirectory,
+): Promise<void> {
+  const check = new VersionCheck(files, directory)
+  check.release(await readMinVersion(files, directory.path))
+  await check.level()
+  await check.snapshots()
+  await check.segments('log')
+  await check.segments(join('partitions', 'log'))
+}
+
+class VersionCheck {
+  readonly #files: FileSystem
+  readonly #path: string
+  readonly #place: string
+
+  constructor(files: FileSystem, { path, role }: CheckedDirectory) {
+    this.#files = files
+    this.#path = path
+    this.#place = `${role} ${path}`
+  }
+
+  release(required: string | undefined): void {
+    if (required === undefined || !isOlder(metastoreVersion, required)) return
+    const problem = `needs metastore ${excerpt(required)} or later, and this is ${metastoreVersion}`
+    throw new MetastoreError('program-too-old', `${this.#place}: ${problem}`)
+  }
+
+  async level(): Promise<void> {
+    const { rows, engineFormat } = await peekRows(
+      this.#files,
+      join(this.#path, 'level'),
+      versionRows,
+    )
+    this.#state('level', storedVersions(rows))
+    this.#format('level', 'levelEngine', engineFormat)
+  }
+
+  async snapshots(): Promise<void> {
+    const names = await this.#list('snapshots', snapshotName)
+    for (const name of names) {
+      this.#format(name, 'snapshot', await this.#peek(name, peekSnapshotFormat))
+    }
+    const newest = names.at(-1)
+    if (newest === undefined) return
+    const state = await this.#peek(newest, (file) => snapshotVersions(snapshotChunksFromEnd(file)))
+    if (state !== undefined) this.#state(newest, state)
+  }
+
+  async segments(folder: string): Promise<void> {
+    for (const name of await this.#list(folder, segmentName)) {
+      this.#format(name, 'wal', await this.#peek(name, peekSegmentFormat))
+    }
+  }
+
+  #state(name: string, versions: StoredVersions): void {
+    this.release(versions.requiredVersion)
+    this.#format(name, 'rows', versions.rowFormat)
+    this.#format(name, 'snapshotMetadata', versions.snapshotMetadataFormat)
+  }
+
+  #format(name: string, kind: FormatKind, found: number | undefined): void {
+    if (found !== undefined && found > currentFormat(kind)) {
+      const message = `${this.#place}: ${newerFormatProblem(name, kind, found)}`
+      throw new MetastoreError('data-directory-unusable', message)
+    }
+  }
+
+  /** Returns paths relative to the directory. */
+  async #list(folder: string, pattern: RegExp): Promise<string[]> {
+    const names = await this.#files.list(join(this.#path, folder)).catch(() => [])
+    return names.filter((name) => pattern.test(name)).map((name) => join(folder, name))
+  }
+
+  #peek<T>(name: string, read: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
+    return readingFile(this.#files, join(this.#path, name), read).catch(() => undefined)
+  }
+}

@@ -1,0 +1,78 @@
+import type { ConnectionOptions } from 'node:tls'
+import { CancelSource } from '../base/cancel-signal.js'
+import { type Clock, pause } from '../base/clock.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
+import { describeCluster } from '../consensus/peers/index.js'
+import type { PeerCluster, PeerClusterMember } from '../wire/index.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
+
+export interface FoundCluster {
+  readonly identity: MemberIdentity
+  /** Current members, including this one. */
+  readonly members: readonly ClusterMember[]
+}
+
+export interface FindClusterOptions {
+  readonly clock: Clock
+  readonly tls: () => ConnectionOptions
+  readonly signal: AbortSignal | undefined
+  /** Default: 10,000 plus the time for which the replaced member must be unreachable. */
+  readonly timeoutMs?: number
+}
+
+/** The member that was asked may not have applied the addition yet. */
+const retryIntervalMs = 200
+
+/**
+ * Asks the other members in `--initial-cluster` for the cluster's identity and the ID assigned to
+ * this member.
+ * @throws MetastoreError `data-directory-unusable`, with instructions for the operator
+ */
+export async function findCluster(
+  configuration: MemberConfiguration,
+  { clock, tls, signal, timeoutMs = 10_000 + configuration.replaceAfterMs }: FindClusterOptions,
+): Promise<FoundCluster> {
+  const { name, engine, initialCluster, replacedMember: replaces, replaceAfterMs } = configuration
+  const { initialAdvertisePeerUrls: ownUrls } = configuration
+  const others = initialCluster.filter((member) => member.name !== name)
+  const endMs = clock.nowMs() + timeoutMs
+  while (true) {
+    // Report every error, so that an unreachable member does not hide why the others rejected the
+    // request.
+    const problems = new Set(others.length === 0 ? ['--initial-cluster lists no other member'] : [])
+    for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
+      signal?.throwIfAborted()
+      try {
+        const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
+        const cluster = await describeCluster(url, request, { clock, tls })
+        if (cluster.joiningId !== 0n) return foundCluster(cluster, { name, engine })
+        const flag = `--peer-urls=${ownUrls.join(',')}`
+        problems.add(
+          `the cluster has no member with these URLs; run: etcdctl member add ${name} ${flag}`,
+        )
+      } catch (error) {
+        problems.add(messageOf(error))
+      }
+    }
+    if (others.length === 0 || clock.nowMs() >= endMs) {
+      const message = `cannot join a cluster: ${[...problems].join('; ')}`
+      throw new MetastoreError('data-directory-unusable', message)
+    }
+    await pause(clock, retryIntervalMs, signal ?? new CancelSource())
+  }
+}
+
+function foundCluster(
+  { clusterId, founders, members, joiningId: memberId }: PeerCluster,
+  own: Pick<MemberIdentity, 'name' | 'engine'>,
+): FoundCluster {
+  return {
+    identity: { ...own, clusterId, memberId, founders: founders.map(clusterMember) },
+    members: members.map(clusterMember),
+  }
+}
+
+function clusterMember({ memberId: id, name, peerUrls }: PeerClusterMember): ClusterMember {
+  return { id, name, peerUrls }
+}

@@ -1,0 +1,286 @@
+import type { ConnectionOptions } from 'node:tls'
+import { errorMapping, type MemberStatuses } from '../api/grpc/index.js'
+import type { WorkCounts } from '../api/http/index.js'
+import { systemClock } from '../base/clock.js'
+import { invariant } from '../base/errors.js'
+import type { Logger } from '../base/logger.js'
+import { SystemRandom } from '../base/random.js'
+import type { Transport } from '../consensus/driver/index.js'
+import { isPeerUrl, PeerNetwork, type PeerUrls } from '../consensus/peers/index.js'
+import type { Host } from '../net/rpc/host.js'
+import { Http2Host } from '../net/rpc/http2-host.js'
+import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
+import { type ReplicatedStore, requireFreeName } from '../store/index.js'
+import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
+import { addressOf } from './addresses.js'
+import { BootstrapCheck } from './bootstrap.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import { limitConnections } from './connection-limits.js'
+import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
+
+/** etcd's default peer address. */
+const defaultAddress = { host: 'localhost', port: 2380 }
+
+/** Allowance for the log entry and message framing around a request. */
+const messageOverheadBytes = 1024 * 1024
+const smallestMessageLimitBytes = 16 * 1024 * 1024
+/** A peer connection carries a few long-lived streams plus its requests. */
+const maxConcurrentStreams = 10_000
+/** Group for process-level requests. The store's group uses the cluster ID. */
+const processGroupId = 0n
+
+export interface PeerHostOptions {
+  readonly configuration: MemberConfiguration
+  readonly identity: MemberIdentity
+  /** The members that are known before the store is open. */
+  readonly members: readonly ClusterMember[]
+  /** Whether the member starts with data from a previous run. */
+  readonly hasData: boolean
+  /** Undefined for plaintext peer connections. */
+  readonly tls: TlsServerOptions | undefined
+  readonly logger: Logger
+  readonly work: WorkCounts
+  /** Called when a peer reports that this member was removed. */
+  readonly onRemoved: () => void
+}
+
+/** Manages peer listeners and outgoing peer connections. */
+export class PeerHost {
+  readonly bootstrapCheck: BootstrapCheck
+  readonly #network: PeerNetwork
+  readonly #host: Host
+  readonly #members: KnownMembers
+  readonly #options: PeerHostOptions
+  #listening: Promise<void> | undefined
+
+  private constructor(
+    network: PeerNetwork,
+    host: Host,
+    bootstrapCheck: BootstrapCheck,
+    members: KnownMembers,
+    options: PeerHostOptions,
+  ) {
+    this.#options = options
+    this.bootstrapCheck = bootstrapCheck
+    this.#network = network
+    this.#host = host
+    this.#members = members
+  }
+
+  /** @throws MetastoreError `address-unusable` */
+  static async open(options: PeerHostOptions): Promise<PeerHost> {
+    const { configuration, identity, hasData, tls, work } = options
+    const logger = options.logger.with({ caller: 'member/peer-host.ts' })
+    const { memberId, clusterId } = identity
+    const members = new KnownMembers(options)
+    const network = new PeerNetwork({
+      ...{ memberId, clusterId, clock: systemClock, random: new SystemRandom(), logger },
+      tls: tls && (() => peerConnectionOptions(configuration, tls)),
+      onRoundTrip: (id, durationMs) => work.peer(id).roundTrips.add(durationMs / 1000),
+      onSendFailed: (id) => work.peer(id).failures++,
+      onSent: (id, bytes) => {
+        work.peer(id).sentBytes += bytes
+      },
+      onReceived: (id, bytes) => {
+        work.peer(id).receivedBytes += bytes
+      },
+      ...{ peers: members.peers, ownUrls: () => members.ownUrls },
+      isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+      isUntrusted: (id) => members.isUntrusted(id),
+      onRemoved: options.onRemoved,
+      describeCluster: (request) => members.describe(request),
+      limits: {
+        maxMessageBytes: Math.max(
+          smallestMessageLimitBytes,
+          configuration.maxRequestBytes + messageOverheadBytes,
+        ),
+      },
+    })
+    const connections = limitConnections('peer', options)
+    const host = new Http2Host({
+      routes: network.routes(),
+      admit: connections.admit,
+      // Only a caller that has identified itself as a member can keep a stream open.
+      interceptors: [connections.protectStreams],
+      errorToStatus: errorMapping(logger),
+      maxReceiveBytes: network.maxReceiveBytes,
+      maxConcurrentStreams,
+      clock: systemClock,
+      onInternalError: (error) =>
+        logger.error('closed a peer connection after an internal error', { error }),
+    })
+    const bootstrapCheck = new BootstrapCheck({
+      transport: network.transport(processGroupId),
+      isConnected: (id) => network.isConnected(id),
+      isLate: (id) => network.isLate(id),
+      isIncompatible: (id) => network.isIncompatible(id),
+      ...{ hasData, clock: systemClock },
+    })
+    const opened = new PeerHost(network, host, bootstrapCheck, members, { ...options, logger })
+    try {
+      const isAlone = identity.founders.every(({ id }) => id === memberId)
+      if (!isAlone || configuration.listenPeerUrls !== undefined) await opened.listen()
+      return opened
+    } catch (error) {
+      await opened.close()
+      throw error
+    }
+  }
+
+  /**
+   * Starts listening for peers. A single member without `--listen-peer-urls` defers this until
+   * another member is added. Idempotent.
+   * @throws MetastoreError `address-unusable`; the next call retries
+   */
+  listen(): Promise<void> {
+    this.#listening ??= this.#bind().catch((error: unknown) => {
+      this.#listening = undefined
+      throw error
+    })
+    return this.#listening
+  }
+
+  async #bind(): Promise<void> {
+    const { configuration, tls, logger } = this.#options
+    const { listenPeerUrls = [{ ...defaultAddress, isSecure: tls !== undefined }] } = configuration
+    for (const url of listenPeerUrls) {
+      invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
+      const port = await this.#host.bind(addressOf(url), url.port, url.isSecure ? tls : undefined)
+      logger.info('listening for peers', { host: addressOf(url), port })
+    }
+    // Authentication can be enabled at any time, so the warning does not depend on it.
+    if (hasOpenPeerPort(configuration)) {
+      logger.warn(
+        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall',
+      )
+    }
+  }
+
+  transport(groupId: bigint): Transport {
+    return this.#network.transport(groupId)
+  }
+
+  /** See {@link PeerNetwork.isConnected}. */
+  isConnected(memberId: bigint): boolean {
+    return this.#network.isConnected(memberId)
+  }
+
+  /** The current members, as known locally. */
+  get members(): readonly ClusterMember[] {
+    return this.#members.all
+  }
+
+  /** Replaces the set of members to connect to. */
+  follow(members: readonly ClusterMember[]): void {
+    this.#members.follow(members)
+    this.#network.setPeers(this.#members.peers)
+  }
+
+  /** Called once the store is open, since it records past and removed members. */
+  serveFrom(history: ReplicatedStore, statuses: MemberStatuses): void {
+    this.#members.history = history
+    this.bootstrapCheck.serveFrom(history, statuses)
+  }
+
+  /** Cancels in-flight requests. Idempotent. */
+  async close(): Promise<void> {
+    await this.bootstrapCheck.close()
+    await this.#network.close()
+    await this.#host.close({ graceMs: 0 })
+  }
+}
+
+/** This member's latest view of the cluster membership. */
+class KnownMembers {
+  all: readonly ClusterMember[]
+  history: ReplicatedStore | undefined
+  readonly #options: PeerHostOptions
+
+  constructor(options: PeerHostOptions) {
+    this.#options = options
+    this.all = options.members
+    this.#count()
+  }
+
+  /**
+   * A new member replays the log, in which its own addition comes last. Until then, it stays
+   * connected to the members that it learned of when joining.
+   */
+  follow(members: readonly ClusterMember[]): void {
+    const { identity, members: first } = this.#options
+    const isAmong = members.some(({ id }) => id === identity.memberId)
+    const others = first.filter(({ id }) => members.every((member) => member.id !== id))
+    this.all = isAmong ? members : [...members, ...others]
+    this.#count()
+  }
+
+  get peers(): PeerUrls {
+    // As in etcd, an operator can set any string as a member's URL.
+    return new Map(this.all.map(({ id, peerUrls }) => [id, peerUrls.filter(isPeerUrl)]))
+  }
+
+  get ownUrls(): readonly string[] {
+    const { identity, configuration } = this.#options
+    const self = this.all.find(({ id }) => id === identity.memberId)
+    return self?.peerUrls ?? configuration.initialAdvertisePeerUrls
+  }
+
+  /** Whether a caller is neither a known member nor vouched for by a certificate, while authentication is enabled. */
+  isUntrusted(id: bigint): boolean {
+    if (this.all.some((member) => member.id === id)) return false
+    return (
+      hasOpenPeerPort(this.#options.configuration) && this.history?.auth.status().enabled === true
+    )
+  }
+
+  /**
+   * Describes the cluster to a joining member, adding it first if it replaces another. Returns
+   * undefined until the store is open.
+   */
+  async describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
+    const { history } = this
+    if (history === undefined) return undefined
+    requireFreeName(await history.members(), request)
+    const { peerUrls, replaces, silentMs } = request
+    // The leader checks too, but it may be an earlier release or have other TLS settings.
+    if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
+      await history.checkAnonymousReplacement(replaces, peerUrls)
+    }
+    const { clusterId, founders } = this.#options.identity
+    const joiningId =
+      replaces === ''
+        ? this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
+        : (await history.cluster.replaceMember(replaces, peerUrls, silentMs)).member?.id
+    const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
+      PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
+    return PeerCluster.create({
+      ...{ clusterId, founders: founders.map(wire), members: this.all.map(wire) },
+      joiningId: joiningId ?? 0n,
+    })
+  }
+
+  /** Registers every peer, so that its metrics appear even before a failure. */
+  #count(): void {
+    const { identity, work } = this.#options
+    for (const { id } of this.all) if (id !== identity.memberId) work.peer(id)
+  }
+}
+
+/** Whether some peer listener accepts connections without a verified certificate. */
+export function hasOpenPeerPort({ peerTls, listenPeerUrls = [] }: MemberConfiguration): boolean {
+  if (peerTls === undefined || !peerTls.clients.isRequired) return true
+  return listenPeerUrls.some(({ isSecure }) => !isSecure)
+}
+
+function haveSameUrls(left: readonly string[], right: readonly string[]): boolean {
+  return left.toSorted().join(',') === right.toSorted().join(',')
+}
+
+/** Self-signed peer certificates cannot be verified. */
+export function peerConnectionOptions(
+  { peerTls }: MemberConfiguration,
+  { credentials, clients }: TlsServerOptions,
+): ConnectionOptions {
+  const options = connectionOptions(credentials, clients)
+  return peerTls?.ownCertificate === undefined ? options : { ...options, rejectUnauthorized: false }
+}

@@ -1,0 +1,206 @@
+import { join } from 'node:path'
+import { MetastoreError, messageOf } from '../base/errors.js'
+import { systemFileSystem as files } from '../base/file-system.js'
+import { systemCodeOf } from '../base/io-errors.js'
+import { SystemRandom } from '../base/random.js'
+import { createLogOfRestored, restoredPosition } from '../consensus/driver/index.js'
+import { EtcdSnapshot, raiseRevision } from '../store/backup/index.js'
+import {
+  MemoryEngine,
+  type ReplaceableEngine,
+  ReplaceableLevelEngine,
+} from '../store/engine/index.js'
+import { ReplicatedState } from '../store/index.js'
+import {
+  type Change,
+  type Lease,
+  restoreContents,
+  type StateContents,
+} from '../store/mvcc/index.js'
+import { configuredIdentity } from './bootstrap.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import { DataDirectory, directoryError, recordFileName } from './data-directory/data-directory.js'
+
+/**
+ * Opens a snapshot and passes it to `work`.
+ * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,
+ * `data-corrupt` if it is corrupt
+ */
+export async function withSnapshot<T>(
+  path: string,
+  work: (snapshot: EtcdSnapshot) => Promise<T>,
+): Promise<T> {
+  const file = await files.open(path, 'read').catch((error: unknown) => {
+    throw new MetastoreError('configuration-invalid', messageOf(error), { cause: error })
+  })
+  try {
+    return await work(await EtcdSnapshot.open(file).catch(nameFile(path)))
+  } finally {
+    await file.close()
+  }
+}
+
+/** Adds the file name to the error for a corrupt or unreadable snapshot. */
+export function nameFile(path: string): (error: unknown) => never {
+  return (error) => {
+    const code = systemCodeOf(error) === undefined ? 'data-corrupt' : 'configuration-invalid'
+    throw new MetastoreError(code, `${path}: ${messageOf(error)}`, { cause: error })
+  }
+}
+
+/** Staging directory, whose contents are moved into place when complete. */
+const buildingFolder = 'restoring'
+
+export interface RestoreOptions {
+  /** Path to the snapshot file. */
+  readonly path: string
+  readonly configuration: MemberConfiguration
+  /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
+  readonly raisedBy: number
+  /** Called with the number of changes read so far. */
+  readonly onRestored: (changes: number) => void
+}
+
+export interface Restored {
+  readonly revision: number
+  readonly changes: number
+  readonly leases: number
+}
+
+/**
+ * Creates the data directory for a member of a new cluster from a snapshot. All members must be
+ * restored from the same snapshot. The directory is completed only if the whole snapshot is valid.
+ * @throws MetastoreError `data-directory-unusable` if data already exists; `data-corrupt`, naming
+ * the file; `no-space`, `disk-failed`
+ */
+export function restoreDataDirectory(options: RestoreOptions): Promise<Restored> {
+  return withSnapshot(options.path, (snapshot) => restore(snapshot, options))
+}
+
+async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise<Restored> {
+  const { configuration, path, raisedBy } = options
+  const { dataDirectory, walDirectory } = configuration
+  if (dataDirectory === undefined) throw directoryError('--data-dir is required')
+  const configured = configuredIdentity(configuration)
+  const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
+  await DataDirectory.checkVersions({ dataDirectory, walDirectory, configured })
+  for (const folder of folders) await files.remove(join(folder, buildingFolder))
+  if ((await DataDirectory.inspect({ dataDirectory, walDirectory, configured })) !== undefined) {
+    throw directoryError(`data directory ${dataDirectory}: already contains member data`)
+  }
+  const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy
+  const read = new ReadContents(snapshot, options)
+  const created: string[] = []
+  for (const folder of folders) if (!(await files.exists(folder))) created.push(folder)
+  try {
+    const directory = await DataDirectory.open({
+      dataDirectory: join(dataDirectory, buildingFolder),
+      walDirectory: walDirectory && join(walDirectory, buildingFolder),
+      configured,
+    })
+    try {
+      await fill(directory, raisedBy === 0 ? read : raiseRevision(read, revision))
+      await snapshot.checkChecksum().catch(nameFile(path))
+    } finally {
+      await directory.close()
+    }
+    for (const folder of folders) await moveIntoPlace(folder)
+  } catch (error) {
+    for (const folder of created) await files.remove(folder)
+    throw error
+  } finally {
+    for (const folder of folders) await files.remove(join(folder, buildingFolder))
+  }
+  return { revision, changes: read.changeCount, leases: read.leaseCount }
+}
+
+/** Counts the items read from a snapshot, and adds the file name to errors. */
+class ReadContents implements StateContents {
+  readonly #snapshot: EtcdSnapshot
+  readonly #options: RestoreOptions
+  changeCount = 0
+  leaseCount = 0
+
+  constructor(snapshot: EtcdSnapshot, options: RestoreOptions) {
+    this.#snapshot = snapshot
+    this.#options = options
+  }
+
+  get compactedRevision(): number {
+    return this.#snapshot.compactedRevision
+  }
+
+  get alarms() {
+    return this.#snapshot.alarms
+  }
+
+  get auth() {
+    return this.#snapshot.auth
+  }
+
+  get prefixOwner() {
+    return this.#snapshot.prefixOwner
+  }
+
+  changes(): AsyncIterable<readonly Change[]> {
+    return this.#read(this.#snapshot.changes(), (count) => {
+      this.changeCount += count
+      this.#options.onRestored(this.changeCount)
+    })
+  }
+
+  leases(): AsyncIterable<readonly Lease[]> {
+    return this.#read(this.#snapshot.leases(), (count) => {
+      this.leaseCount += count
+    })
+  }
+
+  async *#read<T>(
+    chunks: AsyncIterable<readonly T[]>,
+    onRead: (count: number) => void,
+  ): AsyncGenerator<readonly T[], void> {
+    try {
+      for await (const some of chunks) {
+        onRead(some.length)
+        yield some
+      }
+    } catch (error) {
+      nameFile(this.#options.path)(error)
+    }
+  }
+}
+
+async function fill(directory: DataDirectory, contents: StateContents): Promise<void> {
+  const { engine: kind, founders, clusterId, memberId } = directory.identity
+  const engine: ReplaceableEngine =
+    kind === 'memory'
+      ? new MemoryEngine()
+      : await ReplaceableLevelEngine.open({ folder: directory.levelFolder })
+  try {
+    const indexFolder = kind === 'level' ? directory.indexFolder : undefined
+    await restoreContents(engine, contents, restoredPosition, indexFolder)
+    await createLogOfRestored({
+      groupId: clusterId,
+      memberId,
+      initialVoters: founders.map(({ id }) => id),
+      random: new SystemRandom(),
+      storage: directory.storage,
+      inMemory: kind === 'memory' ? await ReplicatedState.open(engine) : undefined,
+    })
+  } finally {
+    await engine.close()
+  }
+}
+
+/** Moves the record last, because no member starts on a directory without one. */
+async function moveIntoPlace(folder: string): Promise<void> {
+  const from = join(folder, buildingFolder)
+  const names = (await files.list(from)).filter(
+    (name) => name !== recordFileName && name !== 'lock',
+  )
+  for (const name of [...names, recordFileName]) {
+    await files.syncDirectory(folder)
+    await files.rename(join(from, name), join(folder, name))
+  }
+  await files.syncDirectory(folder)
+}

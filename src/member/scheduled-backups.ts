@@ -1,0 +1,148 @@
+import { join } from 'node:path'
+import type { WorkCounts } from '../api/http/index.js'
+import type { Clock, Timer } from '../base/clock.js'
+import { MetastoreError } from '../base/errors.js'
+import type { FileSystem } from '../base/file-system.js'
+import type { Logger } from '../base/logger.js'
+import { writeSnapshotFile } from '../store/backup/index.js'
+import type { ReplicatedStore } from '../store/index.js'
+import type { GetClusterStatusResponse, MemberStatus } from '../wire/index.js'
+import type { BackupConfiguration } from './configuration/index.js'
+
+export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
+
+export interface ScheduledBackupsOptions {
+  readonly configuration: BackupConfiguration
+  readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
+  readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
+  readonly files: FileSystem
+  readonly clock: Clock
+  /** Wall-clock time in milliseconds since the Unix epoch. */
+  readonly dateMs: () => number
+  /** Updated with the time of the last successful backup and whether backups are failing. */
+  readonly work: BackupCounts
+  readonly logger: Logger
+}
+
+/** How often to check whether a backup is due. Also the retry delay after a failure. */
+const checkIntervalMs = 60_000
+
+/**
+ * Names contain a timestamp, so they sort chronologically: metastore-2026-01-31T23-59-59.999Z.db
+ */
+const namePattern = /^metastore-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.db(\..+\.part)?$/
+
+interface Backup {
+  readonly name: string
+  readonly dateMs: number
+  readonly isPart: boolean
+}
+
+/**
+ * Whether this member should write the backup. Followers are preferred, in ID order, because all
+ * writes wait for the leader. A member is skipped while it is down or its backups fail. A failing
+ * member still retries, since the others may fail too.
+ */
+export function writesBackup(ownId: bigint, members: readonly MemberStatus[]): boolean {
+  const able = members.filter(({ memberId, status, backups }) => {
+    if (status === undefined || status.leader === 0n || status.isLearner) return false
+    return memberId === ownId || backups?.failing === false
+  })
+  const writer = able.find(({ memberId, status }) => status?.leader !== memberId) ?? able[0]
+  return writer?.memberId === ownId
+}
+
+/**
+ * Writes a backup whenever the newest one in the directory is old enough, on one member per
+ * cluster. The schedule therefore survives restarts, and another member can take over if the
+ * directory is shared.
+ */
+export class ScheduledBackups {
+  readonly #options: ScheduledBackupsOptions
+  readonly #closing = new AbortController()
+  #timer: Timer | undefined
+  #checking: Promise<void>
+
+  constructor(options: ScheduledBackupsOptions) {
+    this.#options = {
+      ...options,
+      logger: options.logger.with({ caller: 'member/scheduled-backups.ts' }),
+    }
+    this.#checking = this.#check()
+  }
+
+  /** Cancels a backup in progress. Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort(new MetastoreError('server-stopped'))
+    this.#timer?.cancel()
+    await this.#checking
+  }
+
+  /** Writes a backup if one is due and schedules the next check. Never rejects. */
+  async #check(): Promise<void> {
+    const { configuration, clock, logger, work } = this.#options
+    try {
+      await this.#saveIfDue()
+      work.isBackupFailing = false
+    } catch (error) {
+      if (this.#closing.signal.aborted) return
+      work.isBackupFailing = true
+      const lastBackup = work.lastBackupMs && new Date(work.lastBackupMs).toISOString()
+      logger.error('backup failed', { error, lastBackup: lastBackup ?? 'none' })
+    }
+    if (this.#closing.signal.aborted) return
+    this.#timer = clock.schedule(Math.min(checkIntervalMs, configuration.everyMs), () => {
+      this.#checking = this.#check()
+    })
+  }
+
+  async #saveIfDue(): Promise<void> {
+    const { configuration, store, files, dateMs, work, logger, clusterStatus } = this.#options
+    const { directory, everyMs } = configuration
+    await files.makeDirectory(directory)
+    work.lastBackupMs = (await this.#list()).findLast(({ isPart }) => !isPart)?.dateMs
+    const startMs = dateMs()
+    const isDue = work.lastBackupMs === undefined || startMs - work.lastBackupMs >= everyMs
+    if (!isDue) return
+    const { signal } = this.#closing
+    const { members } = await clusterStatus(signal)
+    if (!writesBackup(store.getRaftStatus().nodeId, members)) return
+    // The linearizable read ensures that a follower has every write acknowledged before the file's
+    // timestamp.
+    await store.range({ key: Buffer.of(0) }, { signal })
+    const name = `metastore-${new Date(startMs).toISOString().replaceAll(':', '-')}.db`
+    const path = join(directory, name)
+    const responses = store.snapshot({ signal })
+    const { revision, sizeBytes } = await writeSnapshotFile({ files, path, responses })
+    const lastAgeSeconds = work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000)
+    work.lastBackupMs = startMs
+    logger.info('saved backup', { path, revision, sizeBytes, lastAgeSeconds })
+    await this.#removeOld()
+  }
+
+  /** Removes old backups and partial files left by crashes. */
+  async #removeOld(): Promise<void> {
+    const { configuration, files } = this.#options
+    const backups = await this.#list()
+    const old = backups.filter(({ isPart }) => !isPart).slice(0, -configuration.keep)
+    for (const { name } of [...old, ...backups.filter(({ isPart }) => isPart)]) {
+      await files.remove(join(configuration.directory, name))
+    }
+  }
+
+  /**
+   * Lists backups, oldest first. Ignores other files and backups dated far in the future by a wrong
+   * clock.
+   */
+  async #list(): Promise<Backup[]> {
+    const { files, configuration } = this.#options
+    const names = await files.list(configuration.directory)
+    const latestMs = this.#options.dateMs() + configuration.everyMs
+    return names.flatMap((name) => {
+      const [, hour, minute, second, part] = namePattern.exec(name) ?? []
+      if (hour === undefined) return []
+      const dateMs = Date.parse(`${hour}:${minute}:${second}`)
+      return dateMs <= latestMs ? { name, dateMs, isPart: part !== undefined } : []
+    })
+  }
+}

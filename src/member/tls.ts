@@ -1,0 +1,59 @@
+import { systemClock } from '../base/clock.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
+import { type Logger, RateLimitedLogger } from '../base/logger.js'
+import { type CredentialFiles, Credentials, type TlsServerOptions } from '../net/tls/index.js'
+import type {
+  MemberConfiguration,
+  OwnCertificateConfiguration,
+  TlsConfiguration,
+} from './configuration/index.js'
+import { tlsFolderName } from './data-directory/data-directory.js'
+
+/** A member's TLS options. Each is undefined for plaintext. */
+export interface MemberTls {
+  readonly clients: TlsServerOptions | undefined
+  readonly peers: TlsServerOptions | undefined
+}
+
+/**
+ * Loads a member's certificates, or generates self-signed ones in its data directory.
+ * @throws MetastoreError `configuration-invalid`, naming the unusable file
+ */
+export async function openTls(
+  { clientTls, peerTls, dataDirectory, name }: MemberConfiguration,
+  memberLogger: Logger,
+): Promise<MemberTls> {
+  const logger = memberLogger.with({ caller: 'member/tls.ts' })
+  const open = async (kind: string, tls: TlsConfiguration | undefined) => {
+    if (tls === undefined) return undefined
+    const files =
+      tls.ownCertificate === undefined
+        ? tls.files
+        : await makeCertificate(
+            tls.ownCertificate,
+            `${dataDirectory}/${tlsFolderName}/${kind}`,
+            name,
+          )
+    const credentials = await Credentials.open(files, tls.protocol, logger)
+    const warnings = new RateLimitedLogger(logger, systemClock)
+    return { credentials, clients: tls.clients, warnings }
+  }
+  return { clients: await open('client', clientTls), peers: await open('peer', peerTls) }
+}
+
+async function makeCertificate(
+  { setting, hosts, validityYears }: OwnCertificateConfiguration,
+  path: string,
+  commonName: string,
+): Promise<CredentialFiles> {
+  const [certificatePath, keyPath] = [`${path}.crt`, `${path}.key`]
+  // Imported lazily because the certificate library is slow to load and rarely needed.
+  const { provideOwnCertificate } = await import('../net/tls/own-certificate.js')
+  try {
+    await provideOwnCertificate({ certificatePath, keyPath, commonName, hosts, validityYears })
+  } catch (error) {
+    const message = `${setting}: cannot write ${keyPath}: ${messageOf(error)}`
+    throw new MetastoreError('configuration-invalid', message, { cause: error })
+  }
+  return { certificate: { setting, path: certificatePath }, key: { setting, path: keyPath } }
+}

@@ -1,0 +1,102 @@
+import type { Socket } from 'node:net'
+import { type PeerCertificate, TLSSocket } from 'node:tls'
+import { endpointOf } from '../../base/address.js'
+import type { Caller } from '../../base/caller.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { MetastoreError } from '../../base/errors.js'
+import type { RequestTiming } from '../../base/request-timing.js'
+
+/** The client side of a call's connection. */
+export interface Peer {
+  /** For example, `127.0.0.1:41234`. */
+  readonly address: string
+  /** The client's TLS certificate, if it presented a trusted one. */
+  readonly certificate: PeerCertificate | undefined
+}
+
+export type CallEndListener = (status: CallStatus) => void
+
+/** The transport-independent view of a call, for handlers and interceptors. */
+export interface CallContext {
+  /**
+   * Aborts when the client cancels the call or disconnects, when the deadline passes, and when the host closes. The
+   * reason is a MetastoreError: `context-canceled`, `deadline-exceeded` or `server-stopped`.
+   */
+  readonly signal: CancelSignal
+  /**
+   * Cancels the call from outside its handler: aborts {@link signal} and fails further request
+   * reads with `reason`. The status is derived from `reason` unless the handler throws something
+   * else. Idempotent.
+   */
+  abort(reason: MetastoreError): void
+  /**
+   * Calls `listener` once with the final status, even if the client has disconnected. It must not
+   * throw.
+   */
+  onEnd(listener: CallEndListener): void
+  /** The call's timeout, measured from its start. Undefined if the client set no deadline. */
+  readonly timeoutMs: number | undefined
+  /**
+   * Returns a metadata value. `key` must be lowercase. Multiple values are joined with `, `, and
+   * values of `-bin` keys are base64.
+   */
+  metadata(key: string): string | undefined
+  readonly peer: Peer
+  /** The caller's identity, set by an interceptor. Reading it throws if it has not been set. */
+  caller: Caller
+  /** Set by an interceptor to collect a timing breakdown. */
+  timing: RequestTiming | undefined
+  /** Message bytes received and sent so far. */
+  readonly receivedBytes: number
+  readonly sentBytes: number
+}
+
+/** A gRPC status code and a human-readable message. */
+export interface CallStatus {
+  readonly code: number
+  readonly message: string
+}
+
+/** The request that an error belongs to. */
+export interface FailedCall {
+  /** For example, `/etcdserverpb.KV/Put`. */
+  readonly path: string
+  /** The abort reason, if the call's signal was aborted. */
+  readonly reason: unknown
+}
+
+/** Converts a handler's exception into a status. Must not throw. */
+export type ErrorToStatus = (thrown: unknown, call?: FailedCall) => CallStatus
+
+/** The status codes used in this module. */
+export const statusCodes = {
+  ok: 0,
+  unknown: 2,
+  resourceExhausted: 8,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+} as const
+
+/** The remote side of a socket. */
+export class SocketPeer implements Peer {
+  readonly address: string
+  /** Whether the connection is encrypted. */
+  readonly isSecure: boolean
+  readonly #socket: Socket
+  #certificate: PeerCertificate | undefined
+
+  constructor(socket: Socket) {
+    const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket
+    this.address = endpointOf({ host, port })
+    this.isSecure = socket instanceof TLSSocket
+    this.#socket = socket
+  }
+
+  /** Cached, because Node decodes the certificate on every read. */
+  get certificate(): PeerCertificate | undefined {
+    if (!(this.#socket instanceof TLSSocket) || !this.#socket.authorized) return undefined
+    this.#certificate ??= this.#socket.getPeerCertificate() || undefined
+    return this.#certificate
+  }
+}

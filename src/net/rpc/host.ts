@@ -1,0 +1,337 @@
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
+import { LinkedSet } from '../../base/collections.js'
+import { containErrors } from '../../base/contain-errors.js'
+import { invariant, MetastoreError } from '../../base/errors.js'
+import { excerpt, quote } from '../../base/quoting.js'
+import { clearTimeout, setTimeout } from '../../base/timers.js'
+import type { Http2Stream, RequestHeaders } from '../http2/index.js'
+import { TlsServer, type TlsServerOptions } from '../tls/index.js'
+import {
+  type CallStatus,
+  type ErrorToStatus,
+  type SocketPeer,
+  statusCodes,
+} from './call-context.js'
+import { CallCounts } from './call-counts.js'
+import { detectHttp1 } from './first-bytes.js'
+import type { InterceptedRoute, Interceptor } from './interceptor.js'
+import { Listeners } from './listeners.js'
+import type { MethodDescriptor, Route } from './method.js'
+import {
+  type CallRegistry,
+  type CallTransport,
+  type ServerCall,
+  StreamCall,
+  UnaryCall,
+} from './server-call.js'
+
+export interface HostOptions {
+  readonly routes: readonly Route[]
+  /** Run around every call, in this order. Default: none. */
+  readonly interceptors?: readonly Interceptor[]
+  readonly errorToStatus: ErrorToStatus
+  /** Larger messages are rejected with RESOURCE_EXHAUSTED before they are read. */
+  readonly maxReceiveBytes: number
+  /** Per connection. */
+  readonly maxConcurrentStreams: number
+  /** Idle time after which the host pings a client. Default: two hours. */
+  readonly keepaliveIntervalMs?: number
+  /** Time to wait for a ping reply before closing the connection. Default: 20 s. */
+  readonly keepaliveTimeoutMs?: number
+  /** Whether to record call latency. Default: false. */
+  readonly timesCalls?: boolean
+  /**
+   * Creates the handler for non-gRPC requests. If unset, they are rejected and HTTP/1.1 is
+   * disabled.
+   */
+  readonly web?: ((calls: CallStarter) => WebHandler) | undefined
+  /** Decides whether to serve or close a new connection. By default, all are served. */
+  readonly admit?: ((socket: Socket) => boolean) | undefined
+  /** Receives unexpected errors that closed a connection. Must not throw. */
+  readonly onInternalError?: (error: unknown) => void
+}
+
+/** Handles a host's non-gRPC requests. */
+export interface WebHandler {
+  /** Takes over an HTTP/1.1 connection. The socket is paused, with no data consumed. */
+  accept(socket: Socket): void
+  /** Handles an HTTP/2 request. Must set the stream's listener before returning. */
+  serve(stream: Http2Stream, headers: RequestHeaders, peer: SocketPeer): void
+  /** Closes each connection once its requests have completed. */
+  drain(): void
+}
+
+/** Runs a host's handlers for calls from other transports. */
+export interface CallStarter {
+  /** Registers a call for its transport to start. Returns undefined for an unknown method. */
+  add(path: string, transport: CallTransport): ServerCall | undefined
+  /** Returns the host's methods and their counters. */
+  methods(): Iterable<CountedMethod>
+}
+
+export interface CountedMethod {
+  readonly method: MethodDescriptor<unknown, unknown>
+  readonly counts: CallCounts
+}
+
+export interface CloseOptions {
+  /** Grace period for unary calls. */
+  readonly graceMs: number
+}
+
+/**
+ * A gRPC server that dispatches calls to route handlers. Its sockets do not keep the process alive.
+ */
+export interface Host {
+  /** Number of calls whose handlers are running. */
+  readonly runningCalls: number
+  /**
+   * Listens on an additional address and returns the port. Port 0 picks a free one. With `tls`,
+   * clients must use TLS.
+   * @throws MetastoreError `address-unusable`, or `server-stopped` after {@link close}
+   */
+  bind(host: string, port: number, tls?: TlsServerOptions): Promise<number>
+  /**
+   * Listens on a Unix socket too. {@link close} removes its file.
+   * @throws MetastoreError `address-unusable`, `server-stopped` after {@link close}
+   */
+  bindSocket(path: string): Promise<void>
+  /**
+   * Serves a connection that was accepted elsewhere and has not been read from. A TLS connection
+   * that did not negotiate `h2` is closed, unless the host has a web handler.
+   */
+  accept(socket: Socket): void
+  /**
+   * Stops listening and aborts streaming calls, which would otherwise never finish. Unary calls are
+   * aborted after `graceMs`, and remaining connections are then destroyed. Idempotent.
+   */
+  close(options: CloseOptions): Promise<void>
+  /** Stops listening and destroys all connections, as a process exit would. Idempotent. */
+  destroy(): Promise<void>
+}
+
+/** Time for aborted calls to send their status before connections are destroyed. */
+const statusGraceMs = 100
+
+/** Logic shared by all hosts: listeners, routes, running calls and the shutdown sequence. */
+export abstract class BaseHost implements Host {
+  protected readonly routes: RouteTable
+  protected readonly calls: RunningCalls
+  /** Handles non-gRPC requests, if enabled. */
+  protected readonly web: WebHandler | undefined
+  protected readonly onInternalError: (error: unknown) => void
+  readonly #listeners: Listeners
+  readonly #tlsServers: TlsServer[] = []
+  readonly #sockets = new Set<Socket>()
+  #closing: Promise<void> | undefined
+  #idleListener: (() => void) | undefined
+
+  constructor(options: HostOptions) {
+    this.onInternalError = options.onInternalError ?? (() => {})
+    this.#listeners = new Listeners({
+      accept: (socket) => this.accept(socket),
+      admit: options.admit,
+      onError: this.onInternalError,
+    })
+    this.routes = new RouteTable(options)
+    this.calls = new RunningCalls(options.errorToStatus, () => this.#checkIdle())
+    this.web = options.web?.({
+      add: (path, transport) => {
+        const route = this.routes.get(path)
+        return route && this.calls.add(route, transport)
+      },
+      methods: () => this.routes.all(),
+    })
+  }
+
+  get runningCalls(): number {
+    return this.calls.size
+  }
+
+  bind(host: string, port: number, tls?: TlsServerOptions): Promise<number> {
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    if (tls === undefined) return this.#listeners.listen(host, port)
+    const options = { ...tls, alsoHttp1: this.web !== undefined }
+    const server = new TlsServer(options, (socket) => this.accept(socket))
+    this.#tlsServers.push(server)
+    return this.#listeners.listen(host, port, (socket) => server.accept(socket))
+  }
+
+  bindSocket(path: string): Promise<void> {
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    return this.#listeners.listenOnSocket(path)
+  }
+
+  accept(socket: Socket): void {
+    const { web } = this
+    if (this.#closing !== undefined || (web === undefined && !mayBeHttp2(socket))) {
+      socket.destroy()
+      return
+    }
+    containErrors(socket, (thrown) => {
+      socket.destroy()
+      this.onInternalError(thrown)
+    })
+    this.#sockets.add(socket)
+    socket.unref()
+    socket.once('close', () => {
+      this.#sockets.delete(socket)
+      this.#checkIdle()
+    })
+    if (web === undefined) this.serve(socket)
+    else if (!mayBeHttp2(socket)) web.accept(socket.pause())
+    else if (socket instanceof TLSSocket) this.serve(socket)
+    else detectHttp1(socket, (isHttp1) => (isHttp1 ? web.accept(socket) : this.serve(socket)))
+  }
+
+  close(options: CloseOptions): Promise<void> {
+    this.#closing ??= this.#close(options.graceMs)
+    return this.#closing
+  }
+
+  destroy(): Promise<void> {
+    for (const socket of this.#sockets) socket.destroy()
+    return this.close({ graceMs: 0 })
+  }
+
+  /** Serves HTTP/2 on a new connection, which may be paused. */
+  protected abstract serve(socket: Socket): void
+  /** Rejects new calls and closes each connection after its last call. */
+  protected abstract drain(): void
+  /** Releases remaining resources. Called after all connections have been destroyed. */
+  protected abstract release(): void
+
+  async #close(graceMs: number): Promise<void> {
+    const listenersClosed = this.#listeners.close()
+    for (const server of this.#tlsServers) server.close()
+    this.calls.abortStreams()
+    this.drain()
+    this.web?.drain()
+    if (!(await this.#becomesIdle(graceMs))) {
+      this.calls.abortAll()
+      await this.#becomesIdle(statusGraceMs)
+    }
+    for (const socket of this.#sockets) socket.destroy()
+    this.release()
+    await listenersClosed
+  }
+
+  /** Resolves to whether all calls and connections finish within the timeout. */
+  #becomesIdle(timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const timeout = setTimeout(() => resolve(false), timeoutMs)
+      this.#idleListener = () => {
+        clearTimeout(timeout)
+        resolve(true)
+      }
+      this.#checkIdle()
+    })
+  }
+
+  #checkIdle(): void {
+    if (this.calls.size === 0 && this.#sockets.size === 0) this.#idleListener?.()
+  }
+}
+
+/** Over TLS, ALPN determines whether a connection uses HTTP/2 (RFC 9113, section 3.2). */
+function mayBeHttp2(socket: Socket): boolean {
+  return !(socket instanceof TLSSocket) || socket.alpnProtocol === 'h2'
+}
+
+/** Looks up routes by path. */
+export class RouteTable {
+  readonly #routes = new Map<string, InterceptedRoute>()
+  readonly #services = new Set<string>()
+
+  constructor({
+    routes,
+    interceptors = [],
+    timesCalls = false,
+  }: Pick<HostOptions, 'routes' | 'interceptors' | 'timesCalls'>) {
+    for (const route of routes) {
+      const { path } = route.method
+      invariant(!this.#routes.has(path), `duplicate route for ${path}`)
+      this.#routes.set(path, {
+        ...route,
+        interceptors: interceptors.flatMap((interceptor) => interceptor(route.method) ?? []),
+        counts: new CallCounts(timesCalls),
+      })
+      this.#services.add(path.slice(1, path.lastIndexOf('/')))
+    }
+  }
+
+  get(path: string): InterceptedRoute | undefined {
+    return this.#routes.get(path)
+  }
+
+  all(): Iterable<InterceptedRoute> {
+    return this.#routes.values()
+  }
+
+  /**
+   * Returns the status for an unknown path. The messages match grpc-go, because clients compare
+   * them.
+   */
+  statusOfUnknown(path: string): CallStatus {
+    const slash = path.lastIndexOf('/')
+    if (slash < 1 || !path.startsWith('/')) {
+      return unimplemented(`malformed method name: ${quote(path)}`)
+    }
+    const service = path.slice(1, slash)
+    const method = path.slice(slash + 1)
+    return this.#services.has(service)
+      ? unimplemented(`unknown method ${excerpt(method)} for service ${service}`)
+      : unimplemented(`unknown service ${excerpt(service)}`)
+  }
+}
+
+function unimplemented(message: string): CallStatus {
+  return { code: statusCodes.unimplemented, message }
+}
+
+/** Tracks the calls whose handlers are running. */
+export class RunningCalls implements CallRegistry {
+  readonly errorToStatus: ErrorToStatus
+  readonly #calls = new LinkedSet<ServerCall>()
+  readonly #onRemove: () => void
+
+  constructor(errorToStatus: ErrorToStatus, onRemove: () => void) {
+    this.errorToStatus = errorToStatus
+    this.#onRemove = onRemove
+  }
+
+  get size(): number {
+    return this.#calls.size
+  }
+
+  /** Registers a call for `route`. The caller must start it. */
+  add(route: InterceptedRoute, transport: CallTransport): ServerCall {
+    const call =
+      'unary' in route
+        ? new UnaryCall(transport, this, route)
+        : new StreamCall(transport, this, route)
+    this.#calls.add(call)
+    return call
+  }
+
+  isRunning(call: ServerCall): boolean {
+    return this.#calls.has(call)
+  }
+
+  remove(call: ServerCall): void {
+    if (this.#calls.delete(call)) this.#onRemove()
+  }
+
+  abortStreams(): void {
+    for (const call of this.#calls) if (call instanceof StreamCall) abort(call)
+  }
+
+  abortAll(): void {
+    for (const call of this.#calls) abort(call)
+  }
+}
+
+function abort(call: ServerCall): void {
+  call.abort(new MetastoreError('server-stopped'))
+}

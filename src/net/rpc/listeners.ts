@@ -1,0 +1,144 @@
+import { lstat, unlink } from 'node:fs/promises'
+import { connect, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
+import { endpointOf } from '../../base/address.js'
+import { MetastoreError, messageOf } from '../../base/errors.js'
+
+/** Returns why `path` cannot be a socket on this platform, or undefined if it can. */
+export function socketPathProblem(path: string, platform: NodeJS.Platform): string | undefined {
+  if (platform === 'win32') {
+    return /^[\\/]{2}[.?][\\/]pipe[\\/]./i.test(path)
+      ? undefined
+      : String.raw`Node has no Unix sockets on Windows; use http:// or a named pipe (unix://\\.\pipe\name)`
+  }
+  // The operating system would truncate a longer path and create the socket somewhere else.
+  const maxBytes = platform === 'linux' ? 107 : 103
+  if (Buffer.byteLength(path) <= maxBytes) return undefined
+  return `socket path exceeds ${maxBytes} bytes`
+}
+
+export interface ListenerOptions {
+  /** Receives each new connection. */
+  readonly accept: (socket: Socket) => void
+  /** Called before `accept`. If it returns false, the connection is closed. */
+  readonly admit?: ((socket: Socket) => boolean) | undefined
+  /** Called when accepting a connection fails. The listener keeps running. */
+  readonly onError: (error: unknown) => void
+}
+
+/** A host's listening sockets. */
+export class Listeners {
+  readonly #options: ListenerOptions
+  readonly #servers = new Set<Server>()
+
+  constructor(options: ListenerOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Returns the bound port, which the operating system chooses if `port` is 0. `accept` overrides
+   * the default connection handler.
+   * @throws MetastoreError `address-unusable`
+   */
+  async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
+    const server = await this.#listen({ host, port }, accept).catch(
+      (error: NodeJS.ErrnoException) => {
+        throw unusable(endpointOf({ host, port }), error)
+      },
+    )
+    const address = server.address()
+    return typeof address === 'object' && address !== null ? address.port : port
+  }
+
+  /**
+   * Listens on a Unix socket, whose permissions follow the umask. Replaces a stale socket file left
+   * by a killed process. {@link close} removes the file.
+   * @throws MetastoreError `address-unusable`
+   */
+  async listenOnSocket(path: string): Promise<void> {
+    try {
+      const problem = socketPathProblem(path, process.platform)
+      if (problem !== undefined) throw new Error(problem)
+      if (await isAbandonedSocket(path)) await unlink(path)
+      await this.#listen({ path }, this.#options.accept)
+    } catch (error) {
+      throw unusable(path, error as NodeJS.ErrnoException)
+    }
+  }
+
+  /** Stops listening. Resolves when the last accepted connection has closed. */
+  async close(): Promise<void> {
+    const closed = [...this.#servers].map((server) => {
+      return new Promise<void>((resolve) => {
+        server.close(() => resolve())
+      })
+    })
+    await Promise.all(closed)
+  }
+
+  #listen(address: ListenOptions, accept: (socket: Socket) => void): Promise<Server> {
+    const server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket, accept))
+    this.#servers.add(server)
+    server.unref()
+    return new Promise((resolve, reject) => {
+      server.on('error', (error) => {
+        // A failed accept(2), for example with ENFILE or ENOBUFS, is reported here too.
+        if (server.listening) {
+          this.#options.onError(error)
+          return
+        }
+        this.#servers.delete(server)
+        reject(error)
+      })
+      server.listen(address, () => resolve(server))
+    })
+  }
+
+  #onConnection(socket: Socket, accept: (socket: Socket) => void): void {
+    const { admit, onError } = this.#options
+    socket.on('error', () => {})
+    try {
+      if (admit?.(socket) === false) socket.destroy()
+      else accept(socket)
+    } catch (error) {
+      socket.destroy()
+      onError(error)
+    }
+  }
+}
+
+/** Whether the path is a socket file without a listener. */
+async function isAbandonedSocket(path: string): Promise<boolean> {
+  const file = await lstat(path).catch(() => undefined)
+  if (file?.isSocket() !== true) return false
+  return new Promise((resolve) => {
+    const socket = connect({ path })
+    const settle = (isAbandoned: boolean) => {
+      socket.destroy()
+      resolve(isAbandoned)
+    }
+    socket.once('connect', () => settle(false))
+    socket.once('error', (error: NodeJS.ErrnoException) => settle(error.code === 'ECONNREFUSED'))
+  })
+}
+
+function unusable(address: string, error: NodeJS.ErrnoException): MetastoreError {
+  const message = `cannot listen on ${address}: ${reason(error)}`
+  return new MetastoreError('address-unusable', message, { cause: error })
+}
+
+function reason(error: NodeJS.ErrnoException): string {
+  switch (error.code) {
+    case 'EADDRINUSE':
+      return 'the address is already in use'
+    case 'EADDRNOTAVAIL':
+      return 'the address is not available on this machine'
+    case 'EACCES':
+      return 'permission denied'
+    case 'ENOTFOUND':
+      return 'unknown host name'
+    case 'ENOENT':
+      return 'the directory does not exist'
+    default:
+      return messageOf(error)
+  }
+}

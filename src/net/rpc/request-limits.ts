@@ -1,0 +1,34 @@
+import type { MetastoreError } from '../../base/errors.js'
+import type { BodyBudget } from './body-budget.js'
+import type { CallContext } from './call-context.js'
+
+/** The request information available before the body is read. */
+export type Sender = Pick<CallContext, 'metadata' | 'peer'>
+
+/** Requests up to this size skip all limits: they cost little more than their stream or connection. */
+export const smallRequestBytes = 4 * 1024
+
+/**
+ * Per-method limits that a transport checks before buffering, decompressing or decoding a request.
+ */
+export interface RequestLimits {
+  /** Shared by all methods and transports of a server. */
+  readonly budget: BodyBudget
+  /** Maximum message size for unauthenticated senders. At least {@link smallRequestBytes}. */
+  readonly anonymousBytes: number
+  /** Maximum number of list elements in a message, across all nesting levels. */
+  readonly maxElements: number
+  /** The error for a message that exceeds {@link maxElements}. */
+  tooManyElements(): MetastoreError
+  /**
+   * Returns an error if the sender is not allowed to exceed {@link anonymousBytes}. Returns
+   * undefined if it is allowed, or if its token is too new for this server to validate yet.
+   */
+  rejection(sender: Sender): MetastoreError | undefined
+  /** Like {@link rejection}, but waits until a new token can be validated. Never rejects. */
+  finalRejection(sender: Sender): Promise<MetastoreError | undefined>
+  /**
+   * Determines the sender's priority in the budget. Always true while authentication is disabled.
+   */
+  isAuthenticated(sender: Sender): boolean
+}

@@ -1,0 +1,203 @@
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFileSync, statSync } from 'node:fs'
+import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
+import { MetastoreError, messageOf } from '../../base/errors.js'
+import type { Logger } from '../../base/logger.js'
+import { subjectText } from './certificate-fields.js'
+
+/** A file and the setting that specifies it, such as `--cert-file`. */
+export interface CredentialFile {
+  readonly setting: string
+  readonly path: string
+}
+
+export interface CredentialFiles {
+  /** The local certificate. Must be set together with {@link key}. */
+  readonly certificate?: CredentialFile | undefined
+  readonly key?: CredentialFile | undefined
+  /** CAs trusted to sign the remote certificate. Defaults to Node's built-in CAs. */
+  readonly authorities?: CredentialFile | undefined
+  /** A certificate revocation list (CRL) in PEM or DER format. */
+  readonly revocationList?: CredentialFile | undefined
+}
+
+export interface TlsProtocol {
+  readonly minVersion: SecureVersion
+  readonly maxVersion: SecureVersion
+  /** OpenSSL cipher names, or undefined for Node's defaults. */
+  readonly ciphers: string | undefined
+}
+
+export const defaultProtocol: TlsProtocol = {
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
+  ciphers: undefined,
+}
+
+/** The contents of the files. Each reload creates a new object. */
+export interface LoadedCredentials {
+  /** Usable for both clients and servers. */
+  readonly context: SecureContextOptions
+  readonly revokedSerialNumbers: ReadonlySet<bigint>
+  /** Expiry of the local certificate as Unix time in milliseconds, if there is one. */
+  readonly validUntilMs: number | undefined
+}
+
+type ReadRevocations = (file: Buffer) => ReadonlySet<bigint>
+
+/** Certificates and keys loaded from files that can be replaced at run time. */
+export class Credentials {
+  readonly #files: CredentialFiles
+  readonly #protocol: TlsProtocol
+  readonly #logger: Logger
+  readonly #readRevocations: ReadRevocations
+  #stamp: string
+  #loaded: LoadedCredentials
+
+  private constructor(
+    files: CredentialFiles,
+    protocol: TlsProtocol,
+    logger: Logger,
+    readRevocations: ReadRevocations,
+  ) {
+    this.#files = files
+    this.#protocol = protocol
+    this.#logger = logger
+    this.#readRevocations = readRevocations
+    this.#stamp = this.#stampOfFiles()
+    this.#loaded = this.#load()
+  }
+
+  /** @throws MetastoreError `configuration-invalid`, naming the unusable file */
+  static async open(
+    files: CredentialFiles,
+    protocol: TlsProtocol,
+    logger: Logger,
+  ): Promise<Credentials> {
+    return new Credentials(files, protocol, logger, await revocationReader(files))
+  }
+
+  /**
+   * Returns the current credentials, reloading them if a file has changed. While the files are
+   * inconsistent, as in the middle of a rotation, the last valid set stays in use.
+   */
+  get current(): LoadedCredentials {
+    const stamp = this.#stampOfFiles()
+    if (stamp === this.#stamp) return this.#loaded
+    this.#stamp = stamp
+    try {
+      this.#loaded = this.#load()
+    } catch (error) {
+      this.#logger.warn('failed to reload TLS files; keeping the previous ones', {
+        reason: messageOf(error),
+      })
+    }
+    return this.#loaded
+  }
+
+  #load(): LoadedCredentials {
+    const { certificate, key, authorities, revocationList } = this.#files
+    const identity = certificate && key && this.#readIdentity(certificate, key)
+    const context: SecureContextOptions = {
+      ...this.#protocol,
+      // Disable session resumption, which would skip the revocation check.
+      secureOptions: constants.SSL_OP_NO_TICKET,
+      ...identity,
+      ...(authorities && { ca: readAuthorities(authorities) }),
+    }
+    if (certificate !== undefined) requireUsable(context, certificate)
+    const revokedSerialNumbers =
+      revocationList === undefined
+        ? new Set<bigint>()
+        : parsed(
+            revocationList,
+            'is not a valid certificate revocation list (RFC 5280)',
+            this.#readRevocations,
+          )
+    const validUntilMs = identity && Date.parse(toCertificate(identity.cert).validTo)
+    return { context, revokedSerialNumbers, validUntilMs }
+  }
+
+  #readIdentity(certificate: CredentialFile, key: CredentialFile): { cert: Buffer; key: Buffer } {
+    const cert = readFile(certificate)
+    const shown = parsed(certificate, 'is not a PEM certificate', toCertificate)
+    const privateKey = parsed(key, 'is not an unencrypted PEM private key', createPrivateKey)
+    if (!shown.checkPrivateKey(privateKey)) {
+      throw unusable(key, `does not match the certificate in ${certificate.setting}`)
+    }
+    const fields = {
+      file: certificate.path,
+      subject: subjectText(shown),
+      validUntil: shown.validTo,
+    }
+    if (new Date(shown.validTo).getTime() < Date.now()) {
+      this.#logger.warn('the TLS certificate has expired', fields)
+    } else this.#logger.info('loaded TLS certificate', fields)
+    return { cert, key: readFile(key) }
+  }
+
+  /** Changes whenever a file is modified or replaced. */
+  #stampOfFiles(): string {
+    const { certificate, key, authorities, revocationList } = this.#files
+    return [certificate, key, authorities, revocationList]
+      .map((file) => file && stampOf(file))
+      .join()
+  }
+}
+
+/** Never throws, because it runs for each connection. Reading the file reports the problem. */
+function stampOf({ path }: CredentialFile): string {
+  try {
+    const stats = statSync(path, { bigint: true })
+    return `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`
+  } catch {
+    return 'unreadable'
+  }
+}
+
+/**
+ * Fails early on files that parse but that OpenSSL rejects, such as a short key or a corrupt chain.
+ */
+function requireUsable(context: SecureContextOptions, certificate: CredentialFile): void {
+  try {
+    createSecureContext(context)
+  } catch (error) {
+    throw unusable(certificate, `cannot be used for TLS: ${messageOf(error)}`, error)
+  }
+}
+
+/** Loaded lazily, because few members use a CRL and the parser is slow to load. */
+async function revocationReader({ revocationList }: CredentialFiles): Promise<ReadRevocations> {
+  if (revocationList === undefined) return () => new Set()
+  return (await import('./revocation-list.js')).readRevocationList
+}
+
+function readAuthorities(file: CredentialFile): Buffer {
+  parsed(file, 'contains no PEM certificate', toCertificate)
+  return readFile(file)
+}
+
+function toCertificate(bytes: Buffer): X509Certificate {
+  return new X509Certificate(bytes)
+}
+
+function parsed<T>(file: CredentialFile, problem: string, parse: (bytes: Buffer) => T): T {
+  const bytes = readFile(file)
+  try {
+    return parse(bytes)
+  } catch (error) {
+    throw unusable(file, problem, error)
+  }
+}
+
+function readFile(file: CredentialFile): Buffer {
+  try {
+    return readFileSync(file.path)
+  } catch (error) {
+    throw unusable(file, `cannot be read: ${messageOf(error)}`, error)
+  }
+}
+
+function unusable({ setting, path }: CredentialFile, problem: string, cause?: unknown) {
+  return new MetastoreError('configuration-invalid', `${setting} ${path}: ${problem}`, { cause })
+}

@@ -1,0 +1,46 @@
+import { isError } from '../../base/realm.js'
+
+/** Descriptions of remote certificate errors, by Node error code. */
+const certificateProblems: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'has expired',
+  CERT_NOT_YET_VALID: 'is not valid yet; check for clock skew',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'is self-signed and not trusted',
+  SELF_SIGNED_CERT_IN_CHAIN: 'is signed by an untrusted CA',
+  UNABLE_TO_GET_ISSUER_CERT: 'is signed by an untrusted CA',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'is signed by an untrusted CA',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'is signed by an untrusted CA',
+  CERT_SIGNATURE_FAILURE: 'is signed by a different CA with the same name',
+  INVALID_PURPOSE: 'has the wrong extended key usage',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'is not valid for this host',
+}
+
+export function certificateProblem(code: string): string {
+  return certificateProblems[code] ?? `failed verification (${code})`
+}
+
+/** Descriptions of handshake failures, by OpenSSL error code pattern. */
+const handshakeProblems: readonly (readonly [RegExp, string])[] = [
+  [
+    /^ERR_SSL_(HTTP_REQUEST|WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS_PROXY_REQUEST)$/,
+    'the remote side is not using TLS; its URL must start with https://',
+  ],
+  [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, 'the handshake timed out'],
+  [
+    /ALERT_(UNKNOWN_CA|BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|CERTIFICATE_EXPIRED|CERTIFICATE_REVOKED|UNSUPPORTED_CERTIFICATE)$/,
+    'the remote side rejected the local certificate',
+  ],
+  [/NO_APPLICATION_PROTOCOL$/, 'no application protocol in common (ALPN); HTTP/2 is required'],
+  [
+    /(UNSUPPORTED_PROTOCOL|PROTOCOL_VERSION|VERSION_TOO_LOW|NO_SHARED_CIPHER|HANDSHAKE_FAILURE)$/,
+    'no TLS version or cipher suite in common',
+  ],
+]
+
+/** Returns a readable description of a TLS error, or undefined for other errors. */
+export function describeTlsFailure(error: unknown): string | undefined {
+  const code = isError(error) && 'code' in error ? String(error.code) : ''
+  const problem = handshakeProblems.find(([pattern]) => pattern.test(code))?.[1]
+  if (problem !== undefined) return problem
+  if (!Object.hasOwn(certificateProblems, code)) return undefined
+  return `the remote certificate ${certificateProblem(code)}`
+}

@@ -1,0 +1,53 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { platformFiles } from '../../base/platform-files.js'
+import { issueCertificate } from './issue-certificate.js'
+
+export interface OwnCertificate {
+  readonly certificatePath: string
+  /** The file is readable only by its owner. */
+  readonly keyPath: string
+  readonly commonName: string
+  readonly hosts: readonly string[]
+  readonly validityYears: number
+}
+
+/**
+ * Generates a self-signed certificate, unless the files contain one that is still valid for the
+ * hosts.
+ */
+export async function provideOwnCertificate(wanted: OwnCertificate): Promise<void> {
+  if (await isUsable(wanted)) return
+  const { certificatePath, keyPath, commonName, hosts, validityYears } = wanted
+  const notBefore = new Date()
+  const notAfter = new Date(notBefore)
+  notAfter.setFullYear(notAfter.getFullYear() + validityYears)
+  const { cert, key } = issueCertificate({ commonName, hosts, notBefore, notAfter })
+  await mkdir(dirname(keyPath), { recursive: true })
+  await writeAtomically(keyPath, key, 0o600)
+  await writeAtomically(certificatePath, cert, 0o644)
+}
+
+async function isUsable(wanted: OwnCertificate): Promise<boolean> {
+  try {
+    const certificate = new X509Certificate(await readFile(wanted.certificatePath))
+    const key = createPrivateKey(await readFile(wanted.keyPath))
+    const names = certificate.subjectAltName?.split(', ') ?? []
+    return (
+      certificate.checkPrivateKey(key) &&
+      new Date(certificate.validTo).getTime() > Date.now() &&
+      wanted.hosts.every((host) => names.some((name) => name.endsWith(`:${host}`)))
+    )
+  } catch {
+    return false
+  }
+}
+
+/** Writes the file atomically, setting its mode before any data is written. */
+async function writeAtomically(path: string, text: string, mode: number): Promise<void> {
+  const aside = `${path}.new`
+  await platformFiles.remove(aside)
+  await writeFile(aside, text, { mode, flag: 'wx', flush: true })
+  await platformFiles.rename(aside, path)
+}

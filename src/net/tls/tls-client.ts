@@ -1,0 +1,40 @@
+import { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { type ConnectionOptions, checkServerIdentity, connect, type TLSSocket } from 'node:tls'
+import type { Address } from '../../base/address.js'
+import { containErrors } from '../../base/contain-errors.js'
+import { messageOf } from '../../base/errors.js'
+import { type CertificateCheck, problemOf } from './certificate-check.js'
+import type { Credentials } from './credentials.js'
+
+/** Connects to an HTTP/2 server over TLS. Its certificate must be valid for the host. */
+export function connectTls({ host, port }: Address, options: ConnectionOptions): TLSSocket {
+  const socket = connect({
+    ...options,
+    ...{ host, port, ALPNProtocols: ['h2'] },
+    // SNI does not allow IP addresses (RFC 6066).
+    ...(isIP(host) === 0 && { servername: host }),
+  })
+  // Node inspects the server's certificate in a listener, and throws on some malformed ones.
+  containErrors(socket, (cause) => {
+    socket.destroy(new Error(`the TLS connection failed: ${messageOf(cause)}`, { cause }))
+  })
+  return socket.setNoDelay(true)
+}
+
+/** Returns connection options for the current credentials. */
+export function connectionOptions(
+  credentials: Credentials,
+  check: CertificateCheck,
+): ConnectionOptions {
+  const { context, revokedSerialNumbers } = credentials.current
+  return {
+    ...context,
+    checkServerIdentity: (host, shown) => {
+      const error = checkServerIdentity(host, shown)
+      if (error !== undefined) return error
+      const problem = problemOf(new X509Certificate(shown.raw), check, revokedSerialNumbers)
+      return problem === undefined ? undefined : new Error(`the remote certificate ${problem}`)
+    },
+  }
+}

@@ -1,0 +1,158 @@
+import type { Socket } from 'node:net'
+import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { endpointOf } from '../../base/address.js'
+import { messageOf } from '../../base/errors.js'
+import type { RateLimitedLogger } from '../../base/logger.js'
+import { type CertificateCheck, problemOf } from './certificate-check.js'
+import { subjectText } from './certificate-fields.js'
+import type { Credentials, LoadedCredentials } from './credentials.js'
+import { certificateProblem, describeTlsFailure } from './failures.js'
+
+/** Which clients may connect. */
+export interface ClientCheck extends CertificateCheck {
+  /** Whether clients must present a certificate signed by a trusted CA. */
+  readonly isRequired: boolean
+}
+
+export interface TlsServerOptions {
+  readonly credentials: Credentials
+  readonly clients: ClientCheck
+  /** Logs rejected connections. */
+  readonly warnings: RateLimitedLogger
+  /** Clients that take longer to complete the handshake are disconnected. Default: 10 s. */
+  readonly handshakeTimeoutMs?: number
+  /** Whether to offer HTTP/1.1 in addition to HTTP/2. Default: false. */
+  readonly alsoHttp1?: boolean
+}
+
+/** Performs server-side TLS handshakes on connections accepted elsewhere. */
+export class TlsServer {
+  readonly #options: TlsServerOptions
+  readonly #onSecure: (socket: TLSSocket) => void
+  readonly #server: Server
+  /** Handshakes in progress, by client address. */
+  readonly #pending = new Map<string, Socket>()
+  #loaded: LoadedCredentials
+
+  /** `onSecure` receives each accepted connection after protocol negotiation. */
+  constructor(options: TlsServerOptions, onSecure: (socket: TLSSocket) => void) {
+    const { credentials, clients, handshakeTimeoutMs = 10_000, alsoHttp1 = false } = options
+    this.#options = options
+    this.#onSecure = onSecure
+    this.#loaded = credentials.current
+    this.#server = createServer({
+      ...this.#loaded.context,
+      ALPNProtocols: alsoHttp1 ? ['h2', 'http/1.1'] : ['h2'],
+      handshakeTimeout: handshakeTimeoutMs,
+      requestCert: clients.isRequired,
+      // Verify manually, because Node would close the connection before the certificate could be
+      // logged.
+      rejectUnauthorized: false,
+    })
+    this.#server.on('secureConnection', (socket) => {
+      this.#guard(socket, () => this.#onHandshakeDone(socket))
+    })
+    this.#server.on('tlsClientError', (error, socket) => {
+      this.#guard(socket, () => this.#onHandshakeFailed(error, socket))
+    })
+  }
+
+  accept(socket: Socket): void {
+    const client = addressOf(socket)
+    // Two connections share a client address if they go to different local addresses or have
+    // already been reset.
+    this.#pending.get(client)?.destroy()
+    this.#pending.set(client, socket)
+    socket.unref()
+    socket.once('close', () => {
+      if (this.#pending.get(client) !== socket) return
+      this.#pending.delete(client)
+      // A client that connects and sends nothing is just a TCP probe.
+      if (socket.bytesRead === 0) return
+      this.#warn(
+        client,
+        'the client disconnected during the handshake; it may not trust the server certificate',
+      )
+    })
+    const loaded = this.#options.credentials.current
+    if (loaded !== this.#loaded) {
+      this.#loaded = loaded
+      this.#server.setSecureContext(loaded.context)
+    }
+    this.#server.emit('connection', socket)
+  }
+
+  /** Aborts handshakes in progress. Established connections are unaffected. */
+  close(): void {
+    const sockets = [...this.#pending.values()]
+    this.#pending.clear()
+    for (const socket of sockets) socket.destroy()
+  }
+
+  /** An exception in `handle` closes this connection only. */
+  #guard(socket: TLSSocket, handle: () => void): void {
+    const client = addressOf(socket)
+    socket.on('error', () => {})
+    try {
+      handle()
+    } catch (error) {
+      socket.destroy()
+      this.#options.warnings.warn('closed a TLS connection after an internal error', {
+        client,
+        error,
+      })
+    }
+  }
+
+  #onHandshakeDone(socket: TLSSocket): void {
+    const client = addressOf(socket)
+    if (!this.#pending.delete(client)) {
+      socket.destroy()
+      return
+    }
+    const problem = this.#problemOf(socket)
+    if (problem === undefined) {
+      this.#onSecure(socket)
+      return
+    }
+    this.#warn(client, problem, socket)
+    socket.destroy()
+  }
+
+  #onHandshakeFailed(error: Error, socket: TLSSocket): void {
+    const client = addressOf(socket)
+    socket.destroy()
+    // A broken connection has no address; its `close` handler logs the failure.
+    if (!this.#pending.delete(client)) return
+    this.#warn(client, describeTlsFailure(error) ?? `the handshake failed: ${messageOf(error)}`)
+  }
+
+  /** Returns why the client is rejected, or undefined if it is accepted. */
+  #problemOf(socket: TLSSocket): string | undefined {
+    const { clients, alsoHttp1 } = this.#options
+    if (socket.alpnProtocol !== 'h2' && !alsoHttp1) return 'the client does not offer HTTP/2 (ALPN)'
+    if (!clients.isRequired) return undefined
+    const certificate = socket.getPeerX509Certificate()
+    if (certificate === undefined) return 'the client sent no certificate'
+    const problem = socket.authorized
+      ? problemOf(certificate, clients, this.#loaded.revokedSerialNumbers)
+      : certificateProblem(String(socket.authorizationError))
+    return problem && `the client's certificate ${problem}`
+  }
+
+  #warn(client: string, reason: string, socket?: TLSSocket): void {
+    const certificate = socket?.getPeerX509Certificate()
+    this.#options.warnings.warn(`rejected TLS connection: ${reason}`, {
+      client,
+      ...(certificate && {
+        certificate: subjectText(certificate),
+        serialNumber: certificate.serialNumber,
+        validUntil: certificate.validTo,
+      }),
+    })
+  }
+}
+
+function addressOf({ remoteAddress: host = 'unknown', remotePort: port = 0 }: Socket): string {
+  return endpointOf({ host, port })
+}

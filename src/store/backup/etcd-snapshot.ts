@@ -1,0 +1,392 @@
+import { createHash } from 'node:crypto'
+import { emptyBuffer } from '../../base/bytes.js'
+import { MetastoreError, messageOf } from '../../base/errors.js'
+import type { FileHandle } from '../../base/file-system.js'
+import { excerpt } from '../../base/quoting.js'
+import { Alarm, AlarmMember, KeyValue, Role, StoredLease, User } from '../../wire/index.js'
+import type {
+  AuthContents,
+  CapturedContents,
+  Change,
+  Lease,
+  PrefixOwner,
+  StateContents,
+} from '../mvcc/index.js'
+import { BoltReader } from './bolt-reader.js'
+import {
+  type BoltBucket,
+  type BoltFile,
+  type BoltRow,
+  encodeBoltFile,
+  type RowLimits,
+} from './bolt-writer.js'
+
+/** A member of the cluster that took the snapshot. */
+export interface SnapshotMember {
+  readonly id: bigint
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  readonly isLearner: boolean
+}
+
+/** Describes the source cluster. Ignored on restore, which creates a new cluster. */
+export interface SnapshotOrigin {
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  readonly members: readonly SnapshotMember[]
+  /** For example 3.7.0. Undefined if not yet decided. */
+  readonly clusterVersion: string | undefined
+  /** The version of etcd's stored format, such as 3.7.0. */
+  readonly storageVersion: string
+}
+
+/**
+ * Encodes the database that etcd would have after the same history. Numbers are big-endian.
+ * Buckets:
+ *
+ * - `key`: revision (8), `_`, sub-revision (8) and `t` for a tombstone, mapped to an
+ * mvccpb.KeyValue
+ * - `lease`: ID (8) mapped to a leasepb.Lease
+ * - `alarm`: etcdserverpb.AlarmMember keys
+ * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
+ * - `members`: member attributes as JSON
+ * - `cluster`: the cluster version
+ * - `meta`: applied index and term, compacted revision, and the owner of `__metastore/`
+ */
+export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigin): BoltFile {
+  const { auth } = contents
+  // The format cannot limit an alarm to one stopped member, so such an alarm would block all writes
+  // after a restore.
+  const alarms = contents.alarms.filter(({ memberStops }) => !memberStops)
+  return encodeBoltFile([
+    bucket('alarm', alarms.map(rowOfAlarm)),
+    bucket('auth', [
+      row('authEnabled', Buffer.from([auth.isEnabled ? 1 : 0])),
+      row('authRevision', number(auth.revision)),
+    ]),
+    bucket(
+      'authRoles',
+      auth.roles.map((role) => row(role.name, Role.encode(role))),
+    ),
+    bucket(
+      'authUsers',
+      auth.users.map((user) => row(user.name, User.encode(user))),
+    ),
+    bucket('cluster', clusterRows(origin)),
+    { name: 'key', rows: each(contents.changes(), rowOfChange), most: mostChanges(contents) },
+    { name: 'lease', rows: each(contents.leases(), rowOfLease), most: mostLeases(contents) },
+    bucket('members', origin.members.map(rowOfMember)),
+    bucket('members_removed', []),
+    bucket('meta', metaRows(origin, contents)),
+  ])
+}
+
+function bucket(name: string, rows: BoltRow[]): BoltBucket {
+  let [bytes, keyBytes] = [0, 0]
+  for (const { key, value } of rows) {
+    bytes += key.length + value.length
+    keyBytes = Math.max(keyBytes, key.length)
+  }
+  const sorted = rows.sort((left, right) => Buffer.compare(left.key, right.key))
+  return { name, rows: [sorted], most: { rows: rows.length, bytes, keyBytes } }
+}
+
+function row(key: string | Buffer, value: string | Buffer): BoltRow {
+  return { key: Buffer.from(key), value: Buffer.from(value) }
+}
+
+async function* each<From, To>(
+  chunks: AsyncIterable<readonly From[]>,
+  convert: (item: From) => To,
+): AsyncGenerator<To[], void> {
+  for await (const chunk of chunks) yield chunk.map(convert)
+}
+
+function number(value: number): Buffer {
+  const bytes = Buffer.allocUnsafe(8)
+  bytes.writeBigInt64BE(BigInt(value))
+  return bytes
+}
+
+function rowOfAlarm({ memberId, kind }: Alarm): BoltRow {
+  return row(AlarmMember.encode({ memberId, alarm: kind }), '')
+}
+
+const separator = '_'.charCodeAt(0)
+const deletionMark = 't'.charCodeAt(0)
+const revisionBytes = 17
+
+/** Maximum size of a varint field: one tag byte and ten value bytes. */
+const longestFieldBytes = 11
+
+/** The key and value each need a tag and a length, which grows by at most one byte per 128. */
+function mostChanges({ known, revision }: CapturedContents): RowLimits {
+  const keyBytes = revisionBytes + 1
+  // A key's create revision and version never exceed the current revision.
+  const numberBytes = 1 + Math.ceil(Math.log2(revision + 1) / 7)
+  const fieldBytes = 2 * 2 + 3 * numberBytes
+  const leaseBytes = known.leased * longestFieldBytes
+  const contentBytes = Math.ceil(known.bytes * (1 + 1 / 128))
+  const bytes = known.changes * (keyBytes + fieldBytes) + leaseBytes + contentBytes
+  return { rows: known.changes, bytes, keyBytes }
+}
+
+function mostLeases({ leaseCount }: CapturedContents): RowLimits {
+  const keyBytes = 8
+  return { rows: leaseCount, bytes: leaseCount * (keyBytes + 3 * longestFieldBytes), keyBytes }
+}
+
+function rowOfChange({ main, sub, isDeletion, keyValue }: Change): BoltRow {
+  return { key: encodeRevision(main, sub, isDeletion), value: keyValue.encoded }
+}
+
+function encodeRevision(main: number, sub: number, isDeletion = false): Buffer {
+  const key = Buffer.allocUnsafe(revisionBytes + (isDeletion ? 1 : 0))
+  key.writeUInt32BE(Math.floor(main / 0x1_0000_0000), 0)
+  key.writeUInt32BE(main >>> 0, 4)
+  key[8] = separator
+  key.writeUInt32BE(0, 9)
+  key.writeUInt32BE(sub, 13)
+  if (isDeletion) key[revisionBytes] = deletionMark
+  return key
+}
+
+function rowOfLease({ id, ttlSeconds, remainingSeconds = 0 }: Lease): BoltRow {
+  const key = Buffer.allocUnsafe(8)
+  key.writeBigInt64BE(id)
+  return { key, value: StoredLease.encode({ id, ttl: ttlSeconds, remainingTtl: remainingSeconds }) }
+}
+
+function clusterRows({ clusterVersion }: SnapshotOrigin): BoltRow[] {
+  return clusterVersion === undefined ? [] : [row('clusterVersion', clusterVersion)]
+}
+
+/** JSON.stringify cannot write 64-bit IDs as numbers. */
+function rowOfMember({ id, isLearner, name, peerUrls, clientUrls }: SnapshotMember): BoltRow {
+  const learner = isLearner ? { isLearner } : {}
+  const rest = JSON.stringify({ peerURLs: peerUrls, ...learner, name, clientURLs: clientUrls })
+  return row(id.toString(16), `{"id":${id},${rest.slice(1)}`)
+}
+
+/** A row of the `meta` bucket that only metastore writes and reads. */
+const prefixOwnerName = 'metastorePrefixOwner'
+/** Identifies metastore's earlier backups: etcd writes `auto_leave` too, and omits an empty list. */
+const ownConfState = /^\{"voters":\[[\d,]*\],"learners":\[[\d,]*\]\}$/
+
+/** In a snapshot that etcd wrote, all keys are user keys, whatever they look like. */
+function prefixOwnerIn(meta: readonly BoltRow[]): PrefixOwner | undefined {
+  const recorded = valueNamed(meta, prefixOwnerName)?.toString()
+  if (recorded !== undefined) return recorded === 'topics' ? 'topics' : 'users'
+  return ownConfState.test(valueNamed(meta, 'confState')?.toString() ?? '') ? undefined : 'users'
+}
+
+function metaRows(
+  origin: SnapshotOrigin,
+  { compactedRevision, prefixOwner }: CapturedContents,
+): BoltRow[] {
+  const idsOf = (isLearner: boolean) =>
+    origin.members.filter((member) => member.isLearner === isLearner).map(({ id }) => id)
+  const compacted = encodeRevision(Math.max(compactedRevision, 0), 0)
+  return [
+    row('confState', `{"voters":[${idsOf(false)}],"learners":[${idsOf(true)}]}`),
+    row('consistent_index', number(origin.appliedIndex)),
+    ...(prefixOwner === undefined ? [] : [row(prefixOwnerName, prefixOwner)]),
+    row('storageVersion', origin.storageVersion),
+    row('term', number(origin.appliedTerm)),
+    ...(compactedRevision < 0
+      ? []
+      : [row('finishedCompactRev', compacted), row('scheduledCompactRev', compacted)]),
+  ]
+}
+
+/** A streamed snapshot ends with a SHA-256. A database copied from a stopped etcd does not. */
+const checksumBytes = 32
+/** etcd detects the checksum from the file size, which is otherwise a multiple of this. */
+const sectorBytes = 512
+
+/** Read size for checksumming. */
+const hashedBytes = 1024 * 1024
+
+export interface SnapshotSummary {
+  readonly revision: number
+  /** Number of uncompacted key changes. */
+  readonly changes: number
+  readonly leases: number
+  /** Without the checksum. */
+  readonly sizeBytes: number
+}
+
+/** An etcd snapshot or database file. */
+export class EtcdSnapshot implements StateContents {
+  /** Whether the file ends with a SHA-256 of the database. */
+  readonly hasChecksum: boolean
+  /** Revision of the last change. */
+  readonly revision: number
+  readonly compactedRevision: number
+  readonly alarms: readonly Alarm[]
+  readonly auth: AuthContents
+  readonly prefixOwner: PrefixOwner | undefined
+  /** Undefined before etcd 3.6. */
+  readonly storageVersion: string | undefined
+  readonly #file: FileHandle
+  readonly #bolt: BoltReader
+
+  private constructor(
+    file: FileHandle,
+    bolt: BoltReader,
+    hasChecksum: boolean,
+    small: SmallBuckets,
+    lastChange: BoltRow | undefined,
+  ) {
+    this.#file = file
+    this.#bolt = bolt
+    this.hasChecksum = hasChecksum
+    // An empty store is at revision 1.
+    this.revision = lastChange === undefined ? 1 : decodeRevision(lastChange.key).main
+    this.alarms = small.alarm.map(({ key }) => {
+      const { memberId, alarm } = AlarmMember.decode(key)
+      return Alarm.create({ memberId, kind: alarm })
+    })
+    this.auth = {
+      isEnabled: valueNamed(small.auth, 'authEnabled')?.[0] === 1,
+      revision: Number(valueNamed(small.auth, 'authRevision')?.readBigInt64BE() ?? 1n),
+      users: small.authUsers.map(({ value }) => User.decode(value)),
+      roles: small.authRoles.map(({ value }) => Role.decode(value)),
+    }
+    this.compactedRevision = Math.max(
+      ...['finishedCompactRev', 'scheduledCompactRev'].map((name) => {
+        const compacted = valueNamed(small.meta, name)
+        return compacted === undefined ? -1 : decodeRevision(compacted).main
+      }),
+    )
+    this.prefixOwner = prefixOwnerIn(small.meta)
+    this.storageVersion = valueNamed(small.meta, 'storageVersion')?.toString()
+  }
+
+  /** The caller closes `file`. @throws MetastoreError `data-corrupt` */
+  static async open(file: FileHandle): Promise<EtcdSnapshot> {
+    const size = await file.size()
+    const hasChecksum = size % sectorBytes === checksumBytes
+    const bolt = await BoltReader.open(file, hasChecksum ? size - checksumBytes : size)
+    if (!bolt.bucketNames.includes('key')) {
+      throw new MetastoreError('data-corrupt', 'not an etcd database (no "key" bucket)')
+    }
+    const small: Record<string, BoltRow[]> = {}
+    for (const name of smallBuckets) {
+      const rows: BoltRow[] = []
+      for await (const some of bolt.rows(name)) rows.push(...some)
+      small[name] = rows
+    }
+    const lastChange = await bolt.lastRow('key')
+    return readable(
+      'metadata buckets',
+      () => new EtcdSnapshot(file, bolt, hasChecksum, small as SmallBuckets, lastChange),
+    )
+  }
+
+  /**
+   * Verifies the whole snapshot and returns a summary. `onChanges` receives the number of changes
+   * read so far.
+   * @throws MetastoreError `data-corrupt`
+   */
+  async check(onChanges?: (changes: number) => void): Promise<SnapshotSummary> {
+    let [changes, leases] = [0, 0]
+    for await (const some of this.changes()) {
+      changes += some.length
+      onChanges?.(changes)
+    }
+    for await (const some of this.leases()) leases += some.length
+    await this.checkChecksum()
+    return { revision: this.revision, changes, leases, sizeBytes: this.#bolt.sizeBytes }
+  }
+
+  /**
+   * Verifies the checksum, if any. Read changes and leases first, since their errors locate the
+   * corruption.
+   * @throws MetastoreError `data-corrupt`
+   */
+  async checkChecksum(): Promise<void> {
+    if (!this.hasChecksum) return
+    const size = (await this.#file.size()) - checksumBytes
+    const hash = createHash('sha256')
+    for (let at = 0; at < size; at += hashedBytes) {
+      hash.update(await this.#file.read(Math.min(hashedBytes, size - at), at))
+    }
+    if (hash.digest().equals(await this.#file.read(checksumBytes, size))) return
+    throw new MetastoreError('data-corrupt', 'damaged: SHA-256 checksum mismatch')
+  }
+
+  leases(): AsyncGenerator<Lease[], void> {
+    return each(this.#bolt.rows('lease'), ({ value }) => {
+      const { id, ttl, remainingTtl } = readable('lease', () => StoredLease.decode(value))
+      const remainingSeconds = remainingTtl === 0 ? undefined : remainingTtl
+      return { id, ttlSeconds: ttl, remainingSeconds }
+    })
+  }
+
+  changes(): AsyncGenerator<Change[], void> {
+    return each(this.#bolt.rows('key'), ({ key, value }) => {
+      const { main, sub, isDeletion } = decodeRevision(key)
+      try {
+        return { main, sub, isDeletion, keyValue: KeyValue.decode(value) }
+      } catch (error) {
+        throw unreadable(`revision ${main}`, error)
+      }
+    })
+  }
+}
+
+const smallBuckets = ['alarm', 'auth', 'authRoles', 'authUsers', 'meta'] as const
+type SmallBuckets = Record<(typeof smallBuckets)[number], BoltRow[]>
+
+function valueNamed(rows: readonly BoltRow[], name: string): Buffer | undefined {
+  return rows.find(({ key }) => key.toString() === name)?.value
+}
+
+function decodeRevision(key: Buffer): Omit<Change, 'keyValue'> {
+  const isDeletion = key.length === revisionBytes + 1 && key[revisionBytes] === deletionMark
+  if (key.length === revisionBytes || isDeletion) {
+    const main = key.readUInt32BE(0) * 0x1_0000_0000 + key.readUInt32BE(4)
+    const isSubShort = key.readUInt32BE(9) === 0
+    if (isSubShort && main <= Number.MAX_SAFE_INTEGER) {
+      return { main, sub: key.readUInt32BE(13), isDeletion }
+    }
+  }
+  throw new MetastoreError('data-corrupt', `invalid revision key ${excerpt(key.toString('hex'))}`)
+}
+
+/**
+ * Bumps the revision and marks all history compacted, so clients cannot confuse new revisions with
+ * those the old cluster wrote after the snapshot. Like etcd, adds a change with an empty key at
+ * that revision.
+ */
+export function raiseRevision(contents: StateContents, revision: number): StateContents {
+  const fields = { key: emptyBuffer, value: emptyBuffer, lease: 0n }
+  const keyValue = KeyValue.of({ ...fields, createRevision: 0, modRevision: 0, version: 0 })
+  return {
+    alarms: contents.alarms,
+    auth: contents.auth,
+    prefixOwner: contents.prefixOwner,
+    compactedRevision: revision,
+    leases: () => contents.leases(),
+    async *changes() {
+      yield* contents.changes()
+      yield [{ main: revision, sub: 0, isDeletion: false, keyValue }]
+    },
+  }
+}
+
+/** Runs `read`, wrapping any error as `data-corrupt`. */
+function readable<T>(what: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw unreadable(what, error)
+  }
+}
+
+function unreadable(what: string, error: unknown): MetastoreError {
+  const message = `cannot decode ${what}: ${messageOf(error)}`
+  return new MetastoreError('data-corrupt', message, { cause: error })
+}

@@ -1,0 +1,58 @@
+import { randomUUID } from 'node:crypto'
+import { dirname } from 'node:path'
+import { MetastoreError } from '../../base/errors.js'
+import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import type { SnapshotResponse } from '../../wire/index.js'
+import { EtcdSnapshot, type SnapshotSummary } from './etcd-snapshot.js'
+
+export interface SnapshotFileOptions {
+  readonly files: FileSystem
+  /** An existing file is replaced. */
+  readonly path: string
+  /** The file's chunks, followed by its SHA-256. */
+  readonly responses: AsyncIterable<SnapshotResponse>
+  readonly onProgress?: (writtenBytes: number, totalBytes: number) => void
+}
+
+/**
+ * Writes a snapshot to a temporary file, verifies it, then renames it into place. Removes the
+ * temporary file on failure.
+ * @throws MetastoreError `data-corrupt` if verification fails, a system error, or any error from
+ * `responses`
+ */
+export async function writeSnapshotFile(options: SnapshotFileOptions): Promise<SnapshotSummary> {
+  const { files, path } = options
+  // The random suffix keeps concurrent writers from colliding.
+  const part = `${path}.${randomUUID().slice(0, 8)}.part`
+  const file = await files.open(part, 'create')
+  try {
+    const summary = await fill(file, options).finally(() => file.close())
+    await files.rename(part, path)
+    await files.syncDirectory(dirname(path))
+    return summary
+  } catch (error) {
+    await files.remove(part)
+    throw error
+  }
+}
+
+async function fill(
+  file: FileHandle,
+  { responses, onProgress }: SnapshotFileOptions,
+): Promise<SnapshotSummary> {
+  let writtenBytes = 0
+  for await (const { blob, remainingBytes } of responses) {
+    await file.write(blob, writtenBytes)
+    writtenBytes += blob.length
+    onProgress?.(writtenBytes, writtenBytes + remainingBytes)
+  }
+  await file.sync()
+  const snapshot = await EtcdSnapshot.open(file)
+  if (!snapshot.hasChecksum) {
+    throw new MetastoreError(
+      'data-corrupt',
+      'snapshot is incomplete: its SHA-256 checksum is missing',
+    )
+  }
+  return await snapshot.check()
+}

@@ -1,0 +1,417 @@
+import type { Iterator as LevelIterator } from 'classic-level'
+import type { ByteString } from '../../../base/bytes.js'
+import { invariant } from '../../../base/errors.js'
+import { readFailure } from '../../../base/io-errors.js'
+import {
+  closedError,
+  type EngineView,
+  type Row,
+  type RowRange,
+  type RowScan,
+  type Values,
+} from '../engine.js'
+import { MergingCursor, type RowCursor, takeLiveRows } from '../row-cursor.js'
+import type { ScanPacer, TaskQueue } from '../scan-scheduling.js'
+import { internalPrefix } from './batch-writer.js'
+import {
+  getStored,
+  type LevelDatabase,
+  type RowChecksum,
+  type StoredReadOptions,
+} from './level-database.js'
+import { getFromLayers, type OverlayLayers } from './overlay.js'
+
+/** Rows per read. Kept small so that long scans do not starve other work. */
+const maxChunkRows = 64
+const maxBackgroundChunkRows = 256
+/** Startup scans use larger chunks, of about 2 ms each. */
+const maxStartChunkRows = 1024
+/** Up to this many lookups are synchronous, which is faster than using the thread pool. */
+const maxBlockingRows = 16
+/** Lookups per thread pool task. */
+const maxRowsAtOnce = 256
+/** An iterator that holds more memory than this has to release it before it is closed. */
+const maxHeldBytes = 8 * 1024
+/** Per-row memory overhead of an iterator. */
+const heldRowBytes = 64
+/** Sorts after all keys, including internal ones. */
+const aboveAllRows = '\uffff'
+
+/** A view that layers the overlay on top of LevelDB. */
+export class LevelView implements EngineView {
+  readonly #overlay: OverlayLayers
+  readonly #snapshot: SharedSnapshot
+  readonly #checksum: RowChecksum
+  readonly #tasks: TaskQueue
+  readonly #pacer: ScanPacer
+  readonly #onClose: (view: LevelView) => void
+  readonly #scans = new Set<LevelScan>()
+  #closed = false
+
+  constructor(
+    overlay: OverlayLayers,
+    snapshot: SharedSnapshot,
+    checksum: RowChecksum,
+    tasks: TaskQueue,
+    pacer: ScanPacer,
+    onClose: (view: LevelView) => void,
+  ) {
+    this.#overlay = overlay
+    this.#snapshot = snapshot
+    this.#checksum = checksum
+    this.#tasks = tasks
+    this.#pacer = pacer
+    this.#onClose = onClose
+    snapshot.retain()
+  }
+
+  get(key: ByteString): Buffer | undefined {
+    if (this.#closed) throw closedError('view')
+    const value = getFromLayers(this.#overlay, key)
+    return value === null ? this.#snapshot.get(key) : value
+  }
+
+  getMany(keys: readonly ByteString[]): Values | Promise<Values> {
+    if (this.#closed) throw closedError('view')
+    const values = keys.map((key) => getFromLayers(this.#overlay, key))
+    const missing = keys.filter((_, index) => values[index] === null)
+    if (missing.length > maxBlockingRows) return this.#readMany(missing, values)
+    return values.map((value, index) =>
+      value === null ? this.#snapshot.get(keys[index] as ByteString) : value,
+    )
+  }
+
+  scan(range: RowRange): RowScan {
+    if (this.#closed) throw closedError('view')
+    const disk = new DiskCursor(this.#snapshot, range, this.#checksum, this.#tasks)
+    const scan = new LevelScan(this.#overlay, disk, range, this.#pacer, (closed) =>
+      this.#scans.delete(closed),
+    )
+    this.#scans.add(scan)
+    return scan
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    for (const scan of this.#scans) scan.close()
+    this.#snapshot.release()
+    this.#onClose(this)
+  }
+
+  /** `missing` lists, in order, the keys whose entry in `values` is null. */
+  async #readMany(
+    missing: readonly ByteString[],
+    values: readonly (Buffer | undefined | null)[],
+  ): Promise<Values> {
+    const read: (Buffer | undefined)[] = []
+    for (let from = 0; from < missing.length; from += maxRowsAtOnce) {
+      const keys = missing.slice(from, from + maxRowsAtOnce)
+      const readChunk = () => {
+        // The view may have been closed while other tasks ran.
+        if (this.#closed) throw closedError('view')
+        return this.#snapshot.getManyStored(keys)
+      }
+      const stored = await this.#tasks.run(readChunk)
+      if (this.#closed) throw closedError('view')
+      // Verify checksums outside the task so that the next read can start.
+      for (const [at, value] of stored.entries()) {
+        read.push(value && this.#checksum.decode(keys[at] as ByteString, value))
+      }
+    }
+    let next = 0
+    return values.map((value) => (value === null ? read[next++] : value))
+  }
+}
+
+/**
+ * A LevelDB snapshot shared by all views created between the starts of two batches. This is safe
+ * because their overlays contain the first batch. They read LevelDB directly, and a real snapshot
+ * is taken only if one is still open when the second batch starts.
+ */
+export class SharedSnapshot {
+  readonly #database: LevelDatabase
+  readonly #checksum: RowChecksum
+  #openViews = 0
+  /** Undefined until a snapshot is taken. */
+  #options: StoredReadOptions | undefined
+
+  constructor(database: LevelDatabase, checksum: RowChecksum) {
+    this.#database = database
+    this.#checksum = checksum
+  }
+
+  retain(): void {
+    this.#openViews++
+  }
+
+  release(): void {
+    this.#openViews--
+    if (this.#openViews > 0 || this.#options === undefined) return
+    void this.#options.snapshot.close()
+    this.#options = undefined
+  }
+
+  /** Call before writing the next batch. Takes a snapshot if a view is still open. */
+  freeze(): void {
+    if (this.#openViews === 0) return
+    this.#options = {
+      keyEncoding: 'utf8',
+      valueEncoding: 'buffer',
+      snapshot: this.#database.snapshot(),
+    }
+  }
+
+  /** @throws MetastoreError `data-corrupt`, `disk-failed` */
+  get(key: ByteString): Buffer | undefined {
+    let stored: Buffer | undefined
+    try {
+      stored = getStored(this.#database, key, this.#options)
+    } catch (thrown) {
+      throw readFailure(thrown)
+    }
+    return stored === undefined ? undefined : this.#checksum.decode(key, stored)
+  }
+
+  /** Reads values with their checksums, without blocking the event loop. @throws MetastoreError `data-corrupt`, `disk-failed` */
+  async getManyStored(keys: ByteString[]): Promise<Values> {
+    try {
+      return this.#options === undefined
+        ? await this.#database.getMany(keys)
+        : await this.#database.getMany<string, Buffer>(keys, this.#options)
+    } catch (thrown) {
+      throw readFailure(thrown)
+    }
+  }
+
+  iterate(range: RowRange): LevelIterator<LevelDatabase, string, Buffer> {
+    const bounds = boundsOf(range)
+    return this.#options === undefined
+      ? this.#database.iterator<string, Buffer>(bounds)
+      : this.#database.iterator<string, Buffer>({ ...bounds, ...this.#options })
+  }
+}
+
+/** A scan that merges the rows of the overlay with those in LevelDB. */
+class LevelScan implements RowScan {
+  readonly #rows: MergingCursor
+  readonly #disk: DiskCursor
+  /** Undefined if the scan never yields. */
+  readonly #pacer: ScanPacer | undefined
+  readonly #onClose: (scan: LevelScan) => void
+  #reading = false
+  /** After a failed read, every further call throws the same error. */
+  #failure: unknown
+  #closed = false
+
+  constructor(
+    overlay: OverlayLayers,
+    disk: DiskCursor,
+    range: RowRange,
+    pacer: ScanPacer,
+    onClose: (scan: LevelScan) => void,
+  ) {
+    const layers = overlay.map((layer) => layer.cursor(range.gte, range.lt))
+    this.#rows = new MergingCursor([...layers, disk])
+    this.#disk = disk
+    this.#pacer = range.priority === 'start' ? undefined : pacer
+    this.#onClose = onClose
+  }
+
+  next(limit: number): Row[] | Promise<Row[]> {
+    if (this.#closed) throw closedError('scan')
+    invariant(!this.#reading, 'next() must not be called while a read is pending')
+    const rows = this.#take(limit)
+    if (rows.length === 0 && this.#disk.needsRead) return this.#read(limit)
+    const pause = this.#pacer?.pauseAfter(rows.length)
+    return pause === undefined ? rows : this.#returnAfter(pause, rows)
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#disk.close()
+    this.#onClose(this)
+  }
+
+  /** Reads from the disk until there is a row to return. The overlay may replace or delete all rows of a chunk. */
+  async #read(limit: number): Promise<Row[]> {
+    this.#reading = true
+    try {
+      let rows: Row[] = []
+      for (let wanted = limit; rows.length === 0 && this.#disk.needsRead; wanted *= 2) {
+        await this.#fill(wanted)
+        if (this.#closed) throw closedError('scan')
+        rows = this.#take(limit)
+      }
+      return rows
+    } finally {
+      this.#reading = false
+    }
+  }
+
+  async #returnAfter(pause: Promise<void>, rows: Row[]): Promise<Row[]> {
+    this.#reading = true
+    try {
+      await pause
+    } finally {
+      this.#reading = false
+    }
+    if (this.#closed) throw closedError('scan')
+    return rows
+  }
+
+  async #fill(limit: number): Promise<void> {
+    try {
+      await this.#disk.readChunk(limit)
+      this.#rows.settle()
+    } catch (thrown) {
+      this.#failure = thrown
+      throw thrown
+    }
+  }
+
+  #take(limit: number): Row[] {
+    if (this.#failure !== undefined) throw this.#failure
+    try {
+      return takeLiveRows(this.#rows, limit, () => this.#disk.needsRead)
+    } catch (thrown) {
+      this.#failure = thrown
+      throw thrown
+    }
+  }
+}
+
+type Entry = [string, Buffer]
+
+type RowIterator = LevelIterator<LevelDatabase, string, Buffer>
+
+/** A cursor that reads LevelDB rows in chunks. */
+class DiskCursor implements RowCursor {
+  /** Undefined at the end of the range, or while {@link needsRead} is true. */
+  key: ByteString | undefined
+  value: Buffer | undefined
+  /** Whether the next chunk has to be read before the next row is known. */
+  needsRead = true
+
+  readonly #snapshot: SharedSnapshot
+  readonly #range: RowRange
+  readonly #checksum: RowChecksum
+  readonly #tasks: TaskQueue
+  #iterator: RowIterator | undefined
+  #entries: Entry[] = []
+  #index = 0
+  #ended = false
+  #reading = false
+  #heldBytes = 0
+  #closed = false
+
+  constructor(snapshot: SharedSnapshot, range: RowRange, checksum: RowChecksum, tasks: TaskQueue) {
+    this.#snapshot = snapshot
+    this.#range = range
+    this.#checksum = checksum
+    this.#tasks = tasks
+  }
+
+  /** Moves to the next row of the chunk. @throws MetastoreError `data-corrupt` */
+  advance(): void {
+    this.#index++
+    this.#settle()
+  }
+
+  /**
+   * Reads the next chunk. `limit` is the number of rows requested.
+   * @throws MetastoreError `data-corrupt`, `disk-failed`
+   */
+  async readChunk(limit: number): Promise<void> {
+    const size = Math.min(Math.max(limit, 1), maxChunkOf(this.#range))
+    const entries = await this.#tasks.run(() => this.#read(size), this.#range.priority)
+    this.#entries = entries
+    this.#index = 0
+    this.#settle()
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#entries = []
+    const iterator = this.#iterator
+    this.#iterator = undefined
+    if (iterator === undefined) return
+    if (this.#reading || this.#heldBytes <= maxHeldBytes) void iterator.close()
+    else void this.#releaseMemory(iterator)
+  }
+
+  /**
+   * A closed iterator retains its last chunk until V8 collects the small wrapper object, which can
+   * take a long time. Reading an empty chunk first frees that memory.
+   */
+  async #releaseMemory(iterator: RowIterator): Promise<void> {
+    try {
+      iterator.seek(aboveAllRows)
+      await iterator.nextv(1)
+    } catch {
+      // The result is not needed.
+    } finally {
+      await iterator.close()
+    }
+  }
+
+  async #read(size: number): Promise<Entry[]> {
+    if (this.#closed) {
+      this.#ended = true
+      return []
+    }
+    this.#iterator ??= this.#snapshot.iterate(this.#range)
+    this.#reading = true
+    try {
+      const entries = await this.#iterator.nextv(size)
+      const bytes = sizeOf(entries)
+      this.#heldBytes = bytes + entries.length * heldRowBytes
+      this.#ended = entries.length < size && bytes <= chunkBytesOf(this.#range)
+      return entries
+    } catch (thrown) {
+      throw readFailure(thrown)
+    } finally {
+      this.#reading = false
+    }
+  }
+
+  #settle(): void {
+    const entry = this.#entries[this.#index]
+    if (entry === undefined) {
+      this.key = undefined
+      this.value = undefined
+      this.needsRead = !this.#ended
+      return
+    }
+    this.value = this.#checksum.decode(entry[0], entry[1])
+    this.key = entry[0]
+    this.needsRead = false
+  }
+}
+
+function maxChunkOf({ priority }: RowRange): number {
+  if (priority === 'start') return maxStartChunkRows
+  return priority === 'background' ? maxBackgroundChunkRows : maxChunkRows
+}
+
+/** Upper bound on LevelDB's size for a chunk. Each key character takes up to two bytes. */
+function sizeOf(entries: readonly Entry[]): number {
+  let bytes = 0
+  for (const [key, value] of entries) bytes += 2 * key.length + value.length
+  return bytes
+}
+
+/** Byte limit per chunk. LevelDB returns fewer rows than requested once it is exceeded. */
+function chunkBytesOf({ priority }: RowRange): number {
+  if (priority === 'start') return 1024 * 1024
+  return priority === 'background' ? 256 * 1024 : 64 * 1024
+}
+
+function boundsOf(range: RowRange) {
+  return {
+    gte: range.gte,
+    lt: range.lt ?? internalPrefix,
+    highWaterMarkBytes: chunkBytesOf(range),
+  }
+}

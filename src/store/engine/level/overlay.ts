@@ -1,0 +1,79 @@
+import type { ByteString } from '../../../base/bytes.js'
+import { invariant } from '../../../base/errors.js'
+import type { RowChanges } from '../engine.js'
+import { OrderedMap } from '../ordered-map.js'
+
+/** Estimated per-row memory overhead. */
+const rowOverheadBytes = 96
+
+/** A point-in-time view of an overlay, newest layer first. */
+export type OverlayLayers = readonly OrderedMap[]
+
+const noLayers: OverlayLayers = []
+
+/**
+ * Committed rows that are not yet durable in LevelDB: the next batch, layered over the one in
+ * flight.
+ */
+export class Overlay {
+  #newest = new OrderedMap()
+  /** The rows of the batch that is being written, if there is one. */
+  #inFlight: OverlayLayers = noLayers
+
+  /** Estimated memory use. */
+  get sizeBytes(): number {
+    let bytes = layerBytes(this.#newest)
+    for (const layer of this.#inFlight) bytes += layerBytes(layer)
+    return bytes
+  }
+
+  /** Size of the rows not yet in a batch. */
+  get waitingBytes(): number {
+    return this.#newest.byteCount
+  }
+
+  /** Returns the value, `undefined` if the row is deleted, or null if it has to be looked up in LevelDB. */
+  get(key: ByteString): Buffer | undefined | null {
+    const value = this.#newest.get(key, null)
+    return value === null ? getFromLayers(this.#inFlight, key) : value
+  }
+
+  commit(changes: RowChanges): void {
+    changes.forEach((value, key) => {
+      this.#newest.set(key, value)
+    })
+  }
+
+  /** Returns a point-in-time view of all rows. */
+  snapshot(): OverlayLayers {
+    if (this.#newest.size === 0) return this.#inFlight
+    return [this.#newest.snapshot(), ...this.#inFlight]
+  }
+
+  /** Returns the rows for the next batch. */
+  startBatch(): OrderedMap {
+    invariant(this.#inFlight.length === 0, 'only one batch can be in flight')
+    const rows = this.#newest
+    this.#inFlight = [rows]
+    this.#newest = new OrderedMap()
+    return rows
+  }
+
+  /** The batch is durable: its rows are now read from LevelDB. */
+  finishBatch(): void {
+    this.#inFlight = noLayers
+  }
+}
+
+/** Returns the value, `undefined` if the row is deleted, or null if no layer has it. */
+export function getFromLayers(layers: OverlayLayers, key: ByteString): Buffer | undefined | null {
+  for (const layer of layers) {
+    const value = layer.get(key, null)
+    if (value !== null) return value
+  }
+  return null
+}
+
+function layerBytes({ byteCount, size }: OrderedMap): number {
+  return byteCount + size * rowOverheadBytes
+}

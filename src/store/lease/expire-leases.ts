@@ -1,0 +1,64 @@
+import { hasCode } from '../../base/errors.js'
+import { isOlder } from '../../base/version.js'
+import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
+import { type Lease, namedGrantsVersion } from '../mvcc/index.js'
+import { internalHeader, type Proposer } from '../proposer.js'
+import type { ReplicatedState } from '../replicated-state.js'
+
+export interface ExpiryParts {
+  readonly proposer: Pick<Proposer, 'propose'>
+  readonly state: Pick<ReplicatedState, 'keyValues'>
+}
+
+const namedGrantsHeader = CommandHeader.create({
+  ...internalHeader,
+  requiredVersion: namedGrantsVersion,
+})
+
+/**
+ * Revokes expired leases as the leader of `term`. Each revocation identifies the grant that
+ * expired, because a client may revoke and re-grant the same ID earlier in the log. If any member
+ * is too old to support this, only the ID is sent.
+ */
+export async function expireLeases(
+  parts: ExpiryParts,
+  ids: readonly bigint[],
+  term: number,
+): Promise<void> {
+  const { proposer, state } = parts
+  const { leases, requiredVersion } = state.keyValues
+  const expired = ids.flatMap((id) => leases.get(id) ?? [])
+  const namesGrants =
+    !isOlder(requiredVersion, namedGrantsVersion) || (await enableNamedGrants(parts, term))
+  const revoke = ({ id, grantIndex = 0 }: Lease) => {
+    const header = namesGrants
+      ? CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
+      : internalHeader
+    const leaseRevoke = LeaseRevokeRequest.create({ id })
+    return proposer.propose({ header, leaseRevoke }, { onlyInTerm: term })
+  }
+  // A lease that changed during the wait is skipped. The lessor retries it if it is still expired.
+  const unchanged = expired.filter((lease) => leases.get(lease.id) === lease)
+  for (const outcome of await Promise.allSettled(unchanged.map(revoke))) {
+    // A client may have revoked the lease concurrently, so `lease-not-found` is not a failure.
+    if (outcome.status === 'rejected' && !hasCode(outcome.reason, 'lease-not-found')) {
+      throw outcome.reason
+    }
+  }
+}
+
+/**
+ * Raises the state's required version with a no-op entry. Every later grant records its index, so
+ * it cannot be confused with an earlier grant, which has none.
+ * @returns false if any member is too old
+ */
+async function enableNamedGrants({ proposer }: ExpiryParts, term: number): Promise<boolean> {
+  const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }
+  try {
+    await proposer.propose(command, { onlyInTerm: term })
+    return true
+  } catch (error) {
+    if (hasCode(error, 'not-capable')) return false
+    throw error
+  }
+}

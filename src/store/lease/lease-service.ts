@@ -1,0 +1,423 @@
+import { type Codec, toByteString } from '../../base/bytes.js'
+import { program } from '../../base/caller.js'
+import {
+  abortable,
+  type CancelSignal,
+  CancelSource,
+  writeCanceledError,
+} from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import { type Random, randomPositiveId } from '../../base/random.js'
+import { queueMicrotask } from '../../base/timers.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
+import {
+  ForwardedRequest,
+  LeaseCheckpoint,
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  type LeaseGrantResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  LeaseLeasesRequest,
+  LeaseLeasesResponse,
+  LeaseRevokeRequest,
+  type LeaseRevokeResponse,
+  LeaseStatus,
+  LeaseTimeToLiveRequest,
+  LeaseTimeToLiveResponse,
+  type ResponseHeader,
+} from '../../wire/index.js'
+import { followLeadership } from '../membership/leadership.js'
+import { singleKey } from '../mvcc/index.js'
+import type { Proposer } from '../proposer.js'
+import type { Headers, ReplicatedState } from '../replicated-state.js'
+import type { CallOptions } from '../store.js'
+import type { Pace } from './due-batches.js'
+import { expireLeases } from './expire-leases.js'
+import { type LeaseRemainder, Lessor } from './lessor.js'
+
+/** Maximum lease TTL, as in etcd. */
+const maxTtlSeconds = 9_000_000_000
+
+export interface LeaseServiceParts {
+  readonly lessor: Lessor
+  readonly leaderLeases: LeaderLeases
+  readonly node: Pick<RaftNode, 'status' | 'forwardToLeader'>
+  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf'>
+  readonly clock: Clock
+  readonly random: Random
+  /** Shorter TTLs are rounded up to this value. */
+  readonly minTtlSeconds: number
+  /** Timeout for a request to the leader, including any elections. */
+  readonly timeoutMs: number
+  readonly proposer: Proposer
+  readonly headers: Headers
+  /** Unsubscribes from leadership changes. */
+  readonly release: () => void
+}
+
+interface LeaderCall<Response> {
+  readonly request: Partial<ForwardedRequest>
+  readonly codec: Codec<Response>
+  /** Handles the request locally when this member is the leader. */
+  readonly own: () => Promise<Response>
+}
+
+/**
+ * Implements the five lease RPCs. Grants and revocations go through the Raft log. The others need
+ * lease deadlines, so they are forwarded to the leader.
+ */
+export class LeaseService {
+  readonly #parts: LeaseServiceParts
+
+  constructor(parts: LeaseServiceParts) {
+    this.#parts = parts
+  }
+
+  /** Handles a request forwarded to the leader by another member. */
+  handleForwarded(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
+    return this.#parts.leaderLeases.handleForwarded(request, signal)
+  }
+
+  /** Picks a random ID if the request has none. As in etcd, fails if the lease already exists. */
+  grant(init: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
+    const { random, minTtlSeconds, proposer } = this.#parts
+    try {
+      const { id, ttl } = LeaseGrantRequest.create(init)
+      if (ttl > maxTtlSeconds) throw new MetastoreError('lease-ttl-too-large')
+      const leaseGrant = LeaseGrantRequest.create({
+        id: id === 0n ? randomPositiveId(random) : id,
+        ttl: Math.max(ttl, minTtlSeconds),
+      })
+      return proposer.propose({ leaseGrant }, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  async revoke(
+    init: Partial<LeaseRevokeRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseRevokeResponse> {
+    return this.#parts.proposer.propose({ leaseRevoke: LeaseRevokeRequest.create(init) }, options)
+  }
+
+  async keepAlive(
+    init: Partial<LeaseKeepAliveRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseKeepAliveResponse> {
+    const leaseKeepAlive = LeaseKeepAliveRequest.create(init)
+    await this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
+    return this.#fromLeader(options?.signal, {
+      request: { leaseKeepAlive },
+      codec: LeaseKeepAliveResponse,
+      own: () => this.#parts.leaderLeases.keepAlive(leaseKeepAlive, options),
+    })
+  }
+
+  async timeToLive(
+    init: Partial<LeaseTimeToLiveRequest>,
+    options?: CallOptions,
+  ): Promise<LeaseTimeToLiveResponse> {
+    const leaseTimeToLive = LeaseTimeToLiveRequest.create(init)
+    const response = await this.#fromLeader(options?.signal, {
+      request: { leaseTimeToLive },
+      codec: LeaseTimeToLiveResponse,
+      own: () => this.#parts.leaderLeases.timeToLive(leaseTimeToLive, options),
+    })
+    this.#requireKeys(response.keys, 'read', options)
+    return response
+  }
+
+  async list(options?: CallOptions): Promise<LeaseLeasesResponse> {
+    const response = await this.#fromLeader(options?.signal, {
+      request: { leaseLeases: LeaseLeasesRequest.create() },
+      codec: LeaseLeasesResponse,
+      own: () => this.#parts.leaderLeases.list(options),
+    })
+    const leases = response.leases.map(({ id }) => id)
+    await this.#requireKeysOf(leases, 'read', options)
+    return response
+  }
+
+  /**
+   * On the leader, resolves when all currently expired leases have been revoked. On other members,
+   * resolves immediately.
+   * @throws MetastoreError `request-timed-out`
+   */
+  async untilExpired(): Promise<void> {
+    await this.#ifLeading(() => this.#parts.lessor.untilExpired())
+  }
+
+  /** Stops expiring leases. Idempotent. */
+  close(): void {
+    this.#parts.release()
+    this.#parts.leaderLeases.close()
+    this.#parts.lessor.close()
+  }
+
+  /** Leases have no owner, so the user needs permission for every attached key. */
+  async #requireKeysOf(
+    leases: readonly bigint[],
+    access: 'read' | 'write',
+    options: CallOptions | undefined,
+  ): Promise<void> {
+    const { state } = this.#parts
+    if (!state.keyValues.auth.isEnabled || options?.caller === undefined) return
+    this.#requireKeys([], access, options)
+    for (const lease of leases) {
+      this.#requireKeys(state.readsOf(program).attachedKeys(lease), access, options)
+    }
+  }
+
+  #requireKeys(
+    keys: readonly Buffer[],
+    access: 'read' | 'write',
+    options: CallOptions | undefined,
+  ): void {
+    const { caller = program } = options ?? {}
+    const { auth } = this.#parts.state.keyValues
+    auth.require(caller, 'user')
+    for (const key of keys) auth.require(caller, { access, keys: singleKey(toByteString(key)) })
+  }
+
+  /**
+   * Handles the request locally on the leader, or forwards it. As in etcd, the response carries
+   * this member's header.
+   */
+  async #fromLeader<Response extends { header: ResponseHeader | undefined }>(
+    signal: CancelSignal | undefined,
+    call: LeaderCall<Response>,
+  ): Promise<Response> {
+    const { clock, timeoutMs, headers } = this.#parts
+    const deadlineMs = clock.nowMs() + timeoutMs
+    const own = await this.#ifLeading(call.own)
+    const response = own ?? (await this.#ask(signal, call, deadlineMs - clock.nowMs()))
+    response.header = headers.now()
+    return response
+  }
+
+  async #ifLeading<Response>(own: () => Promise<Response>): Promise<Response | undefined> {
+    if (this.#parts.node.status().state !== 'leader') return undefined
+    try {
+      return await own()
+    } catch (error) {
+      if (hasCode(error, 'not-leader')) return undefined
+      throw error
+    }
+  }
+
+  async #ask<Response>(
+    signal: CancelSignal | undefined,
+    { request, codec }: LeaderCall<Response>,
+    timeoutMs: number,
+  ): Promise<Response> {
+    const encoded = ForwardedRequest.encode(ForwardedRequest.create(request))
+    return codec.decode(await this.#parts.node.forwardToLeader(encoded, { signal, timeoutMs }))
+  }
+}
+
+/**
+ * Small batches, so that a put waits a few milliseconds at most. 100,000 leases that expire
+ * together are revoked within tens of seconds.
+ */
+const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
+
+export interface LeasesOptions {
+  readonly state: ReplicatedState
+  readonly node: RaftNode
+  readonly headers: Headers
+  readonly proposer: Proposer
+  readonly clock: Clock
+  readonly leaseClock?: Clock | undefined
+  readonly random: Random
+  readonly electionTimeoutMs: number
+  /** Whether remaining lease TTLs are preserved across leader changes. */
+  readonly leaseCheckpoints?: boolean | undefined
+  /** Timeout for a request to the leader. */
+  readonly requestTimeoutMs: number
+  readonly onBackgroundError: (what: string, error: unknown) => void
+}
+
+/** Creates the lease service, which revokes expired leases while `node` is the leader. */
+export function startLeases(options: LeasesOptions): LeaseService {
+  const { clock, state, node, headers, proposer, random, electionTimeoutMs, onBackgroundError } =
+    options
+  let term = 0
+  const lessor = new Lessor({
+    clock,
+    // The lease clock pauses while this leader cannot serve renewals.
+    leaseClock: options.leaseClock ?? node.servingClock,
+    expire: (ids) => expireLeases({ proposer, state }, ids, term),
+    pace: expiryPace,
+    checkpoint: (remainders) => proposeCheckpoints(proposer, remainders, term),
+    checkpoints: options.leaseCheckpoints === true,
+    lateRenewalTimeoutMs: options.requestTimeoutMs,
+    onError: (what, error) => {
+      if (!isExpected(error)) onBackgroundError(what, error)
+    },
+  })
+  state.keyValues.leases.listen(lessor)
+  const release = followLeadership(node, clock, {
+    promote: (ledTerm) => {
+      term = ledTerm
+      // An injected lease clock does not advance during elections, so no extra time is needed.
+      lessor.promote(options.leaseClock === undefined ? electionTimeoutMs : 0)
+    },
+    demote: () => lessor.demote(),
+  })
+  const leaderLeases = new LeaderLeases({ node, state, lessor })
+  return new LeaseService({
+    ...{ lessor, leaderLeases, node, state, clock, random, proposer, headers, release },
+    minTtlSeconds: Math.ceil((1.5 * electionTimeoutMs) / 1000),
+    timeoutMs: options.requestTimeoutMs,
+  })
+}
+
+/**
+ * These errors are not reported: the next leader revokes the leases, and a CORRUPT alarm blocks all
+ * revocations.
+ */
+function isExpected(error: unknown): boolean {
+  return hasCode(error, 'not-leader', 'leader-changed', 'leader-failed', 'cluster-corrupt')
+}
+
+async function proposeCheckpoints(
+  proposer: Proposer,
+  remainders: readonly LeaseRemainder[],
+  term: number,
+): Promise<void> {
+  const checkpoints = remainders.map(({ id, remainingSeconds }) =>
+    LeaseCheckpoint.create({ id, remainingTtl: remainingSeconds }),
+  )
+  const leaseCheckpoint = LeaseCheckpointRequest.create({ checkpoints })
+  await proposer.propose({ leaseCheckpoint }, { onlyInTerm: term })
+}
+
+export interface LeaderLeasesParts {
+  readonly node: Pick<RaftNode, 'status' | 'readIndex' | 'onRoleChange'>
+  readonly state: ReplicatedState
+  readonly lessor: Lessor
+}
+
+/**
+ * Handles local and forwarded lease requests that need deadlines, which only the leader tracks.
+ * Each request confirms leadership with a ReadIndex, and otherwise fails with `not-leader`. The
+ * member that the client is connected to adds the header.
+ */
+class LeaderLeases {
+  readonly #parts: LeaderLeasesParts
+  readonly #release: () => void
+  /** Aborted when this member's role changes. */
+  #leadership = new CancelSource()
+  /** The ReadIndex shared by all requests in this event loop turn. */
+  #round: Promise<void> | undefined
+
+  constructor(parts: LeaderLeasesParts) {
+    this.#parts = parts
+    this.#release = parts.node.onRoleChange(() => {
+      this.#endLeadership()
+      this.#leadership = new CancelSource()
+    })
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#release()
+    this.#endLeadership()
+  }
+
+  /**
+   * Handles a request forwarded by another member.
+   * @throws MetastoreError `unimplemented`
+   */
+  async handleForwarded(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
+    const { leaseKeepAlive, leaseTimeToLive, leaseLeases } = request
+    const options = { signal }
+    if (leaseKeepAlive !== undefined) {
+      return LeaseKeepAliveResponse.encode(await this.keepAlive(leaseKeepAlive, options))
+    }
+    if (leaseTimeToLive !== undefined) {
+      return LeaseTimeToLiveResponse.encode(await this.timeToLive(leaseTimeToLive, options))
+    }
+    if (leaseLeases !== undefined) return LeaseLeasesResponse.encode(await this.list(options))
+    throw new MetastoreError('unimplemented', 'unsupported forwarded request')
+  }
+
+  /** Returns TTL 0 for an unknown lease. */
+  async keepAlive(
+    { id }: LeaseKeepAliveRequest,
+    options?: CallOptions,
+  ): Promise<LeaseKeepAliveResponse> {
+    this.#parts.lessor.renewalArrived(id)
+    await this.#confirm(options)
+    const ttl = (await this.#parts.lessor.renew(id, options)) ?? 0
+    return LeaseKeepAliveResponse.create({ id, ttl })
+  }
+
+  /** Returns TTL -1 for an unknown lease. */
+  async timeToLive(
+    request: LeaseTimeToLiveRequest,
+    options?: CallOptions,
+  ): Promise<LeaseTimeToLiveResponse> {
+    await this.#confirm(options)
+    const reading = this.#parts.state.betweenEntries(() => this.#timeToLive(request))
+    return abortable(reading, this.#leadership)
+  }
+
+  #timeToLive({ id, keys }: LeaseTimeToLiveRequest): LeaseTimeToLiveResponse {
+    const { keyValues } = this.#parts.state
+    const lease = keyValues.leases.get(id)
+    const ttl = this.#parts.lessor.remainingSeconds(id)
+    if (lease === undefined || ttl === undefined) {
+      return LeaseTimeToLiveResponse.create({ id, ttl: -1 })
+    }
+    return LeaseTimeToLiveResponse.create({
+      id,
+      ttl,
+      grantedTtl: lease.ttlSeconds,
+      // The member that the client is connected to checks permissions.
+      keys: keys ? this.#parts.state.readsOf(program).attachedKeys(id) : [],
+    })
+  }
+
+  /** Lists all leases in order of expiry. */
+  async list(options?: CallOptions): Promise<LeaseLeasesResponse> {
+    await this.#confirm(options)
+    const leases = this.#parts.lessor.idsByExpiry().map((id) => LeaseStatus.create({ id }))
+    return LeaseLeasesResponse.create({ leases })
+  }
+
+  #endLeadership(): void {
+    this.#leadership.abort(new MetastoreError('not-leader'))
+  }
+
+  /**
+   * Confirms leadership. Right after an election, the first ReadIndex may complete before the
+   * lessor is promoted; the second cannot.
+   */
+  async #confirm(options: CallOptions | undefined): Promise<void> {
+    const { lessor } = this.#parts
+    for (let round = 1; round <= 2; round++) {
+      this.#round ??= this.#beginRound()
+      await abortable(this.#round, options?.signal, writeCanceledError)
+      if (lessor.leads) return
+    }
+    throw new MetastoreError('not-leader')
+  }
+
+  async #beginRound(): Promise<void> {
+    const { node } = this.#parts
+    const leadership = this.#leadership
+    queueMicrotask(() => {
+      this.#round = undefined
+    })
+    if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
+    await node.readIndex({ signal: leadership })
+    // If leadership changed, the new leader may have served this ReadIndex and already revoked
+    // leases.
+    if (leadership.aborted || node.status().state !== 'leader')
+      throw new MetastoreError('not-leader')
+  }
+}

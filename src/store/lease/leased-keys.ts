@@ -1,0 +1,81 @@
+import { fromByteString, toByteString } from '../../base/bytes.js'
+import { type Caller, program } from '../../base/caller.js'
+import { readCanceledError } from '../../base/cancel-signal.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
+import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
+import { singleKey } from '../mvcc/index.js'
+import type { Headers, ReplicatedState } from '../replicated-state.js'
+import type { CallOptions } from '../store.js'
+
+const maxKeysOfLease = 20
+/** Yield after scanning this many leases and keys, which takes a few milliseconds. */
+const seenPerTurn = 2000
+const allKeys = { start: '\0', end: undefined }
+
+export interface LeasedKeysParts {
+  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf' | 'betweenEntries'>
+  readonly node: Pick<RaftNode, 'readIndex'>
+  readonly headers: Headers
+  /** Yields to the event loop. */
+  readonly nextTurn: () => Promise<void>
+}
+
+/** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
+export async function readLeased(
+  { state, node, headers, nextTurn }: LeasedKeysParts,
+  limit: number,
+  options: CallOptions = {},
+): Promise<LeasedResponse> {
+  const { caller = program, signal } = options
+  await node.readIndex(options)
+  state.keyValues.auth.require(caller, 'user')
+  const leases: LeasedKeys[] = []
+  const queues = new Set<string>()
+  let count = 0
+  let seen = 0
+  for (const lease of state.keyValues.leases.ids()) {
+    const attached = await state.betweenEntries(() => state.readsOf(program).attachedKeys(lease))
+    const keys = visibleKeys(state, caller, attached)
+    if (keys !== undefined && ++count <= limit) {
+      leases.push(
+        LeasedKeys.create({ lease, keys: keys.slice(0, maxKeysOfLease), count: keys.length }),
+      )
+    }
+    for (const name of queuesOf(lease, keys ?? [])) if (queues.size <= limit) queues.add(name)
+    seen += 1 + attached.length
+    if (seen < seenPerTurn) continue
+    seen = 0
+    await nextTurn()
+    if (signal?.aborted) throw readCanceledError(signal.reason)
+  }
+  return LeasedResponse.create({
+    header: headers.now(),
+    leases,
+    count,
+    queues: [...queues].slice(0, limit).sort().map(fromByteString),
+    moreQueues: queues.size > limit,
+  })
+}
+
+/**
+ * Returns undefined if the lease must be hidden from the caller. Its ID alone is enough to revoke a
+ * lease without keys.
+ */
+function visibleKeys(
+  { keyValues: { auth } }: LeasedKeysParts['state'],
+  caller: Caller,
+  attached: Buffer[],
+): Buffer[] | undefined {
+  if (auth.mayRead(caller, allKeys)) return attached
+  const keys = attached.filter((key) => auth.mayRead(caller, singleKey(toByteString(key))))
+  return keys.length === 0 ? undefined : keys
+}
+
+/** Every holder or waiter of a lock or election has the key `<name>/<lease ID in hex>`. */
+function queuesOf(lease: bigint, keys: readonly Buffer[]): string[] {
+  const end = `/${lease.toString(16)}`
+  return keys
+    .map((key) => toByteString(key))
+    .filter((key) => key.endsWith(end))
+    .map((key) => key.slice(0, -end.length))
+}

@@ -1,0 +1,385 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { type Clock, pause, type Timer } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import { excerpt } from '../../base/quoting.js'
+import { type Random, randomPositiveId } from '../../base/random.js'
+import { chooseSuccessor, type MemberChange, type RaftNode } from '../../consensus/driver/index.js'
+import {
+  AddedMember,
+  Command,
+  ForwardedRequest,
+  MemberAddRequest,
+  MemberAddResponse,
+  MemberChangeRequest,
+  MemberListResponse,
+  MemberPromoteRequest,
+  MemberPromoteResponse,
+  MemberRecord,
+  MemberRemoveRequest,
+  MemberRemoveResponse,
+  MemberUpdateRequest,
+  MemberUpdateResponse,
+  type ResponseHeader,
+} from '../../wire/index.js'
+import { internalHeader, type Proposer } from '../proposer.js'
+import type { Headers } from '../replicated-state.js'
+import type { CallOptions, Cluster } from '../store.js'
+import { followLeadership } from './leadership.js'
+import {
+  type ClusterCondition,
+  checkedPeerUrls,
+  isDispensable,
+  type MemberLimits,
+  planHealing,
+  requireAddable,
+  requireMember,
+  requireMovable,
+  requirePromotable,
+  requireRemovable,
+  requireReplaceable,
+} from './member-rules.js'
+import { type MemberInfo, type Members, wireMember } from './members.js'
+
+/** A learner cannot be promoted while it lags by more than this many entries. */
+const maxLagOfPromoted = 1000
+
+/** How often the leader checks whether a learner has caught up. */
+const healIntervalMs = 500
+
+/** How often a new leader checks whether all members have responded. */
+const responsePollMs = 10
+
+export interface ClusterServiceParts {
+  readonly node: RaftNode
+  readonly members: Members
+  readonly proposer: Proposer
+  readonly headers: Headers
+  readonly random: Random
+  readonly clock: Clock
+  readonly electionTimeoutMs: number
+  readonly onBackgroundError: (what: string, error: unknown) => void
+  readonly limits: MemberLimits
+  /** Starts accepting peer connections. Called before a member is added. */
+  readonly openToPeers: () => Promise<void>
+  /**
+   * Called after the leader automatically promotes a learner. `replaced` is the member it replaced,
+   * if any.
+   */
+  readonly onHealed: (learner: MemberInfo, replaced: MemberInfo | undefined) => void
+}
+
+/** One log entry: the Raft configuration change and the matching member record updates. */
+interface PlannedChange {
+  readonly raft: readonly MemberChange[]
+  readonly record: readonly MemberRecord[]
+}
+
+/**
+ * Handles membership changes. The leader processes them serially, so each is validated against the
+ * membership to which it will apply.
+ */
+export class ClusterService implements Cluster {
+  readonly members: Members
+  readonly #parts: ClusterServiceParts
+  readonly #release: () => void
+  #timer: Timer | undefined
+  /** When this member became leader, and when it last heard from each peer since. */
+  #leadsSinceMs = 0
+  readonly #heardMs = new Map<bigint, number>()
+  /** Settles when all changes requested so far have been processed. */
+  #lastChange: Promise<unknown> = Promise.resolve()
+
+  constructor(parts: ClusterServiceParts) {
+    this.members = parts.members
+    this.#parts = parts
+    this.#release = followLeadership(parts.node, parts.clock, {
+      promote: () => {
+        this.#leadsSinceMs = parts.clock.nowMs()
+        this.#heardMs.clear()
+        this.#healLater()
+      },
+      demote: () => this.#timer?.cancel(),
+    })
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#release()
+    this.#timer?.cancel()
+  }
+
+  async addMember(
+    init: Partial<MemberAddRequest>,
+    options?: CallOptions,
+  ): Promise<MemberAddResponse> {
+    return this.#add(MemberAddRequest.create(init), undefined, options)
+  }
+
+  /**
+   * Adds a learner that replaces an unavailable member once it has caught up. The swap is atomic,
+   * so the quorum never grows. The learner may reuse the old member's URLs. The old member must
+   * have been unreachable for `silentMs`.
+   * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and the errors
+   * of {@link addMember}
+   */
+  async replaceMember(
+    replaces: string,
+    urls: readonly string[],
+    silentMs = 0,
+  ): Promise<MemberAddResponse> {
+    return this.#add({ peerUrls: urls, isLearner: true }, { replaces, silentMs })
+  }
+
+  async #add(
+    { peerUrls, isLearner }: Pick<MemberInfo, 'peerUrls' | 'isLearner'>,
+    replacement?: Pick<AddedMember, 'replaces' | 'silentMs'>,
+    options?: CallOptions,
+  ): Promise<MemberAddResponse> {
+    const memberId = randomPositiveId(this.#parts.random)
+    const urls = checkedPeerUrls(peerUrls)
+    const add = AddedMember.create({ memberId, peerUrls: urls, isLearner, ...replacement })
+    const members = await this.#askLeader({ add }, options)
+    const member = members.find(({ id }) => id === memberId)
+    return MemberAddResponse.create({ header: this.#header(), member, members })
+  }
+
+  async removeMember(
+    init: Partial<MemberRemoveRequest>,
+    options?: CallOptions,
+  ): Promise<MemberRemoveResponse> {
+    const remove = MemberRemoveRequest.create(init)
+    const members = await this.#askLeader({ remove }, options).catch((error: unknown) => {
+      // A member that removes itself stops as soon as the removal is applied.
+      if (!hasCode(error, 'server-stopped') || !this.#parts.members.isRemoved(remove.id))
+        throw error
+      return this.#parts.members.list().map(wireMember)
+    })
+    return MemberRemoveResponse.create({ header: this.#header(), members })
+  }
+
+  async updateMember(
+    init: Partial<MemberUpdateRequest>,
+    options?: CallOptions,
+  ): Promise<MemberUpdateResponse> {
+    const members = await this.#askLeader({ update: MemberUpdateRequest.create(init) }, options)
+    return MemberUpdateResponse.create({ header: this.#header(), members })
+  }
+
+  async promoteMember(
+    init: Partial<MemberPromoteRequest>,
+    options?: CallOptions,
+  ): Promise<MemberPromoteResponse> {
+    const members = await this.#askLeader({ promote: MemberPromoteRequest.create(init) }, options)
+    return MemberPromoteResponse.create({ header: this.#header(), members })
+  }
+
+  /**
+   * Executes a membership change on the leader, and returns the encoded new member list.
+   * @throws MetastoreError `not-leader` if this member is not the leader, or stepped down in order
+   * to be removed
+   */
+  async handleForwarded(request: MemberChangeRequest, signal: CancelSignal): Promise<Buffer> {
+    const change = this.#lastChange.then(() => this.#change(request, signal))
+    this.#lastChange = change.catch(() => {})
+    await change
+    const members = this.#parts.members.list().map(wireMember)
+    return MemberListResponse.encode(MemberListResponse.create({ members }))
+  }
+
+  #healLater(): void {
+    const { clock, onBackgroundError } = this.#parts
+    this.#timer = clock.schedule(healIntervalMs, () => {
+      this.#healLater()
+      for (const { id, active } of this.#parts.node.followers) {
+        if (active) this.#heardMs.set(id, clock.nowMs())
+      }
+      const healing = this.#lastChange.then(() => this.#heal())
+      this.#lastChange = healing.catch((error: unknown) => {
+        // Retried later, by this leader or the next.
+        const isExpected = error instanceof MetastoreError && error.status === 'Unavailable'
+        if (!isExpected && !hasCode(error, 'not-leader'))
+          onBackgroundError('promoting a learner', error)
+      })
+    })
+  }
+
+  /** Promotes a learner that qualifies for automatic promotion. */
+  async #heal(): Promise<void> {
+    const { node, proposer, limits, onHealed } = this.#parts
+    const { state, term, nodeId } = node.status()
+    if (state !== 'leader') return
+    const healing = planHealing(this.#condition(), nodeId, limits)
+    if (healing === undefined) return
+    const { learner, replaced } = healing
+    const { raft, record } = promotion(learner, replaced)
+    await proposer.changeMembers(raft, { members: [...record] }, { onlyInTerm: term })
+    onHealed(learner, replaced)
+  }
+
+  async #askLeader(request: Partial<MemberChangeRequest>, { signal }: CallOptions = {}) {
+    const memberChange = MemberChangeRequest.create(request)
+    const encoded = ForwardedRequest.encode(ForwardedRequest.create({ memberChange }))
+    const response = await this.#parts.node.forwardToLeader(encoded, { signal, isWrite: true })
+    return MemberListResponse.decode(response).members
+  }
+
+  /** As in etcd, membership responses carry no revision. */
+  #header(): ResponseHeader {
+    return { ...this.#parts.headers.now(), revision: 0 }
+  }
+
+  async #change(request: MemberChangeRequest, signal: CancelSignal): Promise<void> {
+    const { node, proposer } = this.#parts
+    if (signal.aborted) throw signal.reason
+    if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
+    // After this, all changes made by earlier leaders have been applied.
+    await node.readIndex({ signal })
+    const { term, nodeId } = node.status()
+    await this.#waitForFollowers(signal)
+    const now = node.status()
+    if (now.state !== 'leader' || now.term !== term) throw new MetastoreError('not-leader')
+    const planned = this.#plan(request)
+    if (planned === undefined) return
+    if (planned.raft.some(({ kind, id }) => kind === 'remove' && id === nodeId)) {
+      await this.#handOver(signal)
+    }
+    if (request.add !== undefined) await this.#parts.openToPeers()
+    const options = { signal, onlyInTerm: term }
+    await proposer.changeMembers(planned.raft, { members: [...planned.record] }, options)
+  }
+
+  /**
+   * A new leader cannot distinguish a dead member from one that has not responded yet. Waits until
+   * all members have responded, or for one election timeout after becoming leader.
+   */
+  async #waitForFollowers(signal: CancelSignal): Promise<void> {
+    const { node, clock, electionTimeoutMs } = this.#parts
+    const deadlineMs = this.#leadsSinceMs + electionTimeoutMs
+    while (clock.nowMs() < deadlineMs && node.followers.some(({ active }) => !active)) {
+      await pause(clock, responsePollMs, signal)
+      if (signal.aborted) throw signal.reason
+    }
+  }
+
+  /**
+   * Transfers leadership so that the next leader performs the removal. A removed leader could not
+   * announce that its removal has committed.
+   */
+  async #handOver(signal: CancelSignal): Promise<never> {
+    const { node } = this.#parts
+    const successor = chooseSuccessor(node.followers, node.configuration.voters)
+    if (successor?.active !== true) throw new MetastoreError('unhealthy-cluster')
+    await node.transferLeadership(successor.id, { signal })
+    throw new MetastoreError('not-leader')
+  }
+
+  /**
+   * Returns undefined if an earlier leader already made this change.
+   * @throws MetastoreError if the change is rejected
+   */
+  #plan({ add, remove, update, promote }: MemberChangeRequest): PlannedChange | undefined {
+    const { limits } = this.#parts
+    const condition = this.#condition()
+    const { members } = condition
+    if (add !== undefined) {
+      if (members.some(({ id }) => id === add.memberId)) return undefined
+      if (add.replaces !== '') return this.#planReplacement(condition, add)
+      requireAddable(condition, add, limits)
+      return addition(add)
+    }
+    if (remove !== undefined) {
+      requireRemovable(condition, remove.id, limits)
+      return removal(remove.id)
+    }
+    if (update !== undefined) {
+      requireMovable(condition, update.id, update.peerUrls)
+      const { isLearner, replaces } = requireMember(members, update.id)
+      return addition({ memberId: update.id, peerUrls: update.peerUrls, isLearner }, replaces)
+    }
+    if (promote !== undefined) {
+      requirePromotable(condition, promote.id, limits)
+      const learner = requireMember(members, promote.id)
+      const replaced = members.find(({ id }) => id === learner.replaces)
+      if (replaced !== undefined && !isDispensable(condition, replaced.id)) {
+        throw new MetastoreError('unhealthy-cluster')
+      }
+      return promotion(learner, replaced)
+    }
+    throw new MetastoreError('unimplemented', 'unsupported membership change')
+  }
+
+  /**
+   * Also removes any earlier replacement for the same member, which has restarted without its data.
+   */
+  #planReplacement(condition: ClusterCondition, add: AddedMember): PlannedChange {
+    const replaced = requireReplaceable(condition, add.replaces)
+    const silentMs =
+      this.#parts.clock.nowMs() - (this.#heardMs.get(replaced.id) ?? this.#leadsSinceMs)
+    if (silentMs < add.silentMs) {
+      const seconds = Math.ceil((add.silentMs - silentMs) / 1000)
+      const message = `member ${excerpt(add.replaces)} must be unreachable for another ${seconds} s before it can be replaced`
+      throw new MetastoreError('member-runs', message)
+    }
+    const earlier = condition.members.filter(({ replaces }) => replaces === replaced.id)
+    const left = [replaced, ...earlier]
+    const members = condition.members.filter((member) => !left.includes(member))
+    requireAddable({ ...condition, members }, { ...add, isLearner: true }, this.#parts.limits)
+    return together([
+      addition({ ...add, isLearner: true }, replaced.id),
+      ...earlier.map(({ id }) => removal(id)),
+    ])
+  }
+
+  #condition(): ClusterCondition {
+    const { node, members } = this.#parts
+    const { followers, lastIndex } = node
+    const active = followers.filter((follower) => follower.active)
+    const inSync = active.filter(({ state, match }) => {
+      return state === 'replicate' && match > 0 && lastIndex - match <= maxLagOfPromoted
+    })
+    return {
+      members: members.list(),
+      active: new Set([node.status().nodeId, ...active.map(({ id }) => id)]),
+      inSync: new Set(inSync.map(({ id }) => id)),
+    }
+  }
+}
+
+/** For an existing member, updates its role and peer URLs. */
+function addition(
+  { memberId, peerUrls, isLearner }: Omit<AddedMember, 'replaces' | 'silentMs'>,
+  replaces = 0n,
+): PlannedChange {
+  return {
+    raft: [{ kind: isLearner ? 'add-learner' : 'add-voter', id: memberId }],
+    record: [MemberRecord.create({ memberId, peerUrls, replacedId: replaces })],
+  }
+}
+
+/** Removes the replaced voter in the same step, because keeping it would enlarge the quorum. */
+function promotion({ id, peerUrls }: MemberInfo, replaced: MemberInfo | undefined): PlannedChange {
+  const voter = addition({ memberId: id, peerUrls: [...peerUrls], isLearner: false })
+  return replaced === undefined ? voter : together([voter, removal(replaced.id)])
+}
+
+function together(changes: readonly PlannedChange[]): PlannedChange {
+  return {
+    raft: changes.flatMap(({ raft }) => raft),
+    record: changes.flatMap(({ record }) => record),
+  }
+}
+
+function removal(memberId: bigint): PlannedChange {
+  return {
+    raft: [{ kind: 'remove', id: memberId }],
+    record: [MemberRecord.create({ memberId, removed: true })],
+  }
+}
+
+/**
+ * Encodes the command for the forced removal of a lost member, which is not proposed through Raft.
+ */
+export function encodeRemoval(memberId: bigint): Buffer {
+  const changeMembers = { members: [...removal(memberId).record] }
+  return Command.encode(Command.create({ header: internalHeader, changeMembers }))
+}

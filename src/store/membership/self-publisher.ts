@@ -1,0 +1,97 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { type Clock, pause } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
+import { PublishMember, type SetQuota } from '../../wire/index.js'
+import type { Engine } from '../engine/index.js'
+import { type Release, recordedMember } from '../mvcc/index.js'
+import type { Proposer } from '../proposer.js'
+import type { ReplicatedState } from '../replicated-state.js'
+import type { MemberAttributes, MemberVersions } from './members.js'
+
+const retryDelayMs = 1000
+
+export interface SelfPublisherParts {
+  readonly engine: Engine
+  readonly state: ReplicatedState
+  readonly node: RaftNode
+  readonly proposer: Proposer
+  readonly versions: MemberVersions
+  readonly release: Release
+  readonly clock: Clock
+  /** The storage quota that this member was started with. */
+  readonly quota: Pick<SetQuota, 'bytes' | 'alarmStays'>
+  readonly onBackgroundError: (what: string, error: unknown) => void
+}
+
+/** Publishes this member's name, URLs, versions and configured storage quota to the cluster. */
+export class SelfPublisher {
+  readonly #parts: SelfPublisherParts
+  readonly #stop = new CancelSource()
+
+  constructor(parts: SelfPublisherParts) {
+    this.#parts = parts
+  }
+
+  /** Retries until it succeeds or {@link close} is called. Call only once. */
+  async publish({ id, name, peerUrls, clientUrls }: MemberAttributes): Promise<void> {
+    const { node, engine, proposer, clock, release } = this.#parts
+    const signal = this.#stop
+    const { version, apiVersion } = release
+    const attributes = { memberId: id, name, clientUrls: [...clientUrls], version, apiVersion }
+    while (!signal.aborted) {
+      try {
+        await node.readIndex({ signal })
+        const known = recordedMember(engine, id)
+        // Recorded peer URLs take precedence over the configured ones.
+        const self = PublishMember.create({ peerUrls: [...peerUrls], ...known, ...attributes })
+        if (
+          known === undefined ||
+          !PublishMember.encode(self).equals(PublishMember.encode(known))
+        ) {
+          await proposer.propose({ publishMember: self }, { signal })
+        }
+        await this.#raiseClusterVersion()
+        await this.#setQuota(id)
+        return
+      } catch (error) {
+        this.#report(error)
+      }
+      await pause(clock, retryDelayMs, signal)
+    }
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#stop.abort(new MetastoreError('server-stopped'))
+  }
+
+  /**
+   * Each member runs this after publishing its version, so the last one to be upgraded raises the
+   * cluster version.
+   */
+  async #raiseClusterVersion(): Promise<void> {
+    const { proposer, versions } = this.#parts
+    const version = versions.nextCluster
+    if (version === undefined) return
+    await proposer.propose({ setClusterVersion: { version } }, { signal: this.#stop })
+  }
+
+  /**
+   * All members must reject the same writes, so there is one cluster-wide quota, set by the member
+   * that started last.
+   */
+  async #setQuota(memberId: bigint): Promise<void> {
+    const { proposer, state, quota } = this.#parts
+    const { bytes, alarmStays } = state.keyValues.quota
+    if (bytes === quota.bytes && alarmStays === quota.alarmStays) return
+    await proposer.propose({ setQuota: { ...quota, memberId } }, { signal: this.#stop })
+  }
+
+  /** Failures are expected while there is no leader, and are not reported. */
+  #report(error: unknown): void {
+    if (this.#stop.aborted) return
+    const expected = error instanceof MetastoreError && error.status === 'Unavailable'
+    if (!expected) this.#parts.onBackgroundError('publishing member attributes', error)
+  }
+}

@@ -1,0 +1,466 @@
+import { toByteString } from '../../../base/bytes.js'
+import type { Caller } from '../../../base/caller.js'
+import { MetastoreError } from '../../../base/errors.js'
+import {
+  type AuthRoleGrantPermissionRequest,
+  type AuthRoleRevokePermissionRequest,
+  type AuthUserAddRequest,
+  type AuthUserChangePasswordRequest,
+  type ChangeAuth,
+  type Command,
+  CommandHeader,
+  type Permission,
+  PermissionType,
+  Role,
+  User,
+  UserAddOptions,
+} from '../../../wire/index.js'
+import type { EngineView } from '../../engine/engine.js'
+import { type KeyRange, KeySet, keysOf, singleKey } from '../key-set.js'
+import { Rejection } from '../rejection.js'
+import { readTable } from '../rows/row-reader.js'
+import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
+import type { Stage } from '../writes/stage.js'
+import { isReversed, PermissionTree } from './permission-tree.js'
+import { permissionsForCommand, type RequiredPermission } from './required-permissions.js'
+
+/** Name of the administrative user and role. */
+const root = 'root'
+
+/** Default header for anonymous commands. */
+const anonymousHeader = CommandHeader.create()
+
+/** The combined permissions of a user's roles. */
+interface UserPermissions {
+  readonly isRoot: boolean
+  readonly readable: KeySet
+  readonly writable: KeySet
+  /** Built when the user first asks for a reversed range. */
+  readonly trees: { read?: PermissionTree; write?: PermissionTree }
+}
+
+/** Users and roles, sorted by name, and whether auth is enabled. */
+export interface AuthContents {
+  readonly isEnabled: boolean
+  /** See {@link AuthTable.revision}. */
+  readonly revision: number
+  readonly users: readonly User[]
+  readonly roles: readonly Role[]
+}
+
+/** Notified of changes that affect tokens and permissions. */
+export interface AuthListener {
+  /** The user was deleted or its password changed. */
+  userChanged(name: string): void
+  /** Authentication was disabled, or all users and roles were replaced. */
+  allChanged(): void
+  tokenGranted(token: string, user: string): void
+  /** Any user's permissions may have changed. */
+  permissionsChanged(): void
+}
+
+/**
+ * Replicated users, roles and auth status. Changes only through applied entries and uses no clock.
+ */
+export class AuthTable {
+  readonly #users = new Map<string, User>()
+  readonly #roles = new Map<string, Role>()
+  /** Computed lazily and cleared on every change. */
+  readonly #permissionCache = new Map<string, UserPermissions>()
+  #enabled = false
+  #revision = 1
+  #listener: AuthListener | undefined
+
+  get isEnabled(): boolean {
+    return this.#enabled
+  }
+
+  /** The auth revision. As in etcd, it starts at 1 and increases with each user or role change. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  get userNames(): string[] {
+    return [...this.#users.keys()].sort(byBytes)
+  }
+
+  get roleNames(): string[] {
+    return [...this.#roles.keys()].sort(byBytes)
+  }
+
+  user(name: string): User | undefined {
+    return this.#users.get(name)
+  }
+
+  /** An immutable snapshot of the table. */
+  get contents(): AuthContents {
+    return {
+      isEnabled: this.#enabled,
+      revision: this.#revision,
+      users: this.userNames.map((name) => this.#users.get(name) as User),
+      roles: this.roleNames.map((name) => this.#roles.get(name) as Role),
+    }
+  }
+
+  /** The role root has no permissions of its own: it may read and write everything. */
+  permissionsOf(role: string): readonly Permission[] | undefined {
+    const known = this.#roles.get(role)
+    if (known === undefined || role !== root) return known?.keyPermission
+    return [{ permType: PermissionType.READWRITE, key: Buffer.alloc(0), rangeEnd: Buffer.alloc(1) }]
+  }
+
+  /** Sets the only listener. */
+  listen(listener: AuthListener): void {
+    this.#listener = listener
+    listener.allChanged()
+    listener.permissionsChanged()
+  }
+
+  /** Replaces all users and roles. */
+  replace({ isEnabled, revision, users, roles }: AuthContents): void {
+    for (const map of [this.#users, this.#roles, this.#permissionCache]) map.clear()
+    for (const user of users) this.#users.set(user.name.toString(), user)
+    for (const role of roles) this.#roles.set(role.name.toString(), role)
+    this.#enabled = isEnabled
+    this.#revision = revision
+    this.#listener?.allChanged()
+    this.#listener?.permissionsChanged()
+  }
+
+  /** Fills an empty table and writes its rows. Writes nothing if auth was never configured. */
+  restore(stage: Stage, { isEnabled, revision, users, roles }: AuthContents): void {
+    if (revision === this.#revision) return
+    for (const user of users) this.#setUser(stage, user)
+    for (const role of roles) this.#setRole(stage, role)
+    this.#enabled = isEnabled
+    this.#revision = revision
+    this.#store(stage)
+  }
+
+  /**
+   * Authorizes a command against the users and roles at its log position. `keysOfLease` returns the
+   * keys attached to a lease.
+   * @throws Rejection `auth-revision-old` if the token must be revalidated; see also {@link require}
+   */
+  admit(command: Command, keysOfLease: (lease: bigint) => readonly Buffer[]): void {
+    if (!this.#enabled) return
+    const { user, authRevision, allRights } = command.header ?? anonymousHeader
+    if (authRevision !== 0 && authRevision < this.#revision)
+      throw new Rejection('auth-revision-old')
+    if (allRights) return
+    for (const required of permissionsForCommand(command)) {
+      if (typeof required === 'string' || 'access' in required) {
+        this.#requirePermission(user, required)
+        continue
+      }
+      for (const key of keysOfLease(required.lease)) {
+        this.#requirePermission(user, { access: 'write', keys: singleKey(toByteString(key)) })
+      }
+    }
+  }
+
+  /**
+   * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
+   * error, unless the caller has all of these permissions
+   */
+  require(caller: Caller, ...permissions: readonly RequiredPermission[]): void {
+    if (!this.#enabled || caller.bypassesAuth === true) return
+    this.requireToken(caller)
+    for (const required of permissions) {
+      this.#requirePermission(caller.user, required)
+      if (this.#deniesReversed(caller.user, required)) throw new Rejection('permission-denied')
+    }
+  }
+
+  /**
+   * Whether the command has a reversed range that etcd denies the user. This is checked before the command is proposed, not
+   * by {@link admit}: earlier releases apply such commands, and every member must reach the same result from the same log.
+   */
+  deniesReversedRange(user: string, command: Partial<Command>): boolean {
+    if (command.txn === undefined && command.deleteRange === undefined) return false
+    if (this.#userPermissions(user)?.isRoot !== false) return false
+    return permissionsForCommand(command).some(
+      (required) =>
+        typeof required !== 'string' &&
+        'access' in required &&
+        this.#deniesReversed(user, required),
+    )
+  }
+
+  #deniesReversed(user: string | undefined, required: RequiredPermission): boolean {
+    if (typeof required === 'string' || !isReversed(required.keys) || user === undefined)
+      return false
+    const granted = this.#userPermissions(user)
+    if (granted === undefined || granted.isRoot) return false
+    const tree =
+      granted.trees[required.access] ?? new PermissionTree(this.#rangesOf(user, required.access))
+    granted.trees[required.access] = tree
+    return !tree.permits(required.keys)
+  }
+
+  /** Whether the caller may read these keys. It does not check the token: call {@link require} first. */
+  mayRead({ user, bypassesAuth }: Caller, keys: KeyRange): boolean {
+    if (!this.#enabled || bypassesAuth === true) return true
+    const granted = user ? this.#userPermissions(user) : undefined
+    return granted !== undefined && (granted.isRoot || granted.readable.covers(keys))
+  }
+
+  /** @throws MetastoreError if the caller presented an invalid or stale token */
+  requireToken({ tokenError, authRevision = this.#revision }: Caller): void {
+    if (!this.#enabled) return
+    if (tokenError !== undefined) throw tokenError
+    if (authRevision < this.#revision) throw new Rejection('auth-revision-old')
+  }
+
+  /** An empty name is treated as anonymous. */
+  #requirePermission(user: string | undefined, required: RequiredPermission): void {
+    if (!user) throw new Rejection('user-name-empty')
+    if (required === 'user') return
+    const granted = this.#userPermissions(user)
+    if (granted?.isRoot === true) return
+    if (granted === undefined || required === 'root') throw new Rejection('permission-denied')
+    const allowed = required.access === 'read' ? granted.readable : granted.writable
+    if (!allowed.covers(required.keys)) throw new Rejection('permission-denied')
+  }
+
+  hasRole(user: string | undefined, role: string): boolean {
+    return user !== undefined && this.#users.get(user)?.roles.includes(role) === true
+  }
+
+  /** @throws Rejection if the request is rejected, in which case nothing changes */
+  change(stage: Stage, request: ChangeAuth): void {
+    const { userAdd, userDelete, userChangePassword, userGrantRole, userRevokeRole } = request
+    const { roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = request
+    if (request.enable !== undefined) this.#enable(stage)
+    else if (request.disable !== undefined) this.#disable(stage)
+    else if (userAdd !== undefined) this.#addUser(stage, userAdd)
+    else if (userDelete !== undefined) this.#deleteUser(stage, userDelete.name)
+    else if (userChangePassword !== undefined) this.#changePassword(stage, userChangePassword)
+    else if (userGrantRole !== undefined) {
+      this.#grantRole(stage, userGrantRole.user, userGrantRole.role)
+    } else if (userRevokeRole !== undefined) {
+      this.#revokeRole(stage, userRevokeRole.name, userRevokeRole.role)
+    } else if (roleAdd !== undefined) this.#addRole(stage, roleAdd.name)
+    else if (roleDelete !== undefined) this.#deleteRole(stage, roleDelete.role)
+    else if (roleGrantPermission !== undefined) this.#grantPermission(stage, roleGrantPermission)
+    else if (roleRevokePermission !== undefined) this.#revokePermission(stage, roleRevokePermission)
+    else {
+      throw new MetastoreError(
+        'program-too-old',
+        'the log contains an auth change that this version of metastore does not support: upgrade metastore',
+      )
+    }
+  }
+
+  /** Makes the token valid on every member. @throws Rejection `auth-not-enabled`, `login-failed` */
+  grantToken(user: string, token: string): void {
+    if (!this.#enabled) throw new Rejection('auth-not-enabled')
+    if (!this.#users.has(user)) throw new Rejection('login-failed')
+    this.#listener?.tokenGranted(token, user)
+  }
+
+  #rangesOf(user: string, access: 'read' | 'write'): KeyRange[] {
+    const excluded = access === 'read' ? PermissionType.WRITE : PermissionType.READ
+    return (this.#users.get(user)?.roles ?? [])
+      .flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
+      .filter(({ permType }) => permType !== excluded)
+      .map(({ key, rangeEnd }) => keysOf(key, rangeEnd))
+  }
+
+  #userPermissions(name: string): UserPermissions | undefined {
+    const known = this.#permissionCache.get(name)
+    if (known !== undefined) return known
+    const user = this.#users.get(name)
+    if (user === undefined) return undefined
+    const granted = {
+      isRoot: user.roles.includes(root),
+      readable: new KeySet(this.#rangesOf(name, 'read')),
+      writable: new KeySet(this.#rangesOf(name, 'write')),
+      trees: {},
+    }
+    this.#permissionCache.set(name, granted)
+    return granted
+  }
+
+  #enable(stage: Stage): void {
+    if (this.#enabled) return
+    const user = this.#users.get(root)
+    if (user === undefined) throw new Rejection('root-user-missing')
+    if (!user.roles.includes(root)) throw new Rejection('root-role-missing')
+    this.#enabled = true
+    this.#store(stage)
+  }
+
+  #disable(stage: Stage): void {
+    if (!this.#enabled) return
+    this.#enabled = false
+    this.#changed(stage)
+    this.#listener?.allChanged()
+  }
+
+  #addUser(stage: Stage, { name, hashedPassword, options }: AuthUserAddRequest): void {
+    if (name === '') throw new Rejection('user-name-empty')
+    if (this.#users.has(name)) throw new Rejection('user-exists')
+    const password = options?.noPassword === true ? '' : hashedPassword
+    const user = User.create({
+      name: Buffer.from(name),
+      password: decodeHash(password),
+      options: options ?? UserAddOptions.create(),
+    })
+    this.#setUser(stage, user)
+    this.#changed(stage)
+  }
+
+  #deleteUser(stage: Stage, name: string): void {
+    if (this.#enabled && name === root) throw new Rejection('invalid-auth-management')
+    this.#requireUser(name)
+    this.#users.delete(name)
+    stage.delete(userRow(name))
+    this.#changed(stage)
+    this.#listener?.userChanged(name)
+  }
+
+  #changePassword(stage: Stage, request: AuthUserChangePasswordRequest): void {
+    const user = this.#requireUser(request.name)
+    const hasPassword = user.options?.noPassword !== true
+    const password = decodeHash(hasPassword ? request.hashedPassword : '')
+    this.#setUser(stage, { ...user, password })
+    this.#changed(stage)
+    this.#listener?.userChanged(request.name)
+  }
+
+  /** The root role can be granted before it is created. */
+  #grantRole(stage: Stage, name: string, role: string): void {
+    const user = this.#requireUser(name)
+    if (role !== root) this.#requireRole(role)
+    if (user.roles.includes(role)) return
+    this.#setUser(stage, { ...user, roles: [...user.roles, role].sort(byBytes) })
+    this.#changed(stage)
+  }
+
+  #revokeRole(stage: Stage, name: string, role: string): void {
+    if (this.#enabled && name === root && role === root) {
+      throw new Rejection('invalid-auth-management')
+    }
+    const user = this.#requireUser(name)
+    if (!user.roles.includes(role)) throw new Rejection('role-not-granted')
+    this.#setUser(stage, { ...user, roles: user.roles.filter((each) => each !== role) })
+    this.#changed(stage)
+  }
+
+  #addRole(stage: Stage, name: string): void {
+    if (name === '') throw new Rejection('role-name-empty')
+    if (this.#roles.has(name)) throw new Rejection('role-exists')
+    this.#setRole(stage, Role.create({ name: Buffer.from(name) }))
+    this.#changed(stage)
+  }
+
+  #deleteRole(stage: Stage, name: string): void {
+    if (this.#enabled && name === root) throw new Rejection('invalid-auth-management')
+    this.#requireRole(name)
+    this.#roles.delete(name)
+    stage.delete(roleRow(name))
+    for (const user of this.#users.values()) {
+      if (!user.roles.includes(name)) continue
+      this.#setUser(stage, { ...user, roles: user.roles.filter((each) => each !== name) })
+    }
+    this.#changed(stage)
+  }
+
+  #grantPermission(stage: Stage, { name, perm }: AuthRoleGrantPermissionRequest): void {
+    if (perm === undefined) throw new Rejection('permission-not-given')
+    if (!isValidRange(perm)) throw new Rejection('invalid-auth-management')
+    const role = this.#requireRole(name)
+    const others = role.keyPermission.filter((each) => !hasKeys(each, perm))
+    const keyPermission = [...others, perm].sort(
+      (left, right) =>
+        Buffer.compare(left.key, right.key) || Buffer.compare(left.rangeEnd, right.rangeEnd),
+    )
+    this.#setRole(stage, { ...role, keyPermission })
+    this.#changed(stage)
+  }
+
+  #revokePermission(stage: Stage, request: AuthRoleRevokePermissionRequest): void {
+    const role = this.#requireRole(request.role)
+    const keyPermission = role.keyPermission.filter((each) => !hasKeys(each, request))
+    if (keyPermission.length === role.keyPermission.length) {
+      throw new Rejection('permission-not-granted')
+    }
+    this.#setRole(stage, { ...role, keyPermission })
+    this.#changed(stage)
+  }
+
+  #requireUser(name: string): User {
+    const user = this.#users.get(name)
+    if (user === undefined) throw new Rejection('user-not-found')
+    return user
+  }
+
+  #requireRole(name: string): Role {
+    const role = this.#roles.get(name)
+    if (role === undefined) throw new Rejection('role-not-found')
+    return role
+  }
+
+  #setUser(stage: Stage, user: User): void {
+    const name = user.name.toString()
+    this.#users.set(name, user)
+    stage.set(userRow(name), User.encode(user))
+  }
+
+  #setRole(stage: Stage, role: Role): void {
+    const name = role.name.toString()
+    this.#roles.set(name, role)
+    stage.set(roleRow(name), Role.encode(role))
+  }
+
+  #changed(stage: Stage): void {
+    this.#revision++
+    this.#store(stage)
+  }
+
+  #store(stage: Stage): void {
+    const settings = Buffer.alloc(9)
+    settings.writeUInt8(this.#enabled ? 1 : 0, 0)
+    settings.writeDoubleLE(this.#revision, 1)
+    stage.set(authRow, settings)
+    this.#permissionCache.clear()
+    this.#listener?.permissionsChanged()
+  }
+}
+
+/** As in etcd, a hash that is not valid Base64 is treated as a missing password. */
+function decodeHash(base64: string): Buffer {
+  const bytes = Buffer.from(base64, 'base64')
+  if (bytes.toString('base64') !== base64) throw new Rejection('no-password-user')
+  return bytes
+}
+
+function isValidRange({ key, rangeEnd }: Permission): boolean {
+  if (key.length === 0) return false
+  const { start, end } = keysOf(key, rangeEnd)
+  return end === undefined || start < end
+}
+
+function hasKeys(
+  permission: Permission,
+  { key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>,
+): boolean {
+  return permission.key.equals(key) && permission.rangeEnd.equals(rangeEnd)
+}
+
+/** Names are sorted by their UTF-8 bytes, as in Go. */
+function byBytes(left: string, right: string): number {
+  return Buffer.compare(Buffer.from(left), Buffer.from(right))
+}
+
+/** Reads the rows that {@link AuthTable.change} has written. */
+export async function readAuth(view: EngineView): Promise<AuthContents> {
+  const settings = view.get(authRow)
+  return {
+    isEnabled: settings?.readUInt8(0) === 1,
+    revision: settings?.readDoubleLE(1) ?? 1,
+    users: await readTable(view, userPrefix, ({ value }) => User.decode(value)),
+    roles: await readTable(view, rolePrefix, ({ value }) => Role.decode(value)),
+  }
+}

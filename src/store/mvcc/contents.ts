@@ -1,0 +1,192 @@
+import { type Alarm, KeyValue } from '../../wire/index.js'
+import type { Engine, EngineView, Row, RowRange } from '../engine/engine.js'
+import { AlarmTable } from './alarm-table.js'
+import { type AuthContents, AuthTable } from './auth/auth-table.js'
+import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
+import { encodeLease, type Lease } from './lease-table.js'
+import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
+import { ChangeCensus, emptyTally } from './reads/change-census.js'
+import type { CommittedReader } from './reads/committed-reader.js'
+import { OpenReads } from './reads/open-reads.js'
+import { readRows } from './rows/row-reader.js'
+import {
+  changeRow,
+  changeRows,
+  encodeMeta,
+  isTombstone,
+  leasePrefix,
+  leaseRow,
+  type Meta,
+  mainOf,
+  metaRow,
+  rowsWithPrefix,
+  subOf,
+  tombstoneOf,
+} from './rows/rows.js'
+import { TableCensus } from './rows/table-census.js'
+import { type IndexFolder, SavedIndex } from './saved-index.js'
+import type { Pause } from './steps.js'
+import { indexChange, leaseOf } from './stored-state.js'
+import { Stage } from './writes/stage.js'
+
+/** A change to a key. For a deletion, `keyValue` contains only the key. */
+export interface Change {
+  /** The revision. `sub` is the change's position within it. */
+  readonly main: number
+  readonly sub: number
+  readonly isDeletion: boolean
+  readonly keyValue: KeyValue
+}
+
+/** A point-in-time view of the state for backups. Each method call starts a new iteration. */
+export interface StateContents {
+  /** -1 if never compacted. */
+  readonly compactedRevision: number
+  readonly alarms: readonly Alarm[]
+  readonly auth: AuthContents
+  /** Who owns the keys under `__metastore/`. Undefined in backups from before version 0.2.0. */
+  readonly prefixOwner?: PrefixOwner | undefined
+  /** Ordered by unsigned ID. */
+  leases(): AsyncIterable<readonly Lease[]>
+  /** All uncompacted changes, in order. The last one has the current revision. */
+  changes(): AsyncIterable<readonly Change[]>
+}
+
+/** A snapshot of a live state. The caller must close it. */
+export interface CapturedContents extends StateContents {
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  /** The revision of the last change. */
+  readonly revision: number
+  /** Upper bounds on the changes it contains. */
+  readonly known: KnownChanges
+  readonly leaseCount: number
+  /** Idempotent. */
+  close(): void
+}
+
+const changesPerCommit = 1024
+
+interface Tables {
+  readonly leaseCount: number
+  readonly alarms: readonly Alarm[]
+  readonly auth: AuthTable
+  readonly isReserved: boolean
+}
+
+/**
+ * Call in the same tick as `meta` was read. The result owns `reader`. `pause` yields to the event
+ * loop.
+ */
+export function captureContents(
+  reader: CommittedReader,
+  { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
+  { leaseCount, alarms, auth, isReserved }: Tables,
+  pause: Pause,
+): CapturedContents {
+  const { index } = reader
+  const view = reader.hold()
+  const allChanges = new ChangeCensus(reader, revision, compactedRevision)
+  // Omit a compacted deletion only if the preceding put is gone too, or the key would be
+  // resurrected.
+  const deletionsFrom = index.past.canSweep(compactedRevision) ? 0 : compactedRevision
+  return {
+    ...{ appliedIndex, appliedTerm, revision, compactedRevision },
+    known: index.known,
+    leaseCount,
+    alarms,
+    auth: auth.contents,
+    prefixOwner: isReserved ? 'topics' : 'users',
+    async *leases() {
+      const census = new TableCensus({ [leasePrefix]: leaseCount })
+      for await (const rows of read(view, rowsWithPrefix(leasePrefix), pause)) {
+        for (const { key } of rows) census.add(key)
+        yield rows.map(leaseOf)
+      }
+      census.verify()
+    },
+    async *changes() {
+      const tally = emptyTally()
+      for await (const rows of read(view, changeRows(0, revision + 1), pause)) {
+        for (const row of rows) allChanges.add(tally, row)
+        yield rows
+          .map(changeOf)
+          .filter(({ isDeletion, main }) => !isDeletion || main >= deletionsFrom)
+      }
+      await allChanges.verify(tally, pause)
+    },
+    close: () => reader.close(),
+  }
+}
+
+function changeOf({ key, value }: Row): Change {
+  const keyValue = KeyValue.fromEncoded(value)
+  return { main: mainOf(key), sub: subOf(key), isDeletion: isTombstone(keyValue), keyValue }
+}
+
+async function* read(
+  view: EngineView,
+  range: RowRange,
+  pause: Pause,
+): AsyncGenerator<readonly Row[], void> {
+  for await (const rows of readRows(view, { ...range, priority: 'background' })) {
+    yield rows
+    await pause()
+  }
+}
+
+/**
+ * Restores a backup into an empty engine at log position `index` and `term`. If `folder` is given,
+ * also saves the key index there so that the first startup need not scan all rows. Resolves once
+ * everything is durable.
+ */
+export async function restoreContents(
+  engine: Engine,
+  contents: StateContents,
+  { index, term }: { readonly index: number; readonly term: number },
+  folder?: IndexFolder,
+): Promise<void> {
+  const stage = new Stage(engine)
+  const keys = folder && new KeyIndex()
+  const commit = async () => {
+    stage.commit(index)
+    if (engine.congested) await engine.flush()
+  }
+  const prefix = new RestoredPrefix()
+  // An empty store is at revision 1.
+  let revision = 1
+  let uncommitted = 0
+  for await (const changes of contents.changes()) {
+    for (const { main, sub, isDeletion, keyValue } of changes) {
+      revision = main
+      const value = (isDeletion ? tombstoneOf(keyValue.key) : keyValue).encoded
+      const key = changeRow(main, sub)
+      stage.set(key, value)
+      prefix.add(keyValue.key, isDeletion)
+      if (keys !== undefined) indexChange(keys, { key, value })
+    }
+    uncommitted += changes.length
+    if (uncommitted < changesPerCommit) continue
+    uncommitted = 0
+    await commit()
+  }
+  for await (const leases of contents.leases()) {
+    for (const lease of leases) stage.set(leaseRow(lease.id), encodeLease(lease))
+    await commit()
+  }
+  const alarms = new AlarmTable()
+  for (const alarm of contents.alarms) alarms.raise(stage, alarm)
+  new AuthTable().restore(stage, contents.auth)
+  prefix.finish(stage, contents.prefixOwner)
+  const { compactedRevision } = contents
+  // etcd may have removed the last change, if that was a deletion.
+  revision = Math.max(revision, compactedRevision)
+  const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
+  stage.set(metaRow, encodeMeta(meta))
+  await commit()
+  await engine.flush()
+  if (keys === undefined) return
+  const parts = { engine, index: keys, reads: new OpenReads(), committed: () => meta, folder }
+  const pause = () => Promise.resolve()
+  await new SavedIndex(parts).save(pause, () => true)
+}

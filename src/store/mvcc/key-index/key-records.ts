@@ -1,0 +1,310 @@
+import { invariant } from '../../../base/errors.js'
+import { Segments } from './segments.js'
+
+/** Segments have 2^17 units of 8 bytes: 1 MiB. */
+const segmentShift = 17
+const unitsPerSegment = 1 << segmentShift
+/** Record addresses are 32 bits. */
+const maxSegments = 2 ** (32 - segmentShift)
+
+/** A record is a fixed-size header followed by the zero-padded key. */
+const mainUnit = 0
+const createUnit = 1
+const versionUnit = 2
+const rowUnit = 3
+const pastUnit = 4
+const leaseWord = 10
+const subWord = 12
+const valueBytesWord = 13
+const keyBytesWord = 14
+const headUnits = 8
+const headWords = headUnits * 2
+
+/** Metadata of a key's latest change. */
+export interface KeyChange {
+  /** The revision. `sub` is the change's position within it. */
+  readonly main: number
+  readonly sub: number
+  /** 0 if the key is deleted. */
+  readonly createRevision: number
+  /** Number of puts since the key was created. */
+  readonly version: number
+  /** 0n if there is no lease. */
+  readonly lease: bigint
+  readonly valueBytes: number
+}
+
+/**
+ * One off-heap record per key, holding the key and its latest change's metadata. A record is
+ * identified by its stable address; 0 means none.
+ */
+export class KeyRecords {
+  readonly #segments = new Segments()
+  /** The first unallocated unit. Unit 0 is reserved to mean none. */
+  #end = 1
+  /** Free list heads, indexed by record size in units. */
+  readonly #removed: number[] = []
+  /** The search key, zero-padded to whole words. */
+  #soughtBytes = new Uint8Array(256)
+  #soughtWords = new Uint32Array(this.#soughtBytes.buffer)
+  #soughtLength = 0
+
+  /** Allocated memory, including freed records. */
+  get memoryBytes(): number {
+    return this.#end * 8
+  }
+
+  /** Sets the search key for {@link compare} and {@link add}. */
+  seek(key: Uint8Array): void {
+    const { length } = key
+    if (length + 4 > this.#soughtBytes.length) {
+      this.#soughtBytes = new Uint8Array(Math.ceil((length + 4) / 4) * 8)
+      this.#soughtWords = new Uint32Array(this.#soughtBytes.buffer)
+    }
+    const sought = this.#soughtBytes
+    for (let at = 0; at < length; at++) sought[at] = key[at] as number
+    sought[length] = 0
+    sought[length + 1] = 0
+    sought[length + 2] = 0
+    this.#soughtLength = length
+  }
+
+  /** Negative if the search key sorts before the record's key, 0 if they are equal. */
+  compare(record: number): number {
+    const words = this.#segments.words[record >>> segmentShift] as Uint32Array
+    const start = (record & (unitsPerSegment - 1)) * 2
+    const length = words[start + keyBytesWord] as number
+    const shared = Math.min(length, this.#soughtLength)
+    for (let at = 0; at * 4 < shared; at++) {
+      if (this.#soughtWords[at] !== words[start + headWords + at]) {
+        return this.#compareWord(record, at)
+      }
+    }
+    return this.#soughtLength - length
+  }
+
+  /** Length of the common prefix of two records' keys. */
+  sharedBytes(record: number, other: number): number {
+    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
+    const otherBytes = this.#segments.bytes[other >>> segmentShift] as Uint8Array
+    const from = ((record & (unitsPerSegment - 1)) + headUnits) * 8
+    const otherFrom = ((other & (unitsPerSegment - 1)) + headUnits) * 8
+    const length = Math.min(this.keyBytes(record), this.keyBytes(other))
+    let at = 0
+    while (at < length && bytes[from + at] === otherBytes[otherFrom + at]) at++
+    return at
+  }
+
+  /** Four bytes of the record's key at offset `from`, zero-padded, as a number. */
+  digest(record: number, from: number): number {
+    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
+    const start = ((record & (unitsPerSegment - 1)) + headUnits) * 8
+    return digest(bytes, start + from, start + this.keyBytes(record))
+  }
+
+  /** Like {@link digest}, for the search key. */
+  soughtDigest(from: number): number {
+    return digest(this.#soughtBytes, from, this.#soughtLength)
+  }
+
+  /** Allocates a zeroed record for the search key. */
+  add(): number {
+    const units = unitsFor(this.#soughtLength)
+    const record = this.#take(units)
+    const start = record & (unitsPerSegment - 1)
+    const words = this.#segments.words[record >>> segmentShift] as Uint32Array
+    words.fill(0, start * 2, (start + units) * 2)
+    words[start * 2 + keyBytesWord] = this.#soughtLength
+    const key = this.#soughtBytes.subarray(0, this.#soughtLength)
+    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
+    bytes.set(key, (start + headUnits) * 8)
+    return record
+  }
+
+  /** Adds a record to the free list for its size. */
+  remove(record: number): void {
+    const units = unitsFor(this.keyBytes(record))
+    this.#setNumber(record, mainUnit, 0)
+    this.#setNumber(record, createUnit, this.#removed[units] ?? 0)
+    this.#removed[units] = record
+  }
+
+  /** Whether another record fits in {@link memory}. The first one always fits. */
+  hasCapacityFor(keyBytes: number): boolean {
+    return this.isEmpty || this.#end + unitsFor(keyBytes) <= unitsPerSegment
+  }
+
+  /** Copies a record from another instance. */
+  copy(from: KeyRecords, record: number): number {
+    const units = unitsFor(from.keyBytes(record))
+    const copy = this.#take(units)
+    const source = from.#segments.words[record >>> segmentShift] as Uint32Array
+    const target = this.#segments.words[copy >>> segmentShift] as Uint32Array
+    const start = (record & (unitsPerSegment - 1)) * 2
+    const end = start + units * 2
+    const offset = (copy & (unitsPerSegment - 1)) * 2 - start
+    for (let word = start; word < end; word++) target[word + offset] = source[word] as number
+    this.setCachedRow(copy, 0)
+    return copy
+  }
+
+  get isEmpty(): boolean {
+    return this.#end === 1
+  }
+
+  /** All records, for {@link adopt}. */
+  get memory(): Uint8Array {
+    const memory = this.#segments.bytes[0] as Uint8Array
+    return memory.length > unitsPerSegment * 8 ? memory : memory.subarray(0, this.#end * 8)
+  }
+
+  /** Adopts another instance's {@link memory} and visits its records in allocation order. */
+  adopt(memory: Uint8Array, visit: (record: number) => void): void {
+    const start = this.#segments.words.length * unitsPerSegment
+    this.#segments.adopt(memory)
+    this.#end = start + unitsPerSegment
+    for (let unit = 1; unit * 8 < memory.length; ) {
+      const record = start + unit
+      unit += unitsFor(this.keyBytes(record))
+      visit(record)
+    }
+  }
+
+  main(record: number): number {
+    return this.#number(record, mainUnit)
+  }
+
+  sub(record: number): number {
+    return this.#word(record, subWord)
+  }
+
+  createRevision(record: number): number {
+    return this.#number(record, createUnit)
+  }
+
+  version(record: number): number {
+    return this.#number(record, versionUnit)
+  }
+
+  valueBytes(record: number): number {
+    return this.#word(record, valueBytesWord)
+  }
+
+  keyBytes(record: number): number {
+    return this.#word(record, keyBytesWord)
+  }
+
+  hasLease(record: number): boolean {
+    return this.#word(record, leaseWord) !== 0 || this.#word(record, leaseWord + 1) !== 0
+  }
+
+  lease(record: number): bigint {
+    if (!this.hasLease(record)) return 0n
+    const high = BigInt(this.#word(record, leaseWord + 1))
+    return BigInt.asIntN(64, (high << 32n) | BigInt(this.#word(record, leaseWord)))
+  }
+
+  /** The key's newest version in {@link PastVersions}, or 0 if there is none. */
+  past(record: number): number {
+    return this.#number(record, pastUnit)
+  }
+
+  setPast(record: number, version: number): void {
+    this.#setNumber(record, pastUnit, version)
+  }
+
+  /** Row cache position of the latest change (possibly evicted), or 0. */
+  cachedRow(record: number): number {
+    return this.#number(record, rowUnit)
+  }
+
+  setCachedRow(record: number, place: number): void {
+    this.#setNumber(record, rowUnit, place)
+  }
+
+  change(record: number, change: KeyChange): void {
+    const numbers = this.#segments.numbers[record >>> segmentShift] as Float64Array
+    const words = this.#segments.words[record >>> segmentShift] as Uint32Array
+    const start = record & (unitsPerSegment - 1)
+    numbers[start + mainUnit] = change.main
+    numbers[start + createUnit] = change.createRevision
+    numbers[start + versionUnit] = change.version
+    numbers[start + rowUnit] = 0
+    words[start * 2 + subWord] = change.sub
+    words[start * 2 + valueBytesWord] = change.valueBytes
+    const { lease } = change
+    words[start * 2 + leaseWord] = lease === 0n ? 0 : Number(BigInt.asUintN(32, lease))
+    words[start * 2 + leaseWord + 1] = lease === 0n ? 0 : Number(BigInt.asUintN(32, lease >> 32n))
+  }
+
+  /** A copy of the key. */
+  key(record: number): Buffer {
+    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
+    const from = ((record & (unitsPerSegment - 1)) + headUnits) * 8
+    const length = this.keyBytes(record)
+    const key = Buffer.allocUnsafe(length)
+    for (let at = 0; at < length; at++) key[at] = bytes[from + at] as number
+    return key
+  }
+
+  /** Compares bytewise, because word order depends on endianness. */
+  #compareWord(record: number, word: number): number {
+    const bytes = this.#segments.bytes[record >>> segmentShift] as Uint8Array
+    const from = ((record & (unitsPerSegment - 1)) + headUnits) * 8
+    let at = word * 4
+    while (this.#soughtBytes[at] === bytes[from + at]) at++
+    return (this.#soughtBytes[at] as number) - (bytes[from + at] as number)
+  }
+
+  /** Allocates a record. Records never span segments; a very long key gets its own segment. */
+  #take(units: number): number {
+    const removed = this.#removed[units] ?? 0
+    if (removed !== 0) {
+      this.#removed[units] = this.#number(removed, createUnit)
+      return removed
+    }
+    const { words } = this.#segments
+    if (words.length * unitsPerSegment - this.#end < units) {
+      invariant(words.length < maxSegments, 'the key index must not exceed 32 GiB')
+      if (words.length > 0) this.#end = words.length * unitsPerSegment
+      this.#segments.add(Math.max(units + 1, unitsPerSegment))
+    }
+    const record = this.#end
+    this.#end = Math.min(record + units, words.length * unitsPerSegment)
+    return record
+  }
+
+  #number(record: number, unit: number): number {
+    const numbers = this.#segments.numbers[record >>> segmentShift] as Float64Array
+    return numbers[(record & (unitsPerSegment - 1)) + unit] as number
+  }
+
+  #setNumber(record: number, unit: number, value: number): void {
+    const numbers = this.#segments.numbers[record >>> segmentShift] as Float64Array
+    numbers[(record & (unitsPerSegment - 1)) + unit] = value
+  }
+
+  #word(record: number, word: number): number {
+    const words = this.#segments.words[record >>> segmentShift] as Uint32Array
+    return words[(record & (unitsPerSegment - 1)) * 2 + word] as number
+  }
+}
+
+/**
+ * Rounds large records up by at most an eighth. Fewer size classes mean that freed records are
+ * reused sooner.
+ */
+function unitsFor(keyBytes: number): number {
+  const units = headUnits + Math.ceil(keyBytes / 8)
+  const step = 1 << Math.max(28 - Math.clz32(units), 0)
+  return Math.ceil(units / step) * step
+}
+
+/** The four bytes at `at`, zero-padded from `end`. */
+function digest(bytes: Uint8Array, at: number, end: number): number {
+  const first = at < end ? (bytes[at] as number) : 0
+  const second = at + 1 < end ? (bytes[at + 1] as number) : 0
+  const third = at + 2 < end ? (bytes[at + 2] as number) : 0
+  const fourth = at + 3 < end ? (bytes[at + 3] as number) : 0
+  return ((first << 24) | (second << 16) | (third << 8) | fourth) >>> 0
+}

@@ -1,0 +1,547 @@
+import type { ByteShare } from '../../base/byte-budget.js'
+import { invariant, MetastoreError } from '../../base/errors.js'
+import { isOlder } from '../../base/version.js'
+import {
+  type Alarm,
+  type Command,
+  type Event,
+  type RangeRequest,
+  SetQuota,
+  type TxnRequest,
+  type TxnResponse,
+} from '../../wire/index.js'
+import type { Engine, EngineReplacement } from '../engine/index.js'
+import { AlarmTable } from './alarm-table.js'
+import { AuthTable } from './auth/auth-table.js'
+import { type CapturedContents, captureContents } from './contents.js'
+import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
+import { KeyIndex } from './key-index/key-index.js'
+import { LeaseTable } from './lease-table.js'
+import { PrefixReservation } from './prefix-reservation.js'
+import { CommittedReader } from './reads/committed-reader.js'
+import {
+  type History,
+  type HistoryChunk,
+  type HistoryReadOptions,
+  readHistory,
+  scanHistory,
+} from './reads/history.js'
+import { OpenReads } from './reads/open-reads.js'
+import {
+  checkedRevision,
+  executeRange,
+  isInKeyOrder,
+  type PieceSize,
+  RangePieces,
+  type RangeResult,
+  rangeOfKey,
+} from './reads/range.js'
+import { Rejection } from './rejection.js'
+import { type Release, requireVersion, thisRelease } from './release.js'
+import { RowCache } from './rows/row-cache.js'
+import {
+  alarmPrefix,
+  changeRow,
+  encodeMeta,
+  leasePrefix,
+  metaRow,
+  quotaRow,
+  requiredVersionRow,
+  rolePrefix,
+  userPrefix,
+} from './rows/rows.js'
+import type { TableSizes } from './rows/table-census.js'
+import { type IndexFolder, SavedIndex } from './saved-index.js'
+import {
+  type CapturedRows,
+  captureRows,
+  type ReceivedRows,
+  type ReceivedState,
+  receiveState,
+} from './snapshot.js'
+import { storedBytes } from './space.js'
+import { type Pause, runSteps, type Steps } from './steps.js'
+import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
+import type { SweepTarget } from './sweeper.js'
+import {
+  type ApplyOutcome,
+  applyAtOnce,
+  applyCommand,
+  type CommandContext,
+  type CommandResult,
+  type Compaction,
+  mayWait,
+  Outcome,
+  rejectionOf,
+} from './writes/commands.js'
+import { Stage } from './writes/stage.js'
+import { executeTxn } from './writes/txn.js'
+import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
+
+export interface KeyValueStateOptions {
+  /**
+   * Called with the oldest release that can read the data, at startup and whenever it may have
+   * increased.
+   */
+  readonly onRequiredVersion?: ((version: string) => void) | undefined
+  /** Yields to the event loop during large writes and ranges. */
+  readonly pause?: Pause | undefined
+  /** Keys processed between pauses. Defaults to 1,024, about a millisecond of work. */
+  readonly keysPerTurn?: number | undefined
+  /** Row cache size, or 0 to disable the cache. Defaults to 64 MiB. */
+  readonly rowCacheBytes?: number | undefined
+  /**
+   * Location of the saved key index. Without it, every startup rebuilds the index from all rows.
+   */
+  readonly indexFolder?: IndexFolder | undefined
+  /** Overrides this release, for mixed-version tests. */
+  readonly release?: Release | undefined
+}
+
+const defaultKeysPerTurn = 1024
+const defaultRowCacheBytes = 64 * 1024 * 1024
+/** Typical on-disk overhead of a row, beyond its key and value. */
+const rowOverheadBytes = 48
+/** Overhead of a row with large revisions and a lease. */
+const maxRowOverheadBytes = 96
+
+/**
+ * The replicated state machine. `apply` stages an entry's changes and `commit` publishes them
+ * atomically. Readers see only committed state.
+ */
+export class KeyValueState implements History, SweepTarget {
+  readonly leases = new LeaseTable()
+  readonly alarms = new AlarmTable()
+  readonly auth = new AuthTable()
+  readonly #engine: Engine
+  readonly #cache: RowCache
+  readonly #reads = new OpenReads()
+  readonly #stage: Stage
+  readonly #pause: Pause | undefined
+  readonly #keysPerTurn: number
+  readonly #release: Release
+  readonly #indexFolder: IndexFolder | undefined
+  // The constructor sets these through `install`.
+  #index!: KeyIndex
+  #savedIndex!: SavedIndex
+  #reservation!: PrefixReservation
+  #writeParts!: WriteParts
+  #requiredVersion!: string
+  readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
+  #staged!: Progress
+  #committed!: Progress
+  /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
+  #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
+
+  private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {
+    this.#engine = engine
+    this.#cache = new RowCache(options.rowCacheBytes ?? defaultRowCacheBytes)
+    this.#stage = new Stage(engine)
+    this.#pause = options.pause
+    this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
+    this.#onRequiredVersion = options.onRequiredVersion
+    this.#release = options.release ?? thisRelease
+    this.#indexFolder = options.indexFolder
+    this.install({ ...stored, index: new KeyIndex() })
+  }
+
+  /**
+   * Loads the stored state and builds the key index.
+   * @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt`
+   */
+  static async open(engine: Engine, options: KeyValueStateOptions = {}): Promise<KeyValueState> {
+    const stored = await readStoredState(engine, options.release ?? thisRelease)
+    const state = new KeyValueState(engine, stored, options)
+    const savedRevision = await state.#savedIndex.load()
+    await recoverChanges(engine, state.#index, savedRevision, stored.progress)
+    state.#reservation.refresh()
+    return state
+  }
+
+  /**
+   * Stores a snapshot in `replacement`. This state is unchanged until {@link install}.
+   * @throws see {@link open}; also any error from `replacement` or `rows`
+   */
+  receive(replacement: EngineReplacement, rows: ReceivedRows): Promise<ReceivedState> {
+    return receiveState(replacement, rows, this.#release)
+  }
+
+  /**
+   * Call in the same tick as the received rows replace the engine's. In-flight reads keep their
+   * original index and rows.
+   */
+  install({ index, progress, requiredVersion, leases, alarms, auth }: ReceivedState): void {
+    this.#index = index
+    this.#savedIndex = new SavedIndex({
+      ...{ engine: this.#engine, index, reads: this.#reads, folder: this.#indexFolder },
+      committed: () => this.#committed,
+    })
+    this.#reservation = new PrefixReservation(this.#stage, index)
+    this.#writeParts = {
+      index,
+      cache: this.#cache,
+      stage: this.#stage,
+      leases: this.leases,
+      pause: this.#pause,
+      keysPerTurn: this.#keysPerTurn,
+      handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
+    }
+    this.#requiredVersion = requiredVersion
+    this.#onRequiredVersion?.(requiredVersion)
+    this.#staged = progress
+    this.#committed = progress
+    this.#committedTables = { leaseCount: leases.length, alarms }
+    this.alarms.replace(alarms)
+    this.leases.replace(leases)
+    this.auth.replace(auth)
+  }
+
+  get revision(): number {
+    return this.#committed.revision
+  }
+
+  get compactedRevision(): number {
+    return this.#committed.compactedRevision
+  }
+
+  /** Keys that are not deleted. */
+  get keyCount(): number {
+    return this.#index.liveCount
+  }
+
+  /** The storage quota and what counts against it (bytes); without a quota both are 0. */
+  get quota(): Pick<SetQuota, 'bytes' | 'alarmStays'> & { readonly usedBytes: number } {
+    const { quota, compactedRevision } = this.#committed
+    const isCounted = quota.bytes > 0
+    const usedBytes = isCounted ? storedBytes(this.#index, this.leases, compactedRevision) : 0
+    return { bytes: quota.bytes, alarmStays: quota.alarmStays, usedBytes }
+  }
+
+  get appliedIndex(): number {
+    return this.#committed.appliedIndex
+  }
+
+  /** Controls writes under `__metastore/`. Do not cache it: installing a snapshot replaces it. */
+  get reservation(): PrefixReservation {
+    return this.#reservation
+  }
+
+  /** The oldest metastore version that supports all applied entries. */
+  get requiredVersion(): string {
+    return this.#requiredVersion
+  }
+
+  /**
+   * Stages one entry; `command` is undefined for an empty entry. Call serially, in log order. The
+   * response omits keys unless a local caller is waiting for it (`isAwaited`).
+   * @throws MetastoreError on corrupt data, a violated invariant or an entry that needs a newer
+   * release. The member must then stop.
+   */
+  apply(
+    index: number,
+    term: number,
+    command: Command | undefined,
+    isAwaited = true,
+  ): ApplyOutcome | undefined | Promise<ApplyOutcome> {
+    const { appliedIndex } = this.#staged
+    invariant(
+      index === appliedIndex + 1,
+      `entry ${index} must directly follow entry ${appliedIndex}`,
+    )
+    if (command === undefined) {
+      this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
+      return undefined
+    }
+    const { header } = command
+    if (header !== undefined && header.requiredVersion !== '') {
+      this.#require(header.requiredVersion, index)
+    }
+    const context = this.#newContext(index, isAwaited)
+    try {
+      this.auth.admit(command, (lease) => this.attachedKeys(lease))
+      this.#reservation.admit(command)
+      const rejection = rejectionOf(context, command)
+      if (rejection !== undefined) throw rejection
+      if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
+      return this.#applied(term, context, applyAtOnce(context, command))
+    } catch (error) {
+      return this.#rejected(index, term, error)
+    }
+  }
+
+  /** Publishes all staged changes atomically. */
+  commit(): void {
+    if (this.#staged.appliedIndex === this.#committed.appliedIndex) return
+    this.#stage.set(metaRow, encodeMeta(this.#staged))
+    const { quota } = this.#staged
+    if (quota !== this.#committed.quota) {
+      if (quota.bytes > 0) this.#stage.set(quotaRow, SetQuota.encode(quota))
+      else this.#stage.delete(quotaRow)
+    }
+    this.#stage.commit(this.#staged.appliedIndex)
+    this.#committed = this.#staged
+    this.#reservation.committed()
+    this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
+  }
+
+  /**
+   * Reads a range from the current committed state. Memory use is charged to `share`.
+   * @throws MetastoreError `future-revision`, `compacted`; see also {@link ByteShare.take}
+   */
+  range(request: RangeRequest, share?: ByteShare): RangeResult | Promise<RangeResult> {
+    const readable = this.#committed
+    const reader = this.#reader(share)
+    if (request.rangeEnd.length === 0) {
+      return rangeOfKey(reader, checkedRevision(request.revision, readable), request)
+    }
+    return runSteps(closing(reader, executeRange(reader, readable, request)))
+  }
+
+  /**
+   * Streams a range from the current committed state. Sorting is charged to `share`. The caller
+   * must close the result.
+   * @throws see {@link RangePieces}
+   */
+  rangePieces(request: RangeRequest, size: PieceSize, share: ByteShare): RangePieces {
+    // In key order, only one chunk is in memory at a time.
+    const reader = this.#reader(isInKeyOrder(request) ? undefined : share)
+    return new RangePieces(reader, this.#committed, request, size)
+  }
+
+  /** Runs a read-only transaction. Memory use is charged to `share`. */
+  readTxn(request: TxnRequest, share?: ByteShare): TxnResponse | Promise<TxnResponse> {
+    const reader = this.#reader(share)
+    const context = { reader, readable: this.#committed, write: undefined }
+    return runSteps(closing(reader, executeTxn(context, request)))
+  }
+
+  /** The keys attached to a lease, in order. */
+  attachedKeys(lease: bigint): Buffer[] {
+    return this.#index.attached.of(lease)
+  }
+
+  /** The revision of the key's last put or deletion up to `revision`, or 0 if unknown. */
+  lastChange(key: Uint8Array, revision: number): number {
+    return this.#index.lastChange(key, revision, this.compactedRevision)
+  }
+
+  async read(
+    fromRevision: number,
+    toRevision: number,
+    options: HistoryReadOptions,
+  ): Promise<HistoryChunk> {
+    const { compactedRevision } = this.#committed
+    return this.#withReader(compactedRevision, (reader) =>
+      readHistory(reader, compactedRevision, fromRevision, toRevision, options),
+    )
+  }
+
+  /** See {@link scanHistory}. */
+  scan(fromRevision: number, toRevision: number, visit: (event: Event) => boolean): Promise<void> {
+    const { compactedRevision } = this.#committed
+    return this.#withReader(compactedRevision, (reader) =>
+      scanHistory(reader, compactedRevision, fromRevision, toRevision, visit),
+    )
+  }
+
+  /**
+   * Computes etcd's HashKV at a revision (0 for the current one), unaffected by later writes.
+   * @throws MetastoreError `future-revision`, `compacted`, or any error from `pause`
+   */
+  hashKeyValues(revision: number, pause: Pause): Promise<StateHash> {
+    const readable = this.#committed
+    return this.#withReader(readable.compactedRevision, (reader) =>
+      hashAt(reader, readable, revision, pause),
+    )
+  }
+
+  /**
+   * Computes etcd's compaction hash. Call in the same tick as the compaction is committed, before
+   * its rows are swept.
+   */
+  hashCompaction(compaction: Compaction, pause: Pause): Promise<StateHash> {
+    const { revision } = this.#committed
+    return this.#withReader(compaction.previousRevision, (reader) =>
+      hashOfCompaction(reader, revision, compaction, pause),
+    )
+  }
+
+  /** Hashes all replicated state, including leases. */
+  hashAll(pause: Pause): Promise<StateHash> {
+    const readable = this.#committed
+    return this.#withReader(readable.compactedRevision, (reader) =>
+      hashOfAll(reader, readable, this.#tableSizes, pause),
+    )
+  }
+
+  /** Captures the current state for a backup. The caller must close the result. */
+  capture(pause: Pause): CapturedContents {
+    const { isReserved } = this.#reservation
+    const tables = { ...this.#committedTables, auth: this.auth, isReserved }
+    return captureContents(this.#reader(), this.#committed, tables, pause)
+  }
+
+  /** Captures the current rows for a snapshot. The caller must close the result. */
+  captureRows(): CapturedRows {
+    return captureRows(this.#reader(), this.#committed, this.#tableSizes)
+  }
+
+  /** See {@link SweepTarget.canSweep}. */
+  get canSweep(): boolean {
+    const { compactedRevision } = this.#committed
+    const { deletionsBefore } = this.#savedIndex
+    return (
+      this.#index.canSweep(compactedRevision, deletionsBefore) ||
+      this.#index.canForget(this.#forgettable)
+    )
+  }
+
+  /** See {@link SweepTarget.rowBytes}. */
+  get rowBytes(): number {
+    const { changes, bytes } = this.#index.known
+    return bytes + (changes + this.leases.size) * maxRowOverheadBytes
+  }
+
+  /** See {@link SweepTarget.sweep}. */
+  sweep(limit: number): number {
+    const changes = new Map<string, undefined>()
+    let bytes = 0
+    const visit = (main: number, sub: number, keyValueBytes: number) => {
+      changes.set(changeRow(main, sub), undefined)
+      bytes += keyValueBytes + rowOverheadBytes
+    }
+    this.#index.sweep(this.compactedRevision, limit, visit, this.#savedIndex.deletionsBefore)
+    if (changes.size > 0) this.#engine.commit(changes, this.#committed.appliedIndex)
+    this.#index.forget(this.#forgettable, limit)
+    return bytes
+  }
+
+  /** See {@link SavedIndex.unsavedChanges}. */
+  get unsavedChanges(): number {
+    return this.#savedIndex.unsavedChanges
+  }
+
+  /** See {@link SavedIndex.save}. */
+  saveIndex(pause: Pause, shouldContinue: () => boolean): Promise<void> {
+    const index = this.#index
+    // A snapshot from the leader may replace the index during the save.
+    return this.#savedIndex.save(pause, () => index === this.#index && shouldContinue())
+  }
+
+  /** Sets the listener for finished reads, after which {@link canSweep} may have become true. */
+  onReadEnd(listener: () => void): void {
+    this.#reads.onEnd(listener)
+  }
+
+  /** In-flight reads have their own view of the rows but share the index. */
+  get #forgettable(): number {
+    return Math.min(this.#committed.compactedRevision, this.#reads.oldestRevision)
+  }
+
+  get #tableSizes(): TableSizes {
+    const { leaseCount, alarms } = this.#committedTables
+    const { users, roles } = this.auth.contents
+    return {
+      [leasePrefix]: leaseCount,
+      [alarmPrefix]: alarms.length,
+      [userPrefix]: users.length,
+      [rolePrefix]: roles.length,
+    }
+  }
+
+  #reader(share?: ByteShare): CommittedReader {
+    return this.#readerOf(this.#committed.compactedRevision, share)
+  }
+
+  #readerOf(compactedRevision: number, share?: ByteShare): CommittedReader {
+    const parts = {
+      engine: this.#engine,
+      index: this.#index,
+      cache: this.#cache,
+      reads: this.#reads,
+      pause: this.#pause,
+      keysPerTurn: this.#keysPerTurn,
+    }
+    return new CommittedReader(parts, compactedRevision, share)
+  }
+
+  async #withReader<Result>(
+    compactedRevision: number,
+    work: (reader: CommittedReader) => Promise<Result>,
+  ): Promise<Result> {
+    const reader = this.#readerOf(compactedRevision)
+    try {
+      return await work(reader)
+    } finally {
+      reader.close()
+    }
+  }
+
+  /**
+   * Records the version that an entry requires, so that older releases do not open the resulting
+   * state.
+   */
+  #require(version: string, index: number): void {
+    if (!isOlder(this.#requiredVersion, version)) return
+    // Report it even if this release is too old: the entry is committed, so a restart would fail on
+    // it too.
+    this.#onRequiredVersion?.(version)
+    requireVersion(this.#release.version, version, `entry ${index}`)
+    this.#requiredVersion = version
+    this.#stage.set(requiredVersionRow, Buffer.from(version))
+  }
+
+  *#applyInSteps(term: number, context: CommandContext, command: Command): Steps<ApplyOutcome> {
+    try {
+      return this.#applied(term, context, yield* applyCommand(context, command))
+    } catch (error) {
+      return this.#rejected(context.index, term, error)
+    }
+  }
+
+  #newContext(index: number, isAwaited: boolean): CommandContext {
+    const readable = this.#staged
+    const stage = this.#stage
+    const { leases, alarms, auth } = this
+    const write = new WriteTransaction(this.#writeParts, readable.revision, isAwaited)
+    const { quota } = readable
+    const requiredVersion = this.#requiredVersion
+    return { stage, leases, alarms, auth, index, write, readable, quota, requiredVersion }
+  }
+
+  #applied(
+    term: number,
+    { index, write, readable, quota: before }: CommandContext,
+    { response, compactedRevision, quota = before }: CommandResult,
+  ): ApplyOutcome {
+    const { revision } = write
+    const previousRevision = readable.compactedRevision
+    this.#staged = {
+      appliedIndex: index,
+      appliedTerm: term,
+      revision,
+      compactedRevision: compactedRevision ?? previousRevision,
+      quota,
+    }
+    if (write.isResponseTooLarge)
+      return new Outcome(new MetastoreError('response-too-large'), revision, write)
+    if (compactedRevision === undefined) return new Outcome(response, revision, write)
+    const compaction = { revision: compactedRevision, previousRevision }
+    return new Outcome(response, revision, write, compaction)
+  }
+
+  /** @throws `error` unless it is a {@link Rejection} */
+  #rejected(index: number, term: number, error: unknown): ApplyOutcome {
+    if (!(error instanceof Rejection)) throw error
+    this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
+    return new Outcome(error, this.#staged.revision, undefined)
+  }
+}
+
+function* closing<Result>(reader: CommittedReader, steps: Steps<Result>): Steps<Result> {
+  try {
+    return yield* steps
+  } finally {
+    reader.close()
+  }
+}

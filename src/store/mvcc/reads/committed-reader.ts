@@ -1,0 +1,64 @@
+import type { ByteShare } from '../../../base/byte-budget.js'
+import type { ByteString } from '../../../base/bytes.js'
+import type { Engine, EngineView } from '../../engine/engine.js'
+import type { KeyIndex } from '../key-index/key-index.js'
+import type { RowCache } from '../rows/row-cache.js'
+import type { Pause } from '../steps.js'
+import type { KeyReader } from './key-reader.js'
+import type { OpenReads } from './open-reads.js'
+
+export interface CommittedReaderParts {
+  readonly engine: Engine
+  readonly index: KeyIndex
+  readonly cache: RowCache
+  readonly reads: OpenReads
+  readonly pause: Pause | undefined
+  readonly keysPerTurn: number
+}
+
+/** Reads keys as they were committed at the time of the call. Its owner closes it. */
+export class CommittedReader implements KeyReader {
+  readonly index: KeyIndex
+  readonly cache: RowCache
+  readonly pause: Pause | undefined
+  readonly keysPerTurn: number
+  readonly share: ByteShare | undefined
+  readonly #engine: Engine
+  readonly #reads: OpenReads
+  /** The oldest readable revision. */
+  readonly #compactedRevision: number
+  #view: EngineView | undefined
+  #release: (() => void) | undefined
+
+  constructor(parts: CommittedReaderParts, compactedRevision: number, share?: ByteShare) {
+    this.index = parts.index
+    this.cache = parts.cache
+    this.pause = parts.pause
+    this.keysPerTurn = parts.keysPerTurn
+    this.share = share
+    this.#engine = parts.engine
+    this.#reads = parts.reads
+    this.#compactedRevision = compactedRevision
+  }
+
+  get(row: ByteString): Buffer | undefined {
+    return (this.#view ?? this.#engine).get(row)
+  }
+
+  getMany(rows: readonly ByteString[]): ReturnType<EngineView['getMany']> {
+    return this.hold().getMany(rows)
+  }
+
+  /** Pins the history and opens a view. Done lazily, because most reads finish synchronously. */
+  hold(): EngineView {
+    this.#release ??= this.#reads.begin(this.#compactedRevision)
+    this.#view ??= this.#engine.view()
+    return this.#view
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#view?.close()
+    this.#release?.()
+  }
+}

@@ -1,0 +1,150 @@
+import { emptyBuffer } from '../../../base/bytes.js'
+import { MetastoreError } from '../../../base/errors.js'
+import { Event, EventType, KeyValue } from '../../../wire/index.js'
+import type { Row } from '../../engine/engine.js'
+import type { KeySet } from '../key-set.js'
+import { readChanges } from '../rows/change-sequence.js'
+import { isTombstone, mainOf } from '../rows/rows.js'
+import type { CommittedReader } from './committed-reader.js'
+import { readKey } from './key-reader.js'
+
+/** About a millisecond's work if their previous values are read too. */
+const eventsPerTurn = 256
+
+/** All events of one revision, in the order of their sub-revisions. */
+export interface RevisionEvents {
+  readonly revision: number
+  readonly events: readonly Event[]
+}
+
+export interface HistoryReadOptions {
+  /** Keys whose events include `prevKv`, unless it is compacted. Defaults to none. */
+  readonly previousOf?: KeySet
+  /** At least 1. A revision is never split, so it can exceed this. */
+  readonly maxRows: number
+  /** At least 1. Includes previous values. A revision is never split. */
+  readonly maxBytes: number
+}
+
+export interface HistoryChunk {
+  /** Ascending; revisions without events may be missing. */
+  readonly batches: RevisionEvents[]
+  /** The first revision that was not read. */
+  readonly nextRevision: number
+}
+
+/** The uncompacted event history. */
+export interface History {
+  /** The current revision; the last one whose events can be read. */
+  readonly revision: number
+  /** -1 if never compacted. */
+  readonly compactedRevision: number
+  /**
+   * Reads the events from `fromRevision` to `toRevision` inclusive, which must not exceed the
+   * current revision. Returns as many whole revisions as `maxRows` and `maxBytes` allow, and at
+   * least one, so `fromRevision` < `nextRevision` <= `toRevision` + 1. The result is complete even
+   * if its revisions are compacted during the read.
+   * @throws MetastoreError `compacted` if `fromRevision` is below the compacted revision;
+   * `disk-failed` or `data-corrupt` if an event cannot be read
+   */
+  read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
+}
+
+/** Reads historical events from change rows; see {@link History.read}. */
+export async function readHistory(
+  reader: CommittedReader,
+  compactedRevision: number,
+  fromRevision: number,
+  toRevision: number,
+  options: HistoryReadOptions,
+): Promise<HistoryChunk> {
+  if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
+  const view = reader.hold()
+  const collector = new Collector(options)
+  const range = { fromRevision, toRevision, compactedRevision, recent: reader.index.recent }
+  for await (const rows of readChanges(view, range)) {
+    if (!rows.every((row) => collector.add(row))) break
+  }
+  const batches: RevisionEvents[] = []
+  let count = 0
+  let bytes = 0
+  for (const { revision, rows } of collector.revisions) {
+    if (bytes >= options.maxBytes) return { batches, nextRevision: revision }
+    const previousOf = revision > compactedRevision ? options.previousOf : undefined
+    const events: Event[] = []
+    for (const { value } of rows) {
+      const change = KeyValue.fromEncoded(value)
+      const event = eventOf(change, revision, previousOf?.has(change.byteKey) ? reader : undefined)
+      events.push(event)
+      bytes += event.sizeBytes
+      if (++count % eventsPerTurn === 0) await reader.pause?.()
+    }
+    batches.push({ revision, events })
+  }
+  return { batches, nextRevision: collector.stoppedAt ?? toRevision + 1 }
+}
+
+/**
+ * Visits the events from `fromRevision` to `toRevision` in order, without `prevKv`, until `visit`
+ * returns false. Memory use is independent of revision size.
+ * @throws see {@link History.read}
+ */
+export async function scanHistory(
+  reader: CommittedReader,
+  compactedRevision: number,
+  fromRevision: number,
+  toRevision: number,
+  visit: (event: Event) => boolean,
+): Promise<void> {
+  if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
+  let count = 0
+  const range = { fromRevision, toRevision, compactedRevision, recent: reader.index.recent }
+  for await (const rows of readChanges(reader.hold(), range)) {
+    for (const { key, value } of rows) {
+      if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined))) return
+      if (++count % eventsPerTurn === 0) await reader.pause?.()
+    }
+  }
+}
+
+/** Gathers whole revisions until there are enough rows. */
+class Collector {
+  readonly revisions: { readonly revision: number; readonly rows: Row[] }[] = []
+  stoppedAt: number | undefined
+  readonly #options: HistoryReadOptions
+  #rows = 0
+  #bytes = 0
+
+  constructor(options: HistoryReadOptions) {
+    this.#options = options
+  }
+
+  add(row: Row): boolean {
+    const revision = mainOf(row.key)
+    const last = this.revisions.at(-1)
+    if (last?.revision === revision) last.rows.push(row)
+    else if (this.#isFull) this.stoppedAt = revision
+    else this.revisions.push({ revision, rows: [row] })
+    this.#rows++
+    this.#bytes += row.value.length
+    return this.stoppedAt === undefined
+  }
+
+  get #isFull(): boolean {
+    return this.#rows >= this.#options.maxRows || this.#bytes >= this.#options.maxBytes
+  }
+}
+
+/** Pass `reader` to include the previous value. */
+function eventOf(change: KeyValue, revision: number, reader: CommittedReader | undefined): Event {
+  const isCreation = change.createRevision === revision
+  const previous = reader && !isCreation ? readKey(reader, change.key, revision - 1) : undefined
+  if (isTombstone(change)) return deletionEvent(change.key, revision, previous)
+  return new Event(EventType.PUT, change, previous)
+}
+
+export function deletionEvent(key: Buffer, revision: number, previous?: KeyValue): Event {
+  const nothing = { value: emptyBuffer, createRevision: 0, version: 0, lease: 0n }
+  const deleted = KeyValue.of({ key, modRevision: revision, ...nothing })
+  return new Event(EventType.DELETE, deleted, previous)
+}

@@ -1,0 +1,256 @@
+import type { ByteShare } from '../../../base/byte-budget.js'
+import type { ByteString } from '../../../base/bytes.js'
+import { invariant } from '../../../base/errors.js'
+import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../../wire/index.js'
+import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
+import type { RowCache } from '../rows/row-cache.js'
+import { changeRow } from '../rows/rows.js'
+import { type Pause, type Steps, settled } from '../steps.js'
+
+type Rows = readonly (Buffer | undefined)[]
+
+export interface KeyReader {
+  readonly index: KeyIndex
+  readonly cache: RowCache
+  /** The memory budget that reads are charged to. */
+  readonly share?: ByteShare | undefined
+  /** Yields to the event loop during large reads. */
+  readonly pause?: Pause | undefined
+  /** Keys read or deleted between pauses. */
+  readonly keysPerTurn: number
+  get(row: ByteString): Buffer | undefined
+  getMany(rows: readonly ByteString[]): Rows | Promise<Rows>
+  /** Call before any await, to keep the current data readable. */
+  hold(): void
+}
+
+/** Maximum bytes read between pauses. */
+export const bytesPerTurn = 4 * 1024 * 1024
+/** Estimated size of a key's revisions, tags and lengths in a response. */
+const fieldOverheadBytes = 24
+
+export interface Take {
+  /** The revision to read at. */
+  readonly revision: number
+  /** 0 for no limit. */
+  readonly limit: number
+  /** Size limit; at least one key is always read. Unlimited by default. */
+  readonly maxBytes?: number
+  readonly reverse?: boolean
+}
+
+export interface Taken {
+  readonly keyValues: EncodedKeyValues
+  /** The unread remainder, or undefined if there are no more keys. */
+  readonly rest: KeySpan | undefined
+}
+
+/**
+ * As in etcd, a `range_end` of one zero byte is unbounded. Callers must handle an empty `range_end`
+ * (a single key) themselves.
+ */
+export function spanOf(key: Uint8Array, rangeEnd: Uint8Array): KeySpan {
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0
+  return { start: key, end: isOpen ? undefined : rangeEnd }
+}
+
+/** Reads a key at `revision`. Returns undefined if it did not exist. */
+export function readKey(
+  reader: KeyReader,
+  key: Uint8Array,
+  revision: number,
+): KeyValue | undefined {
+  const record = reader.index.find(key)
+  const version = reader.index.versionAt(record, revision)
+  return version < 0 ? undefined : readVersion(reader, record, version)
+}
+
+/** Reads a version returned by {@link KeyIndex.versionAt}. */
+export function readVersion(reader: KeyReader, record: number, version: number): KeyValue {
+  const keyValue = findVersion(reader, record, version)
+  invariant(keyValue !== undefined, 'missing row for a readable key version')
+  return keyValue
+}
+
+/** Like {@link readVersion}, but returns undefined if the row was removed. */
+export function findVersion(
+  reader: KeyReader,
+  record: number,
+  version: number,
+): KeyValue | undefined {
+  const { index, cache } = reader
+  const isNewest = version === 0
+  const cached = isNewest ? index.records.cachedRow(record) : 0
+  if (cache.has(cached)) return KeyValue.fromEncoded(cache.get(cached))
+  const row = reader.get(changeRow(index.main(record, version), index.sub(record, version)))
+  if (row === undefined) return undefined
+  if (isNewest) index.records.setCachedRow(record, cache.add(row))
+  return KeyValue.fromEncoded(row)
+}
+
+/** Counts the keys in the span at `revision`. */
+export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): Steps<number> {
+  if (reader.index.newestRevision <= revision) return reader.index.count(span)
+  let count = 0
+  yield* walkKeys(reader, span, { revision, limit: 0 }, () => {
+    count++
+  })
+  return count
+}
+
+/**
+ * Visits the keys in the span in order, yielding periodically. Returns the unvisited remainder, if
+ * any. Values do not count towards `maxBytes`.
+ */
+export function* walkKeys(
+  reader: KeyReader,
+  span: KeySpan,
+  { revision, limit, maxBytes = Number.POSITIVE_INFINITY, reverse = false }: Take,
+  visit: (record: number, version: number) => void,
+): Steps<KeySpan | undefined> {
+  let count = 0
+  let bytes = 0
+  let isFull = false
+  let rest = span
+  for (;;) {
+    const walk = { revision, reverse, limit: reader.keysPerTurn }
+    const next = reader.index.walk(rest, walk, (record, version) => {
+      bytes += reader.index.records.keyBytes(record)
+      isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
+      if (isFull) return false
+      count++
+      visit(record, version)
+      return true
+    })
+    if (next === undefined) return undefined
+    rest = reverse ? { start: span.start, end: next } : { start: next, end: span.end }
+    if (isFull) return rest
+    yield* otherWork(reader)
+  }
+}
+
+/** Reads the key-value pairs in the span, in order. */
+export function* readKeys(
+  reader: KeyReader,
+  span: KeySpan,
+  { revision, limit, maxBytes = Number.POSITIVE_INFINITY, reverse = false }: Take,
+): Steps<Taken> {
+  const { index, keysPerTurn } = reader
+  const fields: Buffer[] = []
+  let count = 0
+  let bytes = 0
+  let rest = span
+  for (;;) {
+    const found = new FoundVersions(reader)
+    let isFull = false
+    const next = index.walk(rest, { revision, reverse, limit: keysPerTurn }, (record, version) => {
+      if (found.bytes >= bytesPerTurn) return false
+      const ownBytes = versionBytes(index, record, version)
+      bytes += ownBytes
+      isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
+      if (isFull) return false
+      found.add(record, version, ownBytes)
+      count++
+      return true
+    })
+    if (found.size > 0) fields.push(yield* found.read())
+    if (next === undefined) {
+      return { keyValues: new EncodedKeyValues(fields, count), rest: undefined }
+    }
+    rest = reverse ? { start: span.start, end: next } : { start: next, end: span.end }
+    if (isFull) return { keyValues: new EncodedKeyValues(fields, count), rest }
+    yield* otherWork(reader)
+  }
+}
+
+export function* otherWork(reader: KeyReader): Steps<void> {
+  reader.hold()
+  if (reader.pause !== undefined) yield* settled(reader.pause())
+}
+
+/** Combined size of the key and value. */
+function versionBytes(index: KeyIndex, record: number, version: number): number {
+  if (version > 0) return index.pastBytes(version)
+  return index.records.keyBytes(record) + index.records.valueBytes(record)
+}
+
+/** A version whose row is not in the cache. */
+interface Missing {
+  /** Index in the batch. */
+  readonly at: number
+  readonly record: number
+  readonly isNewest: boolean
+  readonly main: number
+  readonly sub: number
+}
+
+/** A batch of versions whose rows are read together. */
+class FoundVersions {
+  /** Total size of keys and values. */
+  bytes = 0
+  readonly #reader: KeyReader
+  /** Row cache positions, or 0 for a miss. */
+  readonly #cached: number[] = []
+  readonly #missing: Missing[] = []
+
+  constructor(reader: KeyReader) {
+    this.#reader = reader
+  }
+
+  get size(): number {
+    return this.#cached.length
+  }
+
+  add(record: number, version: number, bytes: number): void {
+    this.bytes += bytes
+    const { index, cache } = this.#reader
+    const isNewest = version === 0
+    const place = isNewest ? index.records.cachedRow(record) : 0
+    const isCached = cache.has(place)
+    if (!isCached) {
+      const main = index.main(record, version)
+      const sub = index.sub(record, version)
+      this.#missing.push({ at: this.size, record, isNewest, main, sub })
+    }
+    this.#cached.push(isCached ? place : 0)
+  }
+
+  /** Returns the encoded `kvs` fields of a RangeResponse. */
+  *read(): Steps<Buffer> {
+    this.#reader.share?.take(this.bytes + this.size * fieldOverheadBytes)
+    if (this.#missing.length === 0) return this.#copyCached()
+    const { cache } = this.#reader
+    // Copy the cached rows first, since they may be evicted during the read.
+    const rows = this.#cached.map((place) => (place === 0 ? undefined : cache.get(place)))
+    const names = this.#missing.map(({ main, sub }) => changeRow(main, sub))
+    const read = yield* settled(this.#reader.getMany(names))
+    for (const [index, missing] of this.#missing.entries()) {
+      const row = read[index]
+      invariant(row !== undefined, 'missing row for a readable key version')
+      rows[missing.at] = row
+      this.#keep(missing, row)
+    }
+    return this.#join(rows as Buffer[])
+  }
+
+  #copyCached(): Buffer {
+    const { cache } = this.#reader
+    const writer = new KeyValueFieldWriter(this.#cached.map((place) => cache.lengthOf(place)))
+    for (const place of this.#cached) cache.copyTo(writer.bytes, writer.next(), place)
+    return writer.bytes
+  }
+
+  #join(rows: readonly Buffer[]): Buffer {
+    const writer = new KeyValueFieldWriter(rows.map(({ length }) => length))
+    for (const row of rows) writer.bytes.set(row, writer.next())
+    return writer.bytes
+  }
+
+  /** Caches the row, unless the key changed or its record was reused during the read. */
+  #keep({ record, isNewest, main, sub }: Missing, row: Buffer): void {
+    const { index, cache } = this.#reader
+    const { records } = index
+    if (!isNewest || records.main(record) !== main || records.sub(record) !== sub) return
+    records.setCachedRow(record, cache.add(row))
+  }
+}

@@ -1,0 +1,374 @@
+import { emptyBuffer } from '../../../base/bytes.js'
+import {
+  type EncodedKeyValues,
+  KeyValue,
+  type KeyValueFields,
+  type RangeRequest,
+  SortOrder,
+  SortTarget,
+} from '../../../wire/index.js'
+import type { KeySpan } from '../key-index/key-index.js'
+import { Rejection } from '../rejection.js'
+import { type Pause, runSteps, type Steps, settled } from '../steps.js'
+import type { CommittedReader } from './committed-reader.js'
+import {
+  countKeys,
+  type KeyReader,
+  readKey,
+  readKeys,
+  readVersion,
+  spanOf,
+  type Take,
+  walkKeys,
+} from './key-reader.js'
+
+/** A range response without its header. */
+export interface RangeResult {
+  readonly keyValues: readonly KeyValue[]
+  readonly more: boolean
+  readonly count: number
+  /** Set if the keys are already encoded, in which case {@link keyValues} is decoded lazily. */
+  readonly encoded?: EncodedKeyValues
+}
+
+/** The revisions a read can ask for. */
+export interface Readable {
+  readonly revision: number
+  readonly compactedRevision: number
+}
+
+/** Estimated per-key memory overhead in a response. */
+const keyOverheadBytes = 128
+
+class EncodedRange implements RangeResult {
+  constructor(
+    readonly encoded: EncodedKeyValues,
+    readonly more: boolean,
+    readonly count: number,
+  ) {}
+
+  get keyValues(): readonly KeyValue[] {
+    return this.encoded.keyValues
+  }
+}
+
+/**
+ * Executes a range request: filters by revision, sorts, then applies the limit.
+ * @throws Rejection `future-revision`, `compacted`
+ */
+export function* executeRange(
+  reader: KeyReader,
+  readable: Readable,
+  request: RangeRequest,
+): Steps<RangeResult> {
+  const revision = checkedRevision(request.revision, readable)
+  if (request.rangeEnd.length === 0) return rangeOfKey(reader, revision, request)
+  const span = spanOf(request.key, request.rangeEnd)
+  if (request.countOnly) {
+    return { keyValues: [], more: false, count: yield* countKeys(reader, span, revision) }
+  }
+  if (isFiltered(request) || request.sortTarget !== SortTarget.KEY) {
+    return yield* chosenRange(reader, revision, request, span)
+  }
+  const reverse = request.sortOrder === SortOrder.DESCEND
+  const take = { revision, limit: Math.max(request.limit, 0), reverse }
+  const count = take.limit > 0 ? yield* countKeys(reader, span, revision) : -1
+  if (request.keysOnly) {
+    const { keyValues } = yield* readNames(reader, span, take)
+    const all = count < 0 ? keyValues.length : count
+    return { keyValues, more: keyValues.length < all, count: all }
+  }
+  const { keyValues } = yield* readKeys(reader, span, take)
+  const all = count < 0 ? keyValues.count : count
+  return new EncodedRange(keyValues, keyValues.count < all, all)
+}
+
+/** Executes a single-key range at `revision`. */
+export function rangeOfKey(
+  reader: KeyReader,
+  revision: number,
+  request: RangeRequest,
+): RangeResult {
+  const keyValue = readKey(reader, request.key, revision)
+  if (keyValue === undefined) return { keyValues: [], more: false, count: 0 }
+  const isWanted = !request.countOnly && (!isFiltered(request) || passes(request)(keyValue))
+  const shown = request.keysOnly ? keysOnly(request)(keyValue) : keyValue
+  if (isWanted) reader.share?.take(shown.encoded.length)
+  return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
+}
+
+/** Executes a range that has revision filters or a sort target other than the key. */
+function* chosenRange(
+  reader: KeyReader,
+  revision: number,
+  request: RangeRequest,
+  span: KeySpan,
+): Steps<RangeResult> {
+  const isByValue = request.sortTarget === SortTarget.VALUE
+  const isSorted = request.sortTarget !== SortTarget.KEY
+  const reverse = !isSorted && request.sortOrder === SortOrder.DESCEND
+  const take = { revision, limit: takeForUnorderedSort(request) ?? 0, reverse }
+  let keyValues: readonly KeyValue[]
+  if (request.keysOnly && !isByValue) keyValues = (yield* readNames(reader, span, take)).keyValues
+  else keyValues = (yield* readKeys(reader, span, take)).keyValues.keyValues
+  const count = take.limit > 0 ? yield* countKeys(reader, span, revision) : keyValues.length
+  if (isFiltered(request)) keyValues = keyValues.filter(passes(request))
+  if (isSorted) keyValues = yield* sortInTurns(keyValues, comparator(request), reader.pause)
+  const more = request.limit > 0 && keyValues.length > request.limit
+  if (more) keyValues = keyValues.slice(0, request.limit)
+  if (request.keysOnly && isByValue) keyValues = keyValues.map(keysOnly(request))
+  return { keyValues, more, count }
+}
+
+/** Reads keys without values. Latest versions are served from the index alone. */
+function* readNames(
+  reader: KeyReader,
+  span: KeySpan,
+  take: Take,
+): Steps<{ keyValues: readonly KeyValue[]; rest: KeySpan | undefined }> {
+  const { records } = reader.index
+  const keyValues: KeyValue[] = []
+  const rest = yield* walkKeys(reader, span, take, (record, version) => {
+    const keyValue = withoutValueAndLease(
+      version > 0
+        ? readVersion(reader, record, version)
+        : {
+            key: records.key(record),
+            createRevision: records.createRevision(record),
+            modRevision: records.main(record),
+            version: records.version(record),
+          },
+    )
+    reader.share?.take(keyValue.encoded.length + keyOverheadBytes)
+    keyValues.push(keyValue)
+  })
+  return { keyValues, rest }
+}
+
+/** The revision to read. @throws Rejection `future-revision`, `compacted` */
+export function checkedRevision(asked: number, readable: Readable): number {
+  if (asked > readable.revision) throw new Rejection('future-revision')
+  const revision = asked <= 0 ? readable.revision : asked
+  if (revision < readable.compactedRevision) throw new Rejection('compacted')
+  return revision
+}
+
+/** Whether results are in ascending key order. */
+export function isInKeyOrder({ sortTarget, sortOrder }: RangeRequest): boolean {
+  return sortTarget === SortTarget.KEY && sortOrder !== SortOrder.DESCEND
+}
+
+function isFiltered(request: RangeRequest): boolean {
+  return (
+    request.minModRevision !== 0 ||
+    request.maxModRevision !== 0 ||
+    request.minCreateRevision !== 0 ||
+    request.maxCreateRevision !== 0
+  )
+}
+
+/**
+ * With a sort target but no sort order, etcd sorts only the first limit + 1 keys. Clients can
+ * observe this, so we match it.
+ */
+function takeForUnorderedSort(request: RangeRequest): number | undefined {
+  const unordered = request.sortOrder === SortOrder.NONE && request.sortTarget !== SortTarget.KEY
+  return unordered && request.limit > 0 && !isFiltered(request) ? request.limit + 1 : undefined
+}
+
+function passes(request: RangeRequest): (keyValue: KeyValue) => boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
+  return ({ modRevision, createRevision }) =>
+    (maxModRevision === 0 || modRevision <= maxModRevision) &&
+    (minModRevision === 0 || modRevision >= minModRevision) &&
+    (maxCreateRevision === 0 || createRevision <= maxCreateRevision) &&
+    (minCreateRevision === 0 || createRevision >= minCreateRevision)
+}
+
+function comparator(request: RangeRequest): (left: KeyValue, right: KeyValue) => number {
+  const compare = compareBy(request.sortTarget)
+  return request.sortOrder === SortOrder.DESCEND ? (left, right) => compare(right, left) : compare
+}
+
+function compareBy(target: number): (left: KeyValue, right: KeyValue) => number {
+  switch (target) {
+    case SortTarget.VERSION:
+      return (left, right) => left.version - right.version
+    case SortTarget.CREATE:
+      return (left, right) => left.createRevision - right.createRevision
+    case SortTarget.MOD:
+      return (left, right) => left.modRevision - right.modRevision
+    case SortTarget.VALUE:
+      return (left, right) => left.compareValue(right)
+    default:
+      return (left, right) => left.key.compare(right.key)
+  }
+}
+
+/** etcd serves keys-only ranges from its index, so leases are omitted unless sorting by value. */
+function keysOnly(request: RangeRequest): (keyValue: KeyValue) => KeyValue {
+  return request.sortTarget === SortTarget.VALUE
+    ? (keyValue) => keyValue.withoutValue()
+    : withoutValueAndLease
+}
+
+function withoutValueAndLease(fields: Omit<KeyValueFields, 'value' | 'lease'>): KeyValue {
+  const { key, createRevision, modRevision, version } = fields
+  return KeyValue.of({ key, value: emptyBuffer, createRevision, modRevision, version, lease: 0n })
+}
+
+type Compare = (left: KeyValue, right: KeyValue) => number
+
+/** About a millisecond of sorting or merging. */
+const keysPerTurn = 1024
+
+/**
+ * A stable merge sort that yields periodically so that large ranges do not block the event loop.
+ */
+export function* sortInTurns(
+  keyValues: readonly KeyValue[],
+  compare: Compare,
+  pause: Pause | undefined,
+): Steps<readonly KeyValue[]> {
+  let runs: (readonly KeyValue[])[] = []
+  for (let from = 0; from < keyValues.length; from += keysPerTurn) {
+    if (from > 0 && pause !== undefined) yield* settled(pause())
+    runs.push(keyValues.slice(from, from + keysPerTurn).sort(compare))
+  }
+  while (runs.length > 1) {
+    const merged: (readonly KeyValue[])[] = []
+    for (let at = 0; at < runs.length; at += 2) {
+      merged.push(yield* merge(runs[at] ?? [], runs[at + 1] ?? [], compare, pause))
+    }
+    runs = merged
+  }
+  return runs[0] ?? []
+}
+
+function* merge(
+  left: readonly KeyValue[],
+  right: readonly KeyValue[],
+  compare: Compare,
+  pause: Pause | undefined,
+): Steps<readonly KeyValue[]> {
+  if (right.length === 0) return left
+  const merged: KeyValue[] = []
+  let leftAt = 0
+  let rightAt = 0
+  while (leftAt < left.length || rightAt < right.length) {
+    if (merged.length % keysPerTurn === 0 && pause !== undefined) yield* settled(pause())
+    const first = left[leftAt]
+    const second = right[rightAt]
+    const takesFirst = first && (second === undefined || compare(first, second) <= 0)
+    merged.push((takesFirst ? first : second) as KeyValue)
+    if (takesFirst) leftAt++
+    else rightAt++
+  }
+  return merged
+}
+
+/** Size limits for one chunk of a range. */
+export interface PieceSize {
+  readonly maxKeys: number
+  /** A single key-value pair may exceed this. */
+  readonly maxBytes: number
+}
+
+/** One chunk of a range. */
+export interface RangePiece {
+  readonly keyValues: readonly KeyValue[]
+  /** Set only on the last chunk. */
+  readonly end: { readonly more: boolean; readonly count: number } | undefined
+}
+
+/**
+ * Streams a range in chunks at a single revision. In key order, only one chunk is in memory at a
+ * time. Any other order buffers the whole range.
+ */
+export class RangePieces {
+  readonly #reader: CommittedReader
+  readonly #readable: Readable
+  readonly #request: RangeRequest
+  readonly #size: PieceSize
+  readonly #revision: number
+  /** The unread remainder. Undefined if the whole range is buffered. */
+  #rest: KeySpan | undefined
+  #whole: RangeResult | undefined
+  #taken = 0
+  #done = false
+
+  /**
+   * Takes ownership of `reader`, even if it throws.
+   * @throws MetastoreError `future-revision`, `compacted`
+   */
+  constructor(reader: CommittedReader, readable: Readable, request: RangeRequest, size: PieceSize) {
+    this.#reader = reader
+    this.#readable = readable
+    this.#request = request
+    this.#size = size
+    this.#revision = checkedRevision(request.revision, readable)
+    reader.hold()
+    const { key, rangeEnd, countOnly } = request
+    const isWhole = rangeEnd.length === 0 || countOnly || !isInKeyOrder(request)
+    if (!isWhole) this.#rest = spanOf(key, rangeEnd)
+  }
+
+  /** The store revision when the read started. */
+  get revision(): number {
+    return this.#readable.revision
+  }
+
+  /** Returns the next chunk, or undefined after the last. Do not call concurrently. */
+  async next(): Promise<RangePiece | undefined> {
+    if (this.#done) return undefined
+    const rest = this.#rest
+    const piece = await runSteps(rest === undefined ? this.#pieceOfWhole() : this.#piece(rest))
+    this.#done = piece.end !== undefined
+    return piece
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#done = true
+    this.#reader.close()
+  }
+
+  *#pieceOfWhole(): Steps<RangePiece> {
+    this.#whole ??= yield* executeRange(this.#reader, this.#readable, this.#request)
+    const { keyValues, more, count } = this.#whole
+    const { maxKeys, maxBytes } = this.#size
+    const from = this.#taken
+    let bytes = 0
+    for (; this.#taken < keyValues.length && this.#taken - from < maxKeys; this.#taken++) {
+      bytes += (keyValues[this.#taken] as KeyValue).encoded.length
+      if (this.#taken > from && bytes > maxBytes) break
+    }
+    const piece = keyValues.slice(from, this.#taken)
+    const isLast = this.#taken === keyValues.length
+    return { keyValues: piece, end: isLast ? { more, count } : undefined }
+  }
+
+  *#piece(span: KeySpan): Steps<RangePiece> {
+    const { limit: wanted } = this.#request
+    const { maxKeys, maxBytes } = this.#size
+    const limit = wanted > 0 ? Math.min(maxKeys, wanted - this.#taken) : maxKeys
+    const take = { revision: this.#revision, limit, maxBytes }
+    const { keyValues, rest } = this.#request.keysOnly
+      ? yield* readNames(this.#reader, span, take)
+      : yield* this.#readKeys(span, take)
+    this.#taken += keyValues.length
+    if (rest === undefined) return { keyValues, end: { more: false, count: this.#taken } }
+    if (wanted <= 0 || this.#taken < wanted) {
+      this.#rest = rest
+      return { keyValues, end: undefined }
+    }
+    const following = yield* countKeys(this.#reader, rest, this.#revision)
+    const count = this.#taken + following
+    return { keyValues, end: { more: following > 0, count } }
+  }
+
+  *#readKeys(span: KeySpan, take: Take) {
+    const { keyValues, rest } = yield* readKeys(this.#reader, span, take)
+    return { keyValues: keyValues.keyValues, rest }
+  }
+}

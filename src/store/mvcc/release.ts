@@ -1,0 +1,79 @@
+import { MetastoreError } from '../../base/errors.js'
+import { etcdApiVersion, isOlder, metastoreVersion } from '../../base/version.js'
+import type { Command } from '../../wire/index.js'
+import type { Engine } from '../engine/engine.js'
+import { clusterVersionRow, downgradeRow } from './rows/rows.js'
+
+export type CommandKind = Exclude<keyof Command, 'header'>
+
+/**
+ * Version information for mixed-version clusters. `version` is the metastore version, which
+ * determines the commands that can be written to the log. `apiVersion` is the etcd API version
+ * served; its minimum across members is etcd's cluster version. The two are independent.
+ */
+export interface Release {
+  readonly version: string
+  readonly apiVersion: string
+  /** The first metastore version that supports each kind of command. */
+  readonly introducedIn: Readonly<Record<CommandKind, string>>
+}
+
+/** The initial release. Every member supports its commands. */
+export const firstVersion = '0.1.0'
+
+/** Once the state requires this version, a lease records the index of its grant, and an expiry names it. */
+export const namedGrantsVersion = '0.1.1'
+
+/** The first version that lets users write under `__metastore/` in a cluster without topics. */
+export const userPrefixVersion = '0.2.0'
+
+/**
+ * Register each new kind of command here with the version that introduces it. A command is proposed
+ * only once every member runs at least that version.
+ */
+export const thisRelease: Release = {
+  version: metastoreVersion,
+  apiVersion: etcdApiVersion,
+  introducedIn: {
+    put: firstVersion,
+    deleteRange: firstVersion,
+    txn: firstVersion,
+    compaction: firstVersion,
+    leaseGrant: firstVersion,
+    leaseRevoke: firstVersion,
+    leaseCheckpoint: firstVersion,
+    publishMember: firstVersion,
+    setClusterVersion: firstVersion,
+    alarm: firstVersion,
+    setDowngrade: firstVersion,
+    setQuota: firstVersion,
+    changeAuth: firstVersion,
+    grantToken: firstVersion,
+    changeMembers: firstVersion,
+    stopCorruptMember: firstVersion,
+  },
+}
+
+const kinds = Object.keys(thisRelease.introducedIn) as CommandKind[]
+
+/** Returns undefined for a command that this release does not recognize. */
+export function kindOf(command: Command): CommandKind | undefined {
+  return kinds.find((kind) => command[kind] !== undefined)
+}
+
+/** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
+export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
+  return engine.get(clusterVersionRow)?.toString()
+}
+
+/** The locally applied downgrade target version. Undefined if no downgrade is in progress. */
+export function downgradeTarget(engine: Pick<Engine, 'get'>): string | undefined {
+  return engine.get(downgradeRow)?.toString()
+}
+
+/** @throws MetastoreError `program-too-old` */
+export function requireVersion(version: string, required: string, what: string): void {
+  if (!isOlder(version, required)) return
+  const message = `${what} needs metastore ${required} or later, and this is ${version}`
+  throw new MetastoreError('program-too-old', message)
+}

@@ -1,0 +1,188 @@
+import {
+  type ByteString,
+  emptyBuffer,
+  fromByteString,
+  orderedId,
+  orderedNumber,
+  prefixEnd,
+  readOrderedNumber,
+  toByteString,
+} from '../../../base/bytes.js'
+import { invariant, MetastoreError } from '../../../base/errors.js'
+import { currentFormat } from '../../../base/formats.js'
+import { KeyValue } from '../../../wire/index.js'
+
+/**
+ * Row keys of the key-value state:
+ *
+ *     a<kind8><member8>  an active alarm
+ *     d                  the downgrade target version
+ *     e                  whether auth is enabled, and the auth revision
+ *     g<lease8>          a lease: its TTL, checkpointed remaining TTL and grant index
+ *     h<main8><sub8>     a key change: the KeyValue, or only the key for a deletion
+ *     i                  describes the saved key index file, if any
+ *     m                  applied index, term, revisions
+ *     n<member8>         a member's published attributes
+ *     o                  metadata of the installed snapshot
+ *     p                  who owns the keys under `__metastore/`; see `prefix-reservation.ts`
+ *     r                  the minimum metastore version that can read the state, if any
+ *     s                  the storage quota, if any
+ *     t<name>            a role
+ *     u<name>            a user
+ *     v                  the cluster's version
+ *     x<member8>         a removed member, whose ID is never reused
+ */
+export const alarmPrefix = 'a'
+const changePrefix = 'h'
+export const leasePrefix = 'g'
+const memberPrefix = 'n'
+const removedMemberPrefix = 'x'
+export const savedIndexRow = 'i'
+export const metaRow = 'm'
+export const snapshotMetadataRow = 'o'
+export const prefixOwnerRow = 'p'
+export const requiredVersionRow = 'r'
+export const quotaRow = 's'
+export const clusterVersionRow = 'v'
+export const downgradeRow = 'd'
+export const authRow = 'e'
+export const rolePrefix = 't'
+export const userPrefix = 'u'
+
+/**
+ * The row key for revision `main`, sub-revision `sub`: the prefix followed by two
+ * {@link orderedNumber}s. Built in one call because V8 must flatten a concatenated string before
+ * comparing it.
+ */
+export function changeRow(main: number, sub: number): ByteString {
+  const high = Math.floor(main / 0x1_0000_0000)
+  // biome-ignore format: one line for four bytes
+  return String.fromCharCode(
+    changePrefix.charCodeAt(0),
+    high >>> 24, (high >>> 16) & 255, (high >>> 8) & 255, high & 255,
+    main >>> 24, (main >>> 16) & 255, (main >>> 8) & 255, main & 255,
+    0, 0, 0, 0,
+    sub >>> 24, (sub >>> 16) & 255, (sub >>> 8) & 255, sub & 255,
+  )
+}
+
+/** The row range for revisions in [from, end). */
+export function changeRows(from: number, end: number): { gte: ByteString; lt: ByteString } {
+  return { gte: changeRow(Math.max(from, 0), 0), lt: changeRow(Math.max(end, 0), 0) }
+}
+
+export function isChangeRow(row: ByteString): boolean {
+  return row.startsWith(changePrefix)
+}
+
+export function mainOf(row: ByteString): number {
+  return readOrderedNumber(row, 1)
+}
+
+export function subOf(row: ByteString): number {
+  return readOrderedNumber(row, 9)
+}
+
+export function leaseRow(lease: bigint): ByteString {
+  return leasePrefix + orderedId(lease)
+}
+
+export function readLeaseRow(row: ByteString): bigint {
+  return BigInt.asIntN(64, fromByteString(row.slice(1, 9)).readBigUInt64BE())
+}
+
+export function memberRow(member: bigint): ByteString {
+  return memberPrefix + orderedId(member)
+}
+
+export function removedMemberRow(member: bigint): ByteString {
+  return removedMemberPrefix + orderedId(member)
+}
+
+/** `kind`: a value of AlarmType. */
+export function alarmRow(kind: number, member: bigint): ByteString {
+  return alarmPrefix + orderedNumber(kind) + orderedId(member)
+}
+
+export function userRow(name: string): ByteString {
+  return userPrefix + toByteString(Buffer.from(name))
+}
+
+export function roleRow(name: string): ByteString {
+  return rolePrefix + toByteString(Buffer.from(name))
+}
+
+/** The rows that start with `prefix`. */
+export function rowsWithPrefix(prefix: ByteString): {
+  gte: ByteString
+  lt: ByteString | undefined
+} {
+  return { gte: prefix, lt: prefixEnd(prefix) }
+}
+
+/** A tombstone contains only the key. */
+export function tombstoneOf(key: Buffer): KeyValue {
+  return KeyValue.of({
+    key,
+    value: emptyBuffer,
+    createRevision: 0,
+    modRevision: 0,
+    version: 0,
+    lease: 0n,
+  })
+}
+
+export function isTombstone({ modRevision }: KeyValue): boolean {
+  return modRevision === 0
+}
+
+/** The layout of rows that this code reads and writes. */
+const rowsFormatVersion = currentFormat('rows')
+
+/** The state's position, committed atomically with the rows it describes. */
+export interface Meta {
+  /** The last log entry whose effect is in the rows. */
+  readonly appliedIndex: number
+  readonly appliedTerm: number
+  /** The current revision; a fresh store is at 1. */
+  readonly revision: number
+  /** The oldest readable revision, or -1 if never compacted. */
+  readonly compactedRevision: number
+}
+
+const freshMeta: Meta = { appliedIndex: 0, appliedTerm: 0, revision: 1, compactedRevision: -1 }
+
+const encodedLength = 1 + 4 * 8
+
+export function encodeMeta(meta: Meta): Buffer {
+  const bytes = Buffer.allocUnsafe(encodedLength)
+  bytes[0] = rowsFormatVersion
+  bytes.writeDoubleLE(meta.appliedIndex, 1)
+  bytes.writeDoubleLE(meta.appliedTerm, 9)
+  bytes.writeDoubleLE(meta.revision, 17)
+  bytes.writeDoubleLE(meta.compactedRevision, 25)
+  return bytes
+}
+
+/** @throws MetastoreError `data-directory-unusable` */
+export function decodeMeta(bytes: Buffer | undefined): Meta {
+  if (bytes === undefined) return freshMeta
+  const version = bytes[0] as number
+  if (version !== rowsFormatVersion) {
+    const advice =
+      version > rowsFormatVersion
+        ? 'upgrade metastore'
+        : 'use the metastore version that wrote them'
+    throw new MetastoreError(
+      'data-directory-unusable',
+      `the stored rows have format version ${version}, but this release reads version ${rowsFormatVersion}: ${advice}`,
+    )
+  }
+  invariant(bytes.length === encodedLength, `the meta row is ${bytes.length} bytes long`)
+  return {
+    appliedIndex: bytes.readDoubleLE(1),
+    appliedTerm: bytes.readDoubleLE(9),
+    revision: bytes.readDoubleLE(17),
+    compactedRevision: bytes.readDoubleLE(25),
+  }
+}

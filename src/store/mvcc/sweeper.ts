@@ -1,0 +1,104 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import type { Engine } from '../engine/engine.js'
+
+export interface SweepTarget {
+  /** Whether any compacted changes remain to be removed. */
+  readonly canSweep: boolean
+  /** A conservative (high) estimate of the rows' size in the engine. */
+  readonly rowBytes: number
+  /** Removes up to `limit` changes and returns the size of their rows. */
+  sweep(limit: number): number
+}
+
+/** About half a millisecond's work. */
+const changesPerTurn = 256
+/** Flush this often to bound the engine's memory use. */
+const turnsPerFlush = 16
+/** Space is reclaimed once removed rows reach this fraction of the total size. */
+const wastePart = 0.25
+/** Minimum removed bytes worth reclaiming. */
+const leastWasteBytes = 8 * 1024 * 1024
+
+/**
+ * Incrementally removes compacted rows in the background and reclaims their disk space when
+ * worthwhile. Crash-safe: remaining rows are found again at startup.
+ */
+export class Sweeper {
+  readonly #engine: Engine
+  readonly #target: SweepTarget
+  readonly #nextTurn: () => Promise<void>
+  #running: Promise<void> | undefined
+  readonly #stop = new CancelSource()
+  #wasteBytes: number
+  #isPostponed = false
+
+  /** `nextTurn` yields to the event loop. */
+  constructor(engine: Engine, target: SweepTarget, nextTurn: () => Promise<void>) {
+    this.#engine = engine
+    this.#target = target
+    this.#nextTurn = nextTurn
+    // The previous process may have stopped before reclaiming.
+    this.#wasteBytes = Math.max(engine.sizes().inUseBytes - target.rowBytes, 0)
+  }
+
+  /**
+   * Whether a long-running read prevented the last sweep from reclaiming space. The next sweep
+   * retries.
+   */
+  get isPostponed(): boolean {
+    return this.#isPostponed
+  }
+
+  /**
+   * Resolves once all compacted rows are removed and, unless {@link isPostponed}, their space is
+   * reclaimed.
+   * @throws MetastoreError `server-stopped`, `no-space`, `disk-failed`, `data-corrupt`
+   */
+  async sweep(): Promise<void> {
+    do {
+      this.#running ??= this.#run().finally(() => {
+        this.#running = undefined
+      })
+      await this.#running
+    } while (this.#target.canSweep)
+  }
+
+  /** Stops after the current step. Idempotent. */
+  async close(): Promise<void> {
+    this.#stop.abort(undefined)
+    await this.#running?.catch(() => {})
+  }
+
+  async #run(): Promise<void> {
+    this.#isPostponed = false
+    // Sizes are measured asynchronously. Start now so that they are fresh after the sweep.
+    this.#engine.sizes()
+    for (let turn = 1; this.#target.canSweep; turn++) {
+      await this.#nextTurn()
+      this.#throwIfStopped()
+      this.#wasteBytes += this.#target.sweep(changesPerTurn)
+      if (turn % turnsPerFlush === 0) await this.#engine.flush()
+    }
+    await this.#engine.flush()
+    await this.#reclaim()
+  }
+
+  async #reclaim(): Promise<void> {
+    const threshold = wastePart * this.#engine.sizes().totalBytes
+    if (this.#wasteBytes < Math.max(threshold, leastWasteBytes)) return
+    this.#throwIfStopped()
+    try {
+      await this.#engine.reclaim(this.#stop)
+      this.#wasteBytes = 0
+    } catch (error) {
+      this.#throwIfStopped()
+      if (!hasCode(error, 'request-timed-out')) throw error
+      this.#isPostponed = true
+    }
+  }
+
+  #throwIfStopped(): void {
+    if (this.#stop.aborted) throw new MetastoreError('server-stopped')
+  }
+}

@@ -1,0 +1,284 @@
+import { emptyBuffer } from '../../../base/bytes.js'
+import { invariant } from '../../../base/errors.js'
+import {
+  type Compare,
+  CompareResult,
+  CompareTarget,
+  DeleteRangeResponse,
+  type KeyValue,
+  PutResponse,
+  type RangeRequest,
+  RangeResponse,
+  type RequestOp,
+  ResponseHeader,
+  ResponseOp,
+  type TxnRequest,
+  TxnResponse,
+} from '../../../wire/index.js'
+import type { KeySpan } from '../key-index/key-index.js'
+import { KeySet, keysOf } from '../key-set.js'
+import {
+  bytesPerTurn,
+  type KeyReader,
+  otherWork,
+  readKeys,
+  readVersion,
+  spanOf,
+  walkKeys,
+} from '../reads/key-reader.js'
+import { executeRange, type Readable } from '../reads/range.js'
+import { Rejection } from '../rejection.js'
+import type { Steps } from '../steps.js'
+import type { WriteTransaction } from './write-transaction.js'
+
+/** `write` is undefined for a read-only transaction. */
+export interface TxnParts {
+  readonly reader: KeyReader
+  readonly readable: Readable
+  readonly write: WriteTransaction | undefined
+}
+
+interface TxnContext extends TxnParts {
+  /** Keys processed since the last pause. */
+  keysInTurn: number
+}
+
+/** Cost of a range in keys, used to decide when a transaction yields. */
+const keysPerRange = 128
+
+/**
+ * The branches chosen for a transaction and its nested transactions. All are chosen before the
+ * first write.
+ */
+interface Decision {
+  readonly succeeded: boolean
+  readonly operations: readonly RequestOp[]
+  readonly nested: ReadonlyMap<RequestOp, Decision>
+}
+
+/**
+ * Evaluates all compares, validates the chosen branches, then executes their operations in order.
+ * @throws Rejection for the first invalid operation, before anything is changed
+ */
+export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
+  const { reader, readable, write } = parts
+  const context = { reader, readable, write, keysInTurn: 0 }
+  const decision = yield* decide(context, request)
+  check(context, decision, new KeySet())
+  return yield* run(context, decision, true)
+}
+
+function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
+  let succeeded = true
+  for (const compare of request.compare) {
+    if (isTurnOver(context, compare.rangeEnd)) yield* otherWork(context.reader)
+    if (!(yield* compareHolds(context.reader, compare, context.readable.revision))) {
+      succeeded = false
+      break
+    }
+  }
+  const operations = succeeded ? request.success : request.failure
+  const nested = new Map<RequestOp, Decision>()
+  for (const operation of operations) {
+    if (operation.requestTxn !== undefined) {
+      nested.set(operation, yield* decide(context, operation.requestTxn))
+    }
+  }
+  return { succeeded, operations, nested }
+}
+
+/** `deleted`: the keys that earlier operations of the transaction will delete. */
+function check(context: TxnContext, decision: Decision, deleted: KeySet): void {
+  for (const operation of decision.operations) {
+    const { requestRange, requestPut, requestDeleteRange } = operation
+    const nested = decision.nested.get(operation)
+    if (nested !== undefined) check(context, nested, deleted)
+    else if (requestRange !== undefined) checkRange(context.readable, requestRange)
+    else if (requestPut !== undefined) context.write?.checkPut(requestPut, deleted)
+    else if (requestDeleteRange !== undefined) {
+      deleted.add(keysOf(requestDeleteRange.key, requestDeleteRange.rangeEnd))
+    }
+  }
+}
+
+/** In a transaction, a negative revision does not mean the current one, as it does elsewhere. */
+function checkRange(readable: Readable, { revision }: RangeRequest): void {
+  if (revision === 0) return
+  if (revision > readable.revision) throw new Rejection('future-revision')
+  if (revision < readable.compactedRevision) throw new Rejection('compacted')
+}
+
+function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {
+  const responses: ResponseOp[] = []
+  for (const operation of decision.operations) {
+    const range = operation.requestRange ?? operation.requestDeleteRange
+    if (isTurnOver(context, range?.rangeEnd)) yield* otherWork(context.reader)
+    responses.push(yield* runOperation(context, decision, operation))
+  }
+  const header = ResponseHeader.create(outermost ? { revision: revisionOf(context) } : {})
+  return TxnResponse.create({ header, succeeded: decision.succeeded, responses })
+}
+
+function* runOperation(
+  context: TxnContext,
+  decision: Decision,
+  operation: RequestOp,
+): Steps<ResponseOp> {
+  const nested = decision.nested.get(operation)
+  if (nested !== undefined) {
+    return ResponseOp.create({ responseTxn: yield* run(context, nested, false) })
+  }
+  if (operation.requestRange !== undefined) {
+    return ResponseOp.create({ responseRange: yield* runRange(context, operation.requestRange) })
+  }
+  const { write } = context
+  invariant(write !== undefined, 'a read-only transaction contains a write')
+  if (operation.requestPut !== undefined) {
+    const prevKv = write.put(operation.requestPut)
+    const header = ResponseHeader.create({ revision: write.revision })
+    return ResponseOp.create({ responsePut: PutResponse.create({ header, prevKv }) })
+  }
+  invariant(operation.requestDeleteRange !== undefined, 'empty transaction operation')
+  const { deleted, prevKvs } = yield* write.deleteRange(operation.requestDeleteRange)
+  const header = ResponseHeader.create({ revision: write.revision })
+  const responseDeleteRange = DeleteRangeResponse.create({ header, deleted, prevKvs })
+  return ResponseOp.create({ responseDeleteRange })
+}
+
+function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeResponse> {
+  const revision = revisionOf(context)
+  const readable = { revision, compactedRevision: context.readable.compactedRevision }
+  const read = executeRange(context.reader, readable, request)
+  const result = yield* context.write?.forResponse(read) ?? read
+  if (result === undefined) return RangeResponse.create()
+  return RangeResponse.create({
+    header: ResponseHeader.create({ revision }),
+    kvs: result.keyValues,
+    more: result.more,
+    count: result.count,
+  })
+}
+
+/** Counts a compare or operation and returns whether to yield before running it. */
+function isTurnOver(context: TxnContext, rangeEnd: Buffer = emptyBuffer): boolean {
+  context.keysInTurn += rangeEnd.length > 0 ? keysPerRange : 1
+  if (context.keysInTurn < context.reader.keysPerTurn) return false
+  context.keysInTurn = 0
+  return true
+}
+
+function revisionOf(context: TxnContext): number {
+  return context.write?.revision ?? context.readable.revision
+}
+
+/** The compare targets other than the value. */
+type Facts = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>
+
+const missing: Facts = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
+
+/**
+ * Whether the compare succeeds for every key in its range at `revision`. A missing key has zero
+ * fields and fails any value compare.
+ */
+function* compareHolds(reader: KeyReader, compare: Compare, revision: number): Steps<boolean> {
+  const { key, rangeEnd } = compare
+  if (rangeEnd.length > 0)
+    return yield* holdsForAll(reader, compare, spanOf(key, rangeEnd), revision)
+  const record = reader.index.find(key)
+  const version = reader.index.versionAt(record, revision)
+  if (version < 0) return holdsForMissing(compare)
+  return compare.target === CompareTarget.VALUE
+    ? hasValue(compare, readVersion(reader, record, version).value)
+    : holds(compare, factsOf(reader, record, version))
+}
+
+function* holdsForAll(
+  reader: KeyReader,
+  compare: Compare,
+  span: KeySpan,
+  revision: number,
+): Steps<boolean> {
+  if (compare.target === CompareTarget.VALUE) {
+    return yield* allHaveValue(reader, compare, span, revision)
+  }
+  let count = 0
+  let holdsSoFar = true
+  yield* walkKeys(reader, span, { revision, limit: 0 }, (record, version) => {
+    count++
+    holdsSoFar &&= holds(compare, factsOf(reader, record, version))
+  })
+  return count === 0 ? holdsForMissing(compare) : holdsSoFar
+}
+
+/** Reads values in chunks to bound memory use. */
+function* allHaveValue(
+  reader: KeyReader,
+  compare: Compare,
+  span: KeySpan,
+  revision: number,
+): Steps<boolean> {
+  const take = { revision, limit: 0, maxBytes: bytesPerTurn }
+  for (let unread = span; ; ) {
+    const { keyValues, rest } = yield* readKeys(reader, unread, take)
+    if (!keyValues.keyValues.every(({ value }) => hasValue(compare, value))) return false
+    if (rest === undefined) return keyValues.count > 0
+    unread = rest
+    yield* otherWork(reader)
+  }
+}
+
+/** The latest version is served from the index alone. */
+function factsOf(reader: KeyReader, record: number, version: number): Facts {
+  if (version > 0) return readVersion(reader, record, version)
+  const { records } = reader.index
+  return {
+    createRevision: records.createRevision(record),
+    modRevision: records.main(record),
+    version: records.version(record),
+    lease: records.lease(record),
+  }
+}
+
+function holdsForMissing(compare: Compare): boolean {
+  return compare.target !== CompareTarget.VALUE && holds(compare, missing)
+}
+
+function hasValue(compare: Compare, value: Buffer): boolean {
+  return isResult(compare.result, value.compare(compare.value ?? emptyBuffer))
+}
+
+/** An operand that does not match the compare target is treated as zero. */
+function holds(compare: Compare, facts: Facts): boolean {
+  return isResult(compare.result, orderOf(compare, facts))
+}
+
+/** An unknown operator evaluates to true. */
+function isResult(result: number, order: number): boolean {
+  switch (result) {
+    case CompareResult.EQUAL:
+      return order === 0
+    case CompareResult.NOT_EQUAL:
+      return order !== 0
+    case CompareResult.GREATER:
+      return order > 0
+    case CompareResult.LESS:
+      return order < 0
+    default:
+      return true
+  }
+}
+
+function orderOf(compare: Compare, facts: Facts): number {
+  switch (compare.target) {
+    case CompareTarget.CREATE:
+      return facts.createRevision - (compare.createRevision ?? 0)
+    case CompareTarget.MOD:
+      return facts.modRevision - (compare.modRevision ?? 0)
+    case CompareTarget.VERSION:
+      return facts.version - (compare.version ?? 0)
+    case CompareTarget.LEASE:
+      return Number(facts.lease - (compare.lease ?? 0n))
+    default:
+      return 0
+  }
+}

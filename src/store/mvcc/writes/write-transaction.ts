@@ -1,0 +1,287 @@
+import { ByteBudget, type ByteShare } from '../../../base/byte-budget.js'
+import { toByteString } from '../../../base/bytes.js'
+import { hasCode } from '../../../base/errors.js'
+import {
+  type DeleteRangeRequest,
+  Event,
+  EventType,
+  KeyValue,
+  type PutRequest,
+} from '../../../wire/index.js'
+import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
+import { type KeyRange, KeySet, singleKey } from '../key-set.js'
+import type { LeaseTable } from '../lease-table.js'
+import {
+  bytesPerTurn,
+  findVersion,
+  type KeyReader,
+  otherWork,
+  readKey,
+  readKeys,
+  spanOf,
+} from '../reads/key-reader.js'
+import { Rejection } from '../rejection.js'
+import type { RowCache } from '../rows/row-cache.js'
+import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
+import type { Pause, Steps } from '../steps.js'
+import type { Stage } from './stage.js'
+
+/** Maximum size of the keys and values in a write's response. */
+const maxResponseBytes = 256 * 1024 * 1024
+
+export interface WriteParts {
+  readonly index: KeyIndex
+  readonly cache: RowCache
+  readonly stage: Stage
+  readonly leases: LeaseTable
+  /** Yields to the event loop during large deletions. */
+  readonly pause: Pause | undefined
+  readonly keysPerTurn: number
+  /** See {@link Stage.handOverChanges}. */
+  readonly handOverChanges: () => void
+}
+
+/**
+ * The changes of one request. They share revision `base + 1` and are ordered by sub-revision. A
+ * request that changes nothing does not advance the revision. The transaction reads its own writes;
+ * other readers see them only after the commit.
+ */
+export class WriteTransaction implements KeyReader {
+  /**
+   * Set only in {@link forResponse}. Other reads determine the writes, so they must never be
+   * rejected.
+   */
+  share: ByteShare | undefined
+  readonly #isAwaited: boolean
+  #responseBytes = 0
+  readonly #parts: WriteParts
+  readonly #base: number
+  /** Indexed by sub-revision. */
+  readonly #changes: KeyValue[] = []
+  /** Maps the first sub-revision of a deletion of several keys to its last. The keys of a deletion are in order. */
+  #deletionEnds: Map<number, number> | undefined
+
+  /** `isAwaited`: whether a caller on this member waits for the response. */
+  constructor(parts: WriteParts, base: number, isAwaited: boolean) {
+    this.#isAwaited = isAwaited
+    this.#parts = parts
+    this.#base = base
+  }
+
+  get index(): KeyIndex {
+    return this.#parts.index
+  }
+
+  get cache(): RowCache {
+    return this.#parts.cache
+  }
+
+  get pause(): Pause | undefined {
+    return this.#parts.pause
+  }
+
+  get keysPerTurn(): number {
+    return this.#parts.keysPerTurn
+  }
+
+  get(row: string): Buffer | undefined {
+    return this.#parts.stage.get(row)
+  }
+
+  getMany(rows: readonly string[]): Promise<(Buffer | undefined)[]> {
+    return this.#parts.stage.getMany(rows)
+  }
+
+  /** No-op: compactions are applied from the log too, so none can run concurrently. */
+  hold(): void {}
+
+  /** The revision seen by this request, which advances on its first write. */
+  get revision(): number {
+    return this.#changes.length === 0 ? this.#base : this.#base + 1
+  }
+
+  /**
+   * Runs a read needed only for the response. Returns undefined if no caller is waiting or the
+   * response is too large.
+   */
+  *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
+    if (!this.#responds) return undefined
+    const share = new ByteBudget(maxResponseBytes - this.#responseBytes).share()
+    this.share = share
+    try {
+      if (this.#responseBytes > bytesPerTurn) yield* otherWork(this)
+      return yield* read
+    } catch (error) {
+      if (hasCode(error, 'too-many-requests')) return undefined
+      throw error
+    } finally {
+      this.#responseBytes += share.sizeBytes
+      this.share = undefined
+    }
+  }
+
+  /** Whether keys were omitted from the response. The changes are still applied. */
+  get isResponseTooLarge(): boolean {
+    return this.#responseBytes > maxResponseBytes
+  }
+
+  get #responds(): boolean {
+    return this.#isAwaited && !this.isResponseTooLarge
+  }
+
+  /** As {@link forResponse}, for one key. */
+  #keyForResponse(key: Uint8Array): KeyValue | undefined {
+    const keyValue = this.#responds ? readKey(this, key, this.revision) : undefined
+    this.#responseBytes += keyValue?.encoded.length ?? 0
+    return keyValue
+  }
+
+  /**
+   * Puts one key. Returns the previous value if requested.
+   * @throws Rejection `lease-not-found`, `key-not-found`, before anything is changed
+   */
+  put(request: PutRequest): KeyValue | undefined {
+    this.checkPut(request)
+    const { index } = this.#parts
+    const { key, prevKv, ignoreValue, ignoreLease } = request
+    const previous = prevKv ? this.#keyForResponse(key) : undefined
+    const before =
+      ignoreValue || ignoreLease ? (previous ?? readKey(this, key, this.revision)) : undefined
+    const value = ignoreValue && before !== undefined ? before.value : request.value
+    const lease = ignoreLease && before !== undefined ? before.lease : request.lease
+    const main = this.#base + 1
+    const put = { main, sub: this.#changes.length, lease, valueBytes: value.length }
+    const record = index.put(key, put)
+    const { records } = index
+    const createRevision = records.createRevision(record)
+    const version = records.version(record)
+    const keyValue = KeyValue.of({ key, value, createRevision, modRevision: main, version, lease })
+    records.setCachedRow(record, this.#parts.cache.add(keyValue.encoded))
+    this.#add(keyValue)
+    return previous
+  }
+
+  /**
+   * The checks of a put in etcd's order. `deleted`: keys that will be deleted before it.
+   * @throws Rejection `lease-not-found`, `key-not-found`
+   */
+  checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest, deleted?: KeySet): void {
+    if (lease !== 0n) this.#parts.leases.require(lease)
+    if (!ignoreValue && !ignoreLease) return
+    if (!this.index.has(key) || deleted?.has(toByteString(key)))
+      throw new Rejection('key-not-found')
+  }
+
+  /**
+   * Deletes the range in key order, yielding periodically. Returns previous values if requested.
+   */
+  *deleteRange(
+    request: DeleteRangeRequest,
+  ): Steps<{ deleted: number; prevKvs: readonly KeyValue[] }> {
+    const { key, rangeEnd, prevKv } = request
+    if (rangeEnd.length === 0) {
+      const before = prevKv ? this.#keyForResponse(key) : undefined
+      return {
+        deleted: this.#deleteKey(key) ? 1 : 0,
+        prevKvs: before === undefined ? [] : [before],
+      }
+    }
+    const span = spanOf(key, rangeEnd)
+    const take = { revision: this.revision, limit: 0 }
+    const before = prevKv ? yield* this.forResponse(readKeys(this, span, take)) : undefined
+    const prevKvs = before?.keyValues.keyValues ?? []
+    return { deleted: yield* this.#deleteSpan(span), prevKvs }
+  }
+
+  *#deleteSpan(span: KeySpan): Steps<number> {
+    const before = this.#changes.length
+    const main = this.#base + 1
+    for (let rest = span; ; ) {
+      const sub = this.#changes.length
+      const next = this.index.deleteSpan(rest, main, sub, this.keysPerTurn, (record) => {
+        this.#addTombstone(record)
+      })
+      if (next === undefined) return this.#endDeletion(before)
+      rest = { start: next, end: span.end }
+      yield* this.#otherWork()
+    }
+  }
+
+  /** Deletes the given sorted keys, skipping missing ones and yielding periodically. */
+  *deleteKeys(keys: readonly Buffer[]): Steps<void> {
+    const before = this.#changes.length
+    for (const [at, key] of keys.entries()) {
+      if (at > 0 && at % this.keysPerTurn === 0) yield* this.#otherWork()
+      this.#deleteKey(key)
+    }
+    this.#endDeletion(before)
+  }
+
+  /** Returns the number of keys deleted since sub-revision `first`. */
+  #endDeletion(first: number): number {
+    const count = this.#changes.length - first
+    if (count > 1) {
+      this.#deletionEnds ??= new Map()
+      this.#deletionEnds.set(first, first + count - 1)
+    }
+    return count
+  }
+
+  *#otherWork(): Steps<void> {
+    this.#parts.handOverChanges()
+    yield* otherWork(this)
+  }
+
+  /** Returns false if the key does not exist. */
+  #deleteKey(key: Uint8Array): boolean {
+    const record = this.index.delete(key, this.#base + 1, this.#changes.length)
+    if (record === 0) return false
+    this.#addTombstone(record)
+    return true
+  }
+
+  get eventCount(): number {
+    return this.#changes.length
+  }
+
+  /** All keys that were changed, and those between the keys of one deletion. */
+  affectedKeys(): KeySet {
+    const keyAt = (sub: number) => (this.#changes[sub] as KeyValue).byteKey
+    const ranges: KeyRange[] = []
+    for (let first = 0; first < this.#changes.length; ) {
+      const last = this.#deletionEnds?.get(first) ?? first
+      ranges.push({ start: keyAt(first), end: singleKey(keyAt(last)).end })
+      first = last + 1
+    }
+    // Building the set is fastest with sorted ranges.
+    return new KeySet(ranges.sort((left, right) => (left.start < right.start ? -1 : 1)))
+  }
+
+  /** Previous values are loaded lazily because they are rarely needed. */
+  events(): Event[] {
+    const main = this.#base + 1
+    return this.#changes.map((change) => {
+      const previous = () => this.#before(change)
+      if (isTombstone(change)) return Event.deletion(change, main, previous)
+      const isCreation = change.createRevision === main
+      return isCreation ? new Event(EventType.PUT, change) : Event.putOver(change, previous)
+    })
+  }
+
+  #addTombstone(record: number): void {
+    const { records } = this.#parts.index
+    this.#add(tombstoneOf(records.key(record)))
+  }
+
+  #add(change: KeyValue): void {
+    this.#parts.stage.set(changeRow(this.#base + 1, this.#changes.length), change.encoded)
+    this.#changes.push(change)
+  }
+
+  /** The key's value before this request. Undefined if it did not exist or has been compacted. */
+  #before({ key }: KeyValue): KeyValue | undefined {
+    const record = this.index.find(key)
+    const version = this.index.versionAt(record, this.#base)
+    return version < 0 ? undefined : findVersion(this, record, version)
+  }
+}

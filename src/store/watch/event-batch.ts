@@ -1,0 +1,242 @@
+import {
+  type Event,
+  type ResponseHeader,
+  SharedEvents,
+  SharedWatchResponse,
+} from '../../wire/index.js'
+import type { RevisionEvents } from '../mvcc/reads/history.js'
+import { filterEvents, type Watcher } from './watcher.js'
+
+/** Size reserved for a response's fields other than events. */
+const responseOverheadBytes = 64
+/** Space for a tag and a length before each event. */
+const eventOverheadBytes = 6
+
+export interface EventBatchOptions {
+  /** The size of a fragment, for watches that asked for fragments. */
+  readonly fragmentBytes: number
+  /** The size of a response with events of several revisions. */
+  readonly responseBytes: number
+  readonly header: (revision: number) => ResponseHeader
+}
+
+/** A possibly fragmented response with the events of one or more whole revisions. */
+interface PreparedResponse {
+  readonly firstRevision: number
+  readonly sizeBytes: number
+  readonly fragments: readonly SharedEvents[]
+}
+
+/**
+ * A batch of events for the watchers of one key range. Watchers with the same options share encoded
+ * responses.
+ */
+export class EventBatch {
+  private readonly revisions: RevisionEvents[]
+  /** The batch is complete up to this revision, which may have no matching events. */
+  private lastRevision: number
+  /**
+   * Index in `revisions` at which the cached responses start. They are keyed by watcher options.
+   */
+  private preparedFrom = 0
+  private prepared: (readonly PreparedResponse[] | undefined)[] = []
+
+  constructor(
+    private readonly options: EventBatchOptions,
+    first: RevisionEvents,
+  ) {
+    this.revisions = [first]
+    this.lastRevision = first.revision
+  }
+
+  get firstRevision(): number {
+    return (this.revisions[0] as RevisionEvents).revision
+  }
+
+  /** Adds a later revision. Do not call it after {@link sendTo}. */
+  add(events: RevisionEvents): void {
+    this.revisions.push(events)
+    this.lastRevision = events.revision
+  }
+
+  /** Marks the batch complete up to `revision`. Do not call after {@link sendTo}. */
+  extendTo(revision: number): void {
+    this.lastRevision = revision
+  }
+
+  /**
+   * Sends the watcher its outstanding events. If the stream is paused, stops and returns the first
+   * unsent revision.
+   *
+   * A response's fragments are always sent together, because clients cannot handle interleaved
+   * responses.
+   */
+  sendTo(watcher: Watcher, budget: TurnBudget): number | undefined {
+    const { stream, id } = watcher
+    const responses = this.responsesFor(watcher)
+    if (responses.length === 0 || stream.paused) budget.spend(0)
+    for (const { firstRevision, sizeBytes, fragments } of responses) {
+      // The client may have closed the stream during the previous send.
+      if (watcher.state === 'ended') return undefined
+      if (stream.paused) return firstRevision
+      watcher.isIdle = false
+      budget.spend(sizeBytes)
+      for (const fragment of fragments) stream.send(new SharedWatchResponse(fragment, id))
+    }
+    return undefined
+  }
+
+  private responsesFor(watcher: Watcher): readonly PreparedResponse[] {
+    if (watcher.nextRevision > this.lastRevision) return []
+    const from = this.indexOf(watcher.nextRevision)
+    if (from !== this.preparedFrom) {
+      this.preparedFrom = from
+      this.prepared = []
+    }
+    const options = watcher.filter * 2 + (watcher.fragment ? 1 : 0)
+    const known = this.prepared[options]
+    if (known !== undefined) return known
+    const responses = this.prepare(from, watcher)
+    this.prepared[options] = responses
+    return responses
+  }
+
+  private indexOf(revision: number): number {
+    if (revision <= this.firstRevision) return 0
+    const index = this.revisions.findIndex((each) => each.revision >= revision)
+    return index < 0 ? this.revisions.length : index
+  }
+
+  private prepare(from: number, { filter, fragment }: Watcher): readonly PreparedResponse[] {
+    const { fragmentBytes, responseBytes, header } = this.options
+    const wanted: RevisionEvents[] = []
+    for (let index = from; index < this.revisions.length; index++) {
+      const { revision, events } = this.revisions[index] as RevisionEvents
+      const filtered = filterEvents(events, filter)
+      if (filtered.length > 0) wanted.push({ revision, events: filtered })
+    }
+    const responses = splitBetweenRevisions(wanted, responseBytes)
+    return responses.map(({ firstRevision, lastRevision, events }, index) => {
+      // Some clients resume after the header revision, so it must not exceed the last one they
+      // received.
+      const isLast = index === responses.length - 1
+      const ownHeader = header(isLast ? this.lastRevision : lastRevision)
+      const parts = fragment ? splitIntoFragments(events, fragmentBytes) : [events]
+      const fragments = parts.map(
+        (part, number) => new SharedEvents(ownHeader, part, number < parts.length - 1),
+      )
+      return { firstRevision, sizeBytes: responseBytesOf(events), fragments }
+    })
+  }
+}
+
+/** Estimated memory use of the events, including previous values. */
+export function memoryBytesOf({ events }: RevisionEvents): number {
+  let bytes = 0
+  for (const event of events) bytes += event.sizeBytes
+  return bytes
+}
+
+function responseBytesOf(events: readonly Event[]): number {
+  let bytes = 0
+  for (const event of events) bytes += event.encoded.length + eventOverheadBytes
+  return bytes
+}
+
+interface RevisionRange {
+  readonly firstRevision: number
+  readonly lastRevision: number
+  readonly events: readonly Event[]
+}
+
+/** Splits events into responses. Each is below `maxBytes`, unless a single revision is larger. */
+function splitBetweenRevisions(
+  revisions: readonly RevisionEvents[],
+  maxBytes: number,
+): readonly RevisionRange[] {
+  const [only] = revisions
+  if (revisions.length === 1 && only !== undefined) {
+    return [{ firstRevision: only.revision, lastRevision: only.revision, events: only.events }]
+  }
+  const ranges: { firstRevision: number; lastRevision: number; events: Event[] }[] = []
+  let rangeBytes = 0
+  for (const { revision, events } of revisions) {
+    const bytes = responseBytesOf(events)
+    const current = ranges.at(-1)
+    if (current === undefined || rangeBytes + bytes >= maxBytes) {
+      ranges.push({ firstRevision: revision, lastRevision: revision, events: [...events] })
+      rangeBytes = bytes
+    } else {
+      for (const event of events) current.events.push(event)
+      current.lastRevision = revision
+      rangeBytes += bytes
+    }
+  }
+  return ranges
+}
+
+/** Splits events into fragments. Each is below `maxBytes`, unless a single event is larger. */
+function splitIntoFragments(
+  events: readonly Event[],
+  maxBytes: number,
+): readonly (readonly Event[])[] {
+  const fragments: (readonly Event[])[] = []
+  let first = 0
+  let fragmentBytes = responseOverheadBytes
+  for (const [index, event] of events.entries()) {
+    const eventBytes = event.encoded.length + eventOverheadBytes
+    if (index > first && fragmentBytes + eventBytes >= maxBytes) {
+      fragments.push(events.slice(first, index))
+      first = index
+      fragmentBytes = responseOverheadBytes
+    }
+    fragmentBytes += eventBytes
+  }
+  fragments.push(first === 0 ? events : events.slice(first))
+  return fragments
+}
+
+/** Work budget per event loop turn, in units of one small response. */
+const defaultCostPerTurn = 512
+/** Response bytes that count as one more unit of cost. */
+const bytesPerCost = 4096
+
+/**
+ * Limits watcher work per event loop turn so that large fan-outs do not delay other requests. When
+ * the budget is exhausted, await {@link nextTurn}.
+ */
+export class TurnBudget {
+  private left: number
+  private turn: Promise<void> | undefined
+
+  /** `nextTurnOfProcess` yields to the event loop. */
+  constructor(
+    private readonly nextTurnOfProcess: () => Promise<void>,
+    private readonly costPerTurn = defaultCostPerTurn,
+  ) {
+    this.left = costPerTurn
+  }
+
+  get exhausted(): boolean {
+    return this.left <= 0
+  }
+
+  /** Call for each watcher visited, with the size of the response sent, or 0. */
+  spend(sizeBytes: number): void {
+    this.left -= 1 + Math.floor(sizeBytes / bytesPerCost)
+    // Schedule the refill even if no caller awaits it.
+    void this.nextTurn()
+  }
+
+  /** Resolves in the next event loop turn, once the budget is refilled. */
+  nextTurn(): Promise<void> {
+    this.turn ??= this.renew()
+    return this.turn
+  }
+
+  private async renew(): Promise<void> {
+    await this.nextTurnOfProcess()
+    this.left = this.costPerTurn
+    this.turn = undefined
+  }
+}

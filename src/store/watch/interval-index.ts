@@ -1,0 +1,205 @@
+import type { ByteString } from '../../base/bytes.js'
+import type { Event } from '../../wire/index.js'
+
+/** Sorts after every key. Used as the end of unbounded intervals. */
+export const afterAllKeys: ByteString = '\u0100'
+
+/** New groups are sorted into the tree when there are more than this. */
+const minNewGroups = 32
+
+/** The keys in [start, end), or only `start` if `end` is undefined. */
+export interface KeyInterval {
+  readonly start: ByteString
+  readonly end: ByteString | undefined
+}
+
+/** All members with the same interval, and the events in it. */
+export interface Matched<Member> {
+  readonly members: ReadonlySet<Member>
+  readonly events: readonly Event[]
+}
+
+/** All members with the same interval. `start` and `end` are equal if it is a single key. */
+export interface Group<Member> {
+  readonly start: ByteString
+  readonly end: ByteString
+  readonly members: Set<Member>
+  /** Used by {@link IntervalIndex.match} only. */
+  events: Event[]
+}
+
+/**
+ * Finds the members whose interval contains a key. Members with the same interval form a group. Single keys are looked up
+ * in a map, and other intervals in a tree.
+ */
+export class IntervalIndex<Member extends { readonly interval: KeyInterval }> {
+  private readonly keys = new Map<ByteString, Group<Member>>()
+  private readonly ranges = new Map<ByteString, Group<Member>>()
+  private readonly tree = new IntervalTree<Member>()
+  private count = 0
+
+  get size(): number {
+    return this.count
+  }
+
+  *members(): Iterable<Member> {
+    for (const group of this.keys.values()) yield* group.members
+    for (const group of this.ranges.values()) yield* group.members
+  }
+
+  /** Returns all members with the same interval. It is the same set for each of them. */
+  groupOf(member: Member): ReadonlySet<Member> | undefined {
+    const { start, end } = member.interval
+    const group = end === undefined ? this.keys.get(start) : this.ranges.get(rangeName(start, end))
+    return group?.members
+  }
+
+  /** Do not add a member twice. */
+  add(member: Member): void {
+    const { start, end } = member.interval
+    if (end === undefined) this.addToKey(start, member)
+    else this.addToRange(start, end, member)
+    this.count++
+  }
+
+  /** Does nothing if the member is not in the index. */
+  delete(member: Member): void {
+    const { start, end } = member.interval
+    const groups = end === undefined ? this.keys : this.ranges
+    const name = end === undefined ? start : rangeName(start, end)
+    const group = groups.get(name)
+    if (!group?.members.delete(member)) return
+    this.count--
+    if (group.members.size > 0) return
+    groups.delete(name)
+    if (end !== undefined) this.tree.groupEmptied()
+  }
+
+  /** Returns the groups whose interval contains the key of an event, each with its events in order. */
+  match(events: readonly Event[]): readonly Matched<Member>[] {
+    const touched: Group<Member>[] = []
+    if (this.count === 0) return touched
+    const found: Group<Member>[] = []
+    for (const event of events) {
+      const key = event.kv.byteKey
+      const exact = this.keys.get(key)
+      if (exact !== undefined) found.push(exact)
+      if (this.ranges.size > 0) this.tree.collect(key, found)
+      for (const group of found) {
+        if (group.events.length === 0) touched.push(group)
+        group.events.push(event)
+      }
+      found.length = 0
+    }
+    return touched.map(takeEvents)
+  }
+
+  private addToKey(key: ByteString, member: Member): void {
+    const known = this.keys.get(key)
+    if (known === undefined) this.keys.set(key, newGroup(key, key, member))
+    else known.members.add(member)
+  }
+
+  private addToRange(start: ByteString, end: ByteString, member: Member): void {
+    const name = rangeName(start, end)
+    const known = this.ranges.get(name)
+    if (known !== undefined) {
+      known.members.add(member)
+      return
+    }
+    const group = newGroup(start, end, member)
+    this.ranges.set(name, group)
+    this.tree.add(group)
+  }
+}
+
+function newGroup<Member>(start: ByteString, end: ByteString, member: Member): Group<Member> {
+  return { start, end, members: new Set([member]), events: [] }
+}
+
+function rangeName(start: ByteString, end: ByteString): string {
+  return `${start.length}:${start}${end}`
+}
+
+function takeEvents<Member>(group: Group<Member>): Matched<Member> {
+  const events = group.events
+  group.events = []
+  return { members: group.members, events }
+}
+
+/**
+ * An augmented interval tree with logarithmic lookup, stored as an array sorted by interval start.
+ * The middle of each slice is its subtree's root.
+ *
+ * New groups go in a short list that is searched linearly, and merged once it reaches about the
+ * square root of the total. Empty groups are skipped until then.
+ */
+export class IntervalTree<Member> {
+  private sorted: Group<Member>[] = []
+  /** The maximum interval end in each subtree, indexed by its root. */
+  private highestEnds: ByteString[] = []
+  private newGroups: Group<Member>[] = []
+  private emptyGroups = 0
+
+  /** The group must have a member. */
+  add(group: Group<Member>): void {
+    this.newGroups.push(group)
+    if (this.newGroups.length > maxNewGroups(this.sorted.length)) this.rebuild()
+  }
+
+  /** Call when a group loses its last member. The group must not be reused. */
+  groupEmptied(): void {
+    this.emptyGroups++
+    if (this.emptyGroups * 2 > this.sorted.length + minNewGroups) this.rebuild()
+  }
+
+  /** Appends the groups whose interval contains `key` to `found`. */
+  collect(key: ByteString, found: Group<Member>[]): void {
+    this.collectBetween(0, this.sorted.length, key, found)
+    for (const group of this.newGroups) {
+      if (group.start <= key && key < group.end && group.members.size > 0) found.push(group)
+    }
+  }
+
+  private collectBetween(low: number, high: number, key: ByteString, found: Group<Member>[]): void {
+    if (low >= high) return
+    const middle = (low + high) >>> 1
+    if ((this.highestEnds[middle] as ByteString) <= key) return
+    this.collectBetween(low, middle, key, found)
+    const group = this.sorted[middle] as Group<Member>
+    if (group.start > key) return
+    if (key < group.end && group.members.size > 0) found.push(group)
+    this.collectBetween(middle + 1, high, key, found)
+  }
+
+  private rebuild(): void {
+    const groups = [...this.sorted, ...this.newGroups].filter(({ members }) => members.size > 0)
+    this.sorted = groups.sort((left, right) => compare(left.start, right.start))
+    this.highestEnds = new Array<ByteString>(this.sorted.length)
+    this.newGroups = []
+    this.emptyGroups = 0
+    this.setHighestEnds(0, this.sorted.length)
+  }
+
+  /** Returns the highest end between the indexes `low` and `high`. */
+  private setHighestEnds(low: number, high: number): ByteString {
+    if (low >= high) return ''
+    const middle = (low + high) >>> 1
+    const before = this.setHighestEnds(low, middle)
+    const after = this.setHighestEnds(middle + 1, high)
+    let highest = (this.sorted[middle] as Group<Member>).end
+    if (before > highest) highest = before
+    if (after > highest) highest = after
+    this.highestEnds[middle] = highest
+    return highest
+  }
+}
+
+function maxNewGroups(size: number): number {
+  return Math.max(minNewGroups, Math.sqrt(size))
+}
+
+function compare(left: ByteString, right: ByteString): number {
+  if (left === right) return 0
+  return left < right ? -1 : 1
+}

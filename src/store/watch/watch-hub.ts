@@ -1,0 +1,207 @@
+import type { Clock } from '../../base/clock.js'
+import { invariant, MetastoreError } from '../../base/errors.js'
+import type { ResponseHeader } from '../../wire/index.js'
+import type { KeySet } from '../mvcc/key-set.js'
+import type { History, RevisionEvents } from '../mvcc/reads/history.js'
+import { TurnBudget } from './event-batch.js'
+import { SyncedWatchers } from './synced-watchers.js'
+import { UnsyncedWatchers } from './unsynced-watchers.js'
+import {
+  HubStream,
+  type StreamHost,
+  type WatchAccess,
+  type WatchSink,
+  type WatchStream,
+} from './watch-stream.js'
+import type { Watcher } from './watcher.js'
+
+/** As in etcd: the default request limit plus message overhead. */
+const defaultFragmentBytes = 1.5 * 1024 * 1024 + 512 * 1024
+/** By default, gRPC clients accept messages of up to 4 MiB. Some of that is needed for the header. */
+const defaultResponseBytes = 4 * 1024 * 1024 - 1024
+
+/** Larger revisions are delivered from history, which yields to the event loop. */
+const maxEventsAtOnce = 10_000
+
+interface PublishedEvents extends RevisionEvents {
+  /** Available without building the events. */
+  readonly eventCount?: number
+  /** Contains the key of every event. Default: all keys. */
+  readonly affectedKeys?: KeySet
+}
+
+export interface WatchHubOptions {
+  /** Its existing revisions are treated as already published. */
+  readonly history: History
+  readonly clock: Clock
+  /** Returns the header for responses. The hub sets its revision. */
+  readonly header: () => ResponseHeader
+  /** Idle time after which a `progress_notify` watch gets a notification. */
+  readonly progressIntervalMs: number
+  /** Fragment size for watches with `fragment` set. Default: 2 MiB. */
+  readonly fragmentBytes?: number
+  /** Size limit for a response that spans several revisions. Default: just under 4 MiB. */
+  readonly responseBytes?: number
+  /** Yields to the event loop. */
+  readonly nextTurn: () => Promise<void>
+  /** See {@link TurnBudget}. 512 by default. */
+  readonly costPerTurn?: number
+  /** Called if events could not be read. The hub tries again later. */
+  readonly onReadError?: (error: unknown) => void
+}
+
+/**
+ * Delivers each event to all watchers of its key, exactly once and in order.
+ *
+ * As in etcd, a synced watcher is up to date and receives new events directly. An unsynced watcher
+ * started at an old revision or has a slow client, and catches up from history, which bounds the
+ * hub's memory use.
+ */
+export class WatchHub {
+  private readonly streams = new Set<HubStream>()
+  private readonly synced: SyncedWatchers
+  private readonly unsynced: UnsyncedWatchers
+  private readonly host: StreamHost
+  private readonly headerOf: (revision: number) => ResponseHeader
+  private publishedRevision: number
+  private watchers = 0
+  private closed = false
+
+  constructor(private readonly options: WatchHubOptions) {
+    const { history, clock } = options
+    this.publishedRevision = history.revision
+    this.headerOf = (revision) => ({ ...options.header(), revision })
+    const publishedRevision = () => this.publishedRevision
+    const { fragmentBytes = defaultFragmentBytes, responseBytes = defaultResponseBytes } = options
+    const { onReadError = () => {} } = options
+    const shared = {
+      history,
+      clock,
+      fragmentBytes,
+      responseBytes,
+      publishedRevision,
+      header: this.headerOf,
+      onReadError,
+    }
+    const newBudget = () => new TurnBudget(options.nextTurn, options.costPerTurn)
+    this.synced = new SyncedWatchers({
+      ...shared,
+      budget: newBudget(),
+      onUnsynced: (watcher) => this.unsynced.add(watcher),
+    })
+    this.unsynced = new UnsyncedWatchers({
+      ...shared,
+      // Separate budgets keep synced and unsynced watchers from starving each other.
+      budget: newBudget(),
+      onSynced: (watcher) => this.synced.add(watcher),
+    })
+    this.host = this.streamHost()
+  }
+
+  /** The number of active watches. */
+  get watcherCount(): number {
+    return this.watchers
+  }
+
+  get streamCount(): number {
+    return this.streams.size
+  }
+
+  /** The number of watches that are catching up. */
+  get unsyncedCount(): number {
+    return this.unsynced.size
+  }
+
+  /**
+   * Call for every revision, in order, as soon as it is applied. Events must include `prevKv` if
+   * there is one. Delivery may span several event loop turns.
+   */
+  publish(events: PublishedEvents): void {
+    const { revision } = events
+    invariant(
+      revision === this.publishedRevision + 1,
+      `revision ${revision} was published after ${this.publishedRevision}`,
+    )
+    this.publishedRevision = revision
+    if (events.eventCount !== undefined && events.eventCount > maxEventsAtOnce) {
+      this.unsynced.revisionsSkipped()
+      this.synced.revisionsSkipped(revision, revision, events.affectedKeys)
+      return
+    }
+    this.unsynced.published(events)
+    this.synced.publish(events)
+  }
+
+  /**
+   * Call after installing a snapshot. Its revisions were never published, so all watchers catch up
+   * from history.
+   */
+  restored(): void {
+    const { revision } = this.options.history
+    const nextRevision = this.publishedRevision + 1
+    invariant(
+      revision >= this.publishedRevision,
+      'a restored state must not be older than the current one',
+    )
+    this.publishedRevision = revision
+    this.unsynced.revisionsSkipped()
+    this.synced.revisionsSkipped(nextRevision, revision)
+  }
+
+  /**
+   * Opens a watch stream, which the caller must close. `access` authorizes watches and allows all
+   * by default.
+   * @throws MetastoreError `server-stopped` if the hub is closed
+   */
+  open(sink: WatchSink, access: WatchAccess = () => {}): WatchStream {
+    if (this.closed) throw new MetastoreError('server-stopped')
+    const stream = new HubStream(this.host, sink, access)
+    this.streams.add(stream)
+    return stream
+  }
+
+  /** Cancels watches whose clients have lost read permission. */
+  permissionsChanged(): void {
+    for (const stream of this.streams) stream.permissionsChanged()
+  }
+
+  /** Closes all streams. Idempotent. */
+  close(): void {
+    if (this.closed) return
+    this.closed = true
+    for (const stream of [...this.streams]) stream.end(new MetastoreError('server-stopped'))
+    this.unsynced.close()
+  }
+
+  private streamHost(): StreamHost {
+    const hub = this
+    return {
+      clock: this.options.clock,
+      progressIntervalMs: this.options.progressIntervalMs,
+      get revision() {
+        return hub.publishedRevision
+      },
+      isSynced: (watcher) => {
+        return watcher.state === 'synced' && !this.synced.hasPendingEvents(watcher)
+      },
+      header: this.headerOf,
+      register: (watcher) => this.register(watcher),
+      unregister: (watcher) => this.unregister(watcher),
+      drained: (stream) => this.unsynced.resume(stream),
+      closed: (stream) => this.streams.delete(stream),
+    }
+  }
+
+  private register(watcher: Watcher): void {
+    this.watchers++
+    if (watcher.nextRevision > this.publishedRevision) this.synced.add(watcher)
+    else this.unsynced.add(watcher)
+  }
+
+  private unregister(watcher: Watcher): void {
+    this.watchers--
+    if (watcher.state === 'synced') this.synced.delete(watcher)
+    else this.unsynced.delete(watcher)
+    watcher.state = 'ended'
+  }
+}

@@ -1,0 +1,289 @@
+import { emptyBuffer, toByteString } from '../../base/bytes.js'
+import type { Clock, Timer } from '../../base/clock.js'
+import { errorCatalogue } from '../../base/error-catalogue.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
+import { afterAllKeys, type KeyInterval } from './interval-index.js'
+import { eventFilter, Watcher, type WatcherStream, type WatchKeys } from './watcher.js'
+
+const emptyRangeReason = 'mvcc: watcher range is empty'
+const duplicateIdReason = 'mvcc: duplicate watch ID provided on the WatchStream'
+const zeroByte = '\0'
+
+/** Receives the responses of a watch stream. */
+export interface WatchSink {
+  /** Returns false if no more events should be sent until {@link WatchStream.drained} is called. */
+  send(response: WatchResponse): boolean
+  /** Called if server shutdown closes the stream. */
+  ended?(error: MetastoreError): void
+}
+
+/**
+ * Throws a MetastoreError if the client cannot read these keys. Called on watch creation, and for
+ * each running watch when permissions change.
+ */
+export type WatchAccess = (
+  keys: Pick<WatchCreateRequest, 'key' | 'rangeEnd'>,
+  watch: 'created' | 'running',
+) => void
+
+/** One client's watches. Watch IDs are unique within the stream. */
+export interface WatchStream {
+  create(request: Partial<WatchCreateRequest>): void
+  /** Unknown ids are ignored. */
+  cancel(watchId: bigint): void
+  /**
+   * If all watches have received all events, sends one response with id -1 and the current revision. Otherwise the
+   * request is ignored.
+   */
+  requestProgress(): void
+  /** Call when the sink is writable again after {@link WatchSink.send} returned false. */
+  drained(): void
+  /** Cancels all watches and sends no further responses. Idempotent. */
+  close(): void
+}
+
+/** The hub's interface to its streams. */
+export interface StreamHost {
+  readonly clock: Clock
+  readonly progressIntervalMs: number
+  /** The last revision that was published. */
+  readonly revision: number
+  /** Whether the watcher has received all of its events. */
+  isSynced(watcher: Watcher): boolean
+  header(revision: number): ResponseHeader
+  /** No event is sent before it returns, so that the `created` response can come first. */
+  register(watcher: Watcher): void
+  unregister(watcher: Watcher): void
+  drained(stream: HubStream): void
+  closed(stream: HubStream): void
+}
+
+/** A {@link WatchHub} stream. Handles client requests and sends progress notifications. */
+export class HubStream implements WatchStream, WatcherStream {
+  private readonly watchers = new Map<bigint, Watcher>()
+  private nextId = 0n
+  private isPaused = false
+  private isClosed = false
+  private progressTimer: Timer | undefined
+
+  constructor(
+    private readonly host: StreamHost,
+    private readonly sink: WatchSink,
+    private readonly access: WatchAccess,
+  ) {}
+
+  get paused(): boolean {
+    return this.isPaused
+  }
+
+  send(response: WatchResponse): void {
+    if (this.isClosed) return
+    if (!this.sink.send(response)) this.isPaused = true
+  }
+
+  create(request: Partial<WatchCreateRequest>): void {
+    if (this.isClosed) return
+    const startRevision = request.startRevision ?? 0
+    const interval = intervalOf(request)
+    const rejection = this.rejectionOf(request, 'created')
+    if (rejection !== undefined) {
+      this.reject(rejection)
+    } else if (startRevision < 0) {
+      this.reject(errorCatalogue.compacted.message)
+    } else if (interval === undefined) {
+      this.reject(emptyRangeReason)
+    } else if (this.isTaken(request.watchId)) {
+      this.reject(duplicateIdReason)
+    } else {
+      this.accept(request, interval, startRevision)
+    }
+  }
+
+  cancel(watchId: bigint): void {
+    const watcher = this.watchers.get(watchId)
+    if (watcher === undefined) return
+    this.watchers.delete(watchId)
+    this.host.unregister(watcher)
+    this.send(canceledResponse(this.currentHeader(), watchId))
+  }
+
+  /** Cancels watches for which the client has lost read permission. */
+  permissionsChanged(): void {
+    for (const watcher of this.watchers.values()) {
+      const rejection = this.rejectionOf(watcher.keys, 'running')
+      if (rejection === undefined) continue
+      this.watchers.delete(watcher.id)
+      this.host.unregister(watcher)
+      this.send(canceledResponse(this.currentHeader(), watcher.id, rejection))
+    }
+  }
+
+  requestProgress(): void {
+    if (this.watchers.size === 0 || this.isPaused) return
+    for (const watcher of this.watchers.values()) if (!this.canSendProgress(watcher)) return
+    this.send(progressResponse(this.currentHeader(), noWatchId))
+  }
+
+  drained(): void {
+    this.isPaused = false
+    this.host.drained(this)
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.progressTimer?.cancel()
+    for (const watcher of this.watchers.values()) this.host.unregister(watcher)
+    this.watchers.clear()
+    this.host.closed(this)
+  }
+
+  /** Closes the stream on server shutdown. */
+  end(error: MetastoreError): void {
+    this.close()
+    this.sink.ended?.(error)
+  }
+
+  /** Returns the cancel reason in etcd's format, or undefined if the watch is permitted. */
+  private rejectionOf(
+    { key = emptyBuffer, rangeEnd = emptyBuffer }: WatchKeys,
+    watch: 'created' | 'running',
+  ): string | undefined {
+    try {
+      this.access({ key: key.length === 0 ? Buffer.alloc(1) : key, rangeEnd }, watch)
+      return undefined
+    } catch (error) {
+      if (!(error instanceof MetastoreError)) throw error
+      return `rpc error: code = ${error.status} desc = ${error.message}`
+    }
+  }
+
+  private accept(
+    request: Partial<WatchCreateRequest>,
+    interval: KeyInterval,
+    startRevision: number,
+  ): void {
+    const watcher = new Watcher(this, request.watchId || this.freeId(), {
+      keys: request,
+      interval,
+      filter: eventFilter(request.prevKv ?? false, request.filters),
+      fragment: request.fragment ?? false,
+      progressNotify: request.progressNotify ?? false,
+      startRevision,
+      nextRevision: startRevision === 0 ? this.host.revision + 1 : startRevision,
+    })
+    this.watchers.set(watcher.id, watcher)
+    this.host.register(watcher)
+    this.send(createdResponse(this.currentHeader(), watcher.id))
+    if (watcher.progressNotify) this.scheduleProgress()
+  }
+
+  /** Id 0 means that the server chooses one. */
+  private isTaken(watchId: bigint | undefined): boolean {
+    return watchId !== undefined && watchId !== 0n && this.watchers.has(watchId)
+  }
+
+  private reject(reason: string): void {
+    this.send(rejectedResponse(this.currentHeader(), reason))
+  }
+
+  private currentHeader(): ResponseHeader {
+    return this.host.header(this.host.revision)
+  }
+
+  private freeId(): bigint {
+    while (this.watchers.has(this.nextId)) this.nextId++
+    return this.nextId++
+  }
+
+  /** All watches of the stream share a timer. It runs only while one of them wants progress notifications. */
+  private scheduleProgress(): void {
+    if (this.progressTimer !== undefined || this.isClosed) return
+    const { clock, progressIntervalMs } = this.host
+    this.progressTimer = clock.schedule(progressIntervalMs, () => {
+      this.progressTimer = undefined
+      if (this.notifyProgress()) this.scheduleProgress()
+    })
+  }
+
+  /**
+   * A progress notification promises that all earlier events were sent, so none is sent before the
+   * start revision.
+   */
+  private canSendProgress(watcher: Watcher): boolean {
+    return watcher.startRevision <= this.host.revision && this.host.isSynced(watcher)
+  }
+
+  /** Returns whether any watch wants progress notifications. */
+  private notifyProgress(): boolean {
+    let isWanted = false
+    const header = this.currentHeader()
+    for (const watcher of this.watchers.values()) {
+      if (!watcher.progressNotify) continue
+      isWanted = true
+      const isDue = watcher.isIdle && this.canSendProgress(watcher) && !this.isPaused
+      watcher.isIdle = true
+      if (isDue) this.send(progressResponse(header, watcher.id))
+    }
+    return isWanted
+  }
+}
+
+/** Returns `undefined` if the range is empty. */
+function intervalOf(request: Partial<WatchCreateRequest>): KeyInterval | undefined {
+  const start = toByteString(request.key ?? new Uint8Array()) || zeroByte
+  const end = toByteString(request.rangeEnd ?? new Uint8Array())
+  if (end === '') return { start, end: undefined }
+  if (end === zeroByte) return { start, end: afterAllKeys }
+  return start < end ? { start, end } : undefined
+}
+
+/** The watch ID for rejected requests and requested progress notifications. */
+const noWatchId = -1n
+
+function createdResponse(header: ResponseHeader, watchId: bigint): WatchResponse {
+  return response(header, watchId, { created: true })
+}
+
+function rejectedResponse(header: ResponseHeader, reason: string): WatchResponse {
+  return response(header, noWatchId, { created: true, canceled: true, cancelReason: reason })
+}
+
+function canceledResponse(
+  header: ResponseHeader,
+  watchId: bigint,
+  cancelReason = '',
+): WatchResponse {
+  return response(header, watchId, { canceled: true, cancelReason })
+}
+
+export function compactedResponse(
+  header: ResponseHeader,
+  watchId: bigint,
+  compactRevision: number,
+): WatchResponse {
+  return response(header, watchId, { canceled: true, compactRevision })
+}
+
+function progressResponse(header: ResponseHeader, watchId: bigint): WatchResponse {
+  return response(header, watchId, {})
+}
+
+function response(
+  header: ResponseHeader,
+  watchId: bigint,
+  fields: Partial<WatchResponse>,
+): WatchResponse {
+  return {
+    header,
+    watchId,
+    created: false,
+    canceled: false,
+    compactRevision: 0,
+    cancelReason: '',
+    fragment: false,
+    events: [],
+    ...fields,
+  }
+}

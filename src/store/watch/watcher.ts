@@ -1,0 +1,108 @@
+import {
+  type Event,
+  EventType,
+  FilterType,
+  type WatchCreateRequest,
+  type WatchResponse,
+} from '../../wire/index.js'
+import { type KeyRange, singleKey } from '../mvcc/key-set.js'
+import type { KeyInterval } from './interval-index.js'
+
+/** The stream that a watcher's responses are sent on. */
+export interface WatcherStream {
+  /** Whether delivery is paused because the client is slow. */
+  readonly paused: boolean
+  /** Does nothing once the stream is closed. */
+  send(response: WatchResponse): void
+}
+
+/**
+ * Watcher states:
+ * - `synced`: up to date, and receives events as they are published.
+ * - `unsynced`: catching up from history.
+ * - `ended`: canceled, either explicitly or because events it needed were compacted.
+ */
+export type WatcherState = 'synced' | 'unsynced' | 'ended'
+
+/** The key range as given in the request. */
+export type WatchKeys = Partial<Pick<WatchCreateRequest, 'key' | 'rangeEnd'>>
+
+export interface WatcherOptions {
+  readonly keys: WatchKeys
+  readonly interval: KeyInterval
+  readonly filter: EventFilter
+  readonly fragment: boolean
+  readonly progressNotify: boolean
+  /** As in the request: 0 means "from now on". */
+  readonly startRevision: number
+  readonly nextRevision: number
+}
+
+/** One watch of a stream. */
+export class Watcher {
+  readonly keys: WatchKeys
+  readonly interval: KeyInterval
+  readonly filter: EventFilter
+  readonly fragment: boolean
+  readonly progressNotify: boolean
+  readonly startRevision: number
+  state: WatcherState = 'unsynced'
+  /**
+   * The first unsent revision. To avoid per-event work, it is not updated while the watcher is
+   * synced.
+   */
+  nextRevision: number
+  /** No events were sent since the last periodic progress notification was due. */
+  isIdle = true
+
+  constructor(
+    readonly stream: WatcherStream,
+    readonly id: bigint,
+    options: WatcherOptions,
+  ) {
+    this.keys = options.keys
+    this.interval = options.interval
+    this.filter = options.filter
+    this.fragment = options.fragment
+    this.progressNotify = options.progressNotify
+    this.startRevision = options.startRevision
+    this.nextRevision = options.nextRevision
+  }
+}
+
+export function rangeOf({ interval }: Watcher): KeyRange {
+  return interval.end === undefined ? singleKey(interval.start) : interval
+}
+
+/**
+ * A bit set of the event types that a watcher wants and whether to include `prevKv`, so that
+ * filters are cheap to compare.
+ */
+export type EventFilter = number
+
+const prevKvBit = 1
+const noPutBit = 2
+const noDeleteBit = 4
+
+/** Unknown `filters` are ignored. */
+export function eventFilter(prevKv: boolean, filters: readonly number[] = []): EventFilter {
+  const noPut = filters.includes(FilterType.NOPUT) ? noPutBit : 0
+  const noDelete = filters.includes(FilterType.NODELETE) ? noDeleteBit : 0
+  return (prevKv ? prevKvBit : 0) | noPut | noDelete
+}
+
+export function wantsPrevKv(filter: EventFilter): boolean {
+  return (filter & prevKvBit) !== 0
+}
+
+/** Returns the events that a watcher with this filter gets. `events` have `prevKv`. */
+export function filterEvents(events: readonly Event[], filter: EventFilter): readonly Event[] {
+  if (filter === prevKvBit) return events
+  const wanted: Event[] = []
+  for (const event of events) {
+    const excludedBy = event.type === EventType.PUT ? noPutBit : noDeleteBit
+    if ((filter & excludedBy) !== 0) continue
+    wanted.push(wantsPrevKv(filter) ? event : event.withoutPrevious())
+  }
+  return wanted
+}

@@ -1,8 +1,0 @@
-import { Metastore } from '../server/metastore.js'
-
-/** Starts one server for the whole test run, and exports its endpoints as METASTORE_ENDPOINTS. */
-export async function startForRun(): Promise<Metastore> {
-  const server = await Metastore.create()
-  process.env.METASTORE_ENDPOINTS = server.endpoints.join(',')
-  return server
-}

@@ -1,0 +1,162 @@
+import { BackgroundTask } from '../../base/background-task.js'
+import { topicKeeper } from '../../base/caller.js'
+import { type Clock, pause } from '../../base/clock.js'
+import type { CallOptions, MemberInfo, ReplicatedStore } from '../../store/index.js'
+import type { Broker } from '../../wire/index.js'
+import type { Brokers } from './brokers.js'
+import type { Metadata } from './metadata.js'
+import {
+  allHostsOf,
+  hostsOf,
+  type TopicMetadata,
+  withMoves,
+  withReplicas,
+} from './metadata-schema.js'
+import { putTopic } from './requests.js'
+
+const intervalMs = 1_000
+
+export interface HealerOptions {
+  readonly store: ReplicatedStore
+  readonly metadata: Metadata
+  readonly brokers: Brokers
+  readonly clock: Clock
+  readonly onError: (what: string, error: unknown) => void
+}
+
+/** A broker that is not a cluster member. */
+interface LostBroker {
+  /** It was never a member: the metadata was restored from another cluster's snapshot. */
+  readonly isForeign: boolean
+  /** The current member with the same name, if any. */
+  readonly successor: bigint | undefined
+}
+
+type LostBrokers = ReadonlyMap<bigint, LostBroker>
+
+/** Runs on the cluster leader and reassigns the partitions of lost brokers. */
+export function startHealer(options: HealerOptions): BackgroundTask {
+  const { store, clock, onError } = options
+  return new BackgroundTask(async (signal) => {
+    while (!signal.aborted) {
+      await pause(clock, intervalMs, signal)
+      if (signal.aborted || store.getRaftStatus().state !== 'leader') continue
+      await heal(options, { signal, caller: topicKeeper }).catch((error: unknown) => {
+        if (!signal.aborted) onError('replacing a broker', error)
+      })
+    }
+  })
+}
+
+async function heal(
+  { store, metadata, brokers, onError }: HealerOptions,
+  options: CallOptions,
+): Promise<void> {
+  const known = [...metadata.brokers]
+  const members = await store.members()
+  const lostIds = known.filter((id) => !members.some((member) => member.id === id))
+  if (lostIds.length === 0) return
+  // A member leaves the list just before it is marked removed. A linearizable read closes that gap.
+  const listed = await brokers.list({ linearizable: true }, options)
+  // A member without a name has never started.
+  const voters = members.filter(({ isLearner, name }) => !isLearner && name !== '')
+  const lost = describeLost(
+    listed.brokers.filter(({ brokerId }) => lostIds.includes(brokerId)),
+    voters,
+    store,
+  )
+  const topics = [...metadata.topics.values()].filter((topic) =>
+    allHostsOf(topic).some((id) => lost.has(id)),
+  )
+  const living = brokersAfter(
+    lost,
+    known.filter((id) => !lostIds.includes(id)),
+    voters,
+    topics,
+  )
+  for (const brokerId of living)
+    if (!known.includes(brokerId)) await brokers.register({ brokerId }, options)
+  for (const topic of topics) {
+    const healed = healTopic(topic, lost, living, metadata.online)
+    if (healed !== undefined) await store.txn(putTopic(healed), options)
+    else if (topic.moves.size === 0) {
+      onError(
+        'replacing a broker',
+        `cannot replace the lost replicas of topic ${topic.name}: too few replicas or brokers remain`,
+      )
+    }
+  }
+  const used = new Set(topics.flatMap(allHostsOf))
+  for (const brokerId of lost.keys())
+    if (!used.has(brokerId)) await brokers.unregister({ brokerId }, options)
+}
+
+function describeLost(
+  lost: readonly Broker[],
+  voters: readonly MemberInfo[],
+  store: ReplicatedStore,
+): LostBrokers {
+  return new Map(
+    lost.map(({ brokerId, name }) => {
+      const successor = voters.find((voter) => voter.name === name)?.id
+      return [brokerId, { isForeign: !store.wasRemoved(brokerId), successor }]
+    }),
+  )
+}
+
+/** Returns the remaining brokers and successors, plus all voters if those are too few. */
+function brokersAfter(
+  lost: LostBrokers,
+  left: readonly bigint[],
+  voters: readonly MemberInfo[],
+  topics: readonly TopicMetadata[],
+): bigint[] {
+  const ids = new Set([...left, ...[...lost.values()].flatMap(({ successor }) => successor ?? [])])
+  if (ids.size === 0 || topics.some(({ replicationFactor }) => replicationFactor > ids.size)) {
+    for (const { id } of voters) ids.add(id)
+  }
+  return [...ids]
+}
+
+/** Returns undefined if nothing can be done yet. */
+function healTopic(
+  topic: TopicMetadata,
+  lost: LostBrokers,
+  living: readonly bigint[],
+  online: ReadonlySet<bigint>,
+): TopicMetadata | undefined {
+  const placed = new Map<number, readonly bigint[]>()
+  const targets = new Map<number, readonly bigint[]>()
+  for (const [partition, replicas] of topic.partitions.entries()) {
+    const before = topic.moves.get(partition) ?? replicas
+    const after = substitute(before, lost, living, online, topic.id + partition)
+    if (hostsOf(topic, partition).some((id) => lost.get(id)?.isForeign)) {
+      // A partition that was restored from another cluster has no records here, so any broker can take it.
+      if (after.length > 0) placed.set(partition, after)
+    } else if (after.length === before.length && before.some((id) => lost.has(id))) {
+      const hasMajority = replicas.filter((id) => !lost.has(id)).length * 2 > replicas.length
+      if (hasMajority || topic.moves.has(partition)) targets.set(partition, after)
+    }
+  }
+  if (placed.size === 0 && targets.size === 0) return undefined
+  return withMoves(withReplicas(topic, placed), targets)
+}
+
+/** Replaces lost brokers where possible. `turn` spreads partitions across the candidates. */
+export function substitute(
+  replicas: readonly bigint[],
+  lost: LostBrokers,
+  living: readonly bigint[],
+  online: ReadonlySet<bigint>,
+  turn: number,
+): bigint[] {
+  const free = living.filter((id) => !replicas.includes(id))
+  return replicas.flatMap((id) => {
+    if (!lost.has(id)) return [id]
+    if (free.length === 0) return []
+    const successors = free.filter((each) => each === lost.get(id)?.successor)
+    const running = free.filter((each) => online.has(each))
+    const best = [successors, running].find(({ length }) => length > 0) ?? free
+    return free.splice(free.indexOf(best[turn % best.length] as bigint), 1)
+  })
+}

@@ -1,0 +1,163 @@
+import type { BackgroundTask } from '../../base/background-task.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { Logger } from '../../base/logger.js'
+import type { Transport } from '../../consensus/driver/index.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import {
+  AppendResponse,
+  BrokerDone,
+  type BrokerRequest,
+  DescribeQuorumResponse,
+  FollowerStatus,
+  type ReadRequest,
+  ReadResponse,
+  ReplicaStatus,
+} from '../../wire/index.js'
+import type { PartitionGroups } from '../partitions/index.js'
+import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
+import { Heartbeat } from './heartbeat.js'
+import { Metadata } from './metadata.js'
+import { partitionOf, topicIdOf } from './metadata-schema.js'
+import { Reconciler } from './reconciler.js'
+import { startCleaner } from './retention.js'
+import type { TopicCounts } from './topic-counts.js'
+
+/** Keeps responses below the default 4 MiB limit of gRPC clients. */
+const maxReadBytes = 3 * 1024 * 1024
+const maxReadRecords = 100_000
+
+/** Transports to the other members. */
+export interface BrokerNetwork {
+  transport(groupId: bigint): Transport
+  /** Whether the member is connected. A disconnect may not have been detected yet. */
+  isConnected(memberId: bigint): boolean
+}
+
+export interface LocalBrokerOptions {
+  readonly memberId: bigint
+  readonly store: ReplicatedStore
+  readonly network: BrokerNetwork
+  readonly groups: PartitionGroups
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly counts: TopicCounts
+  /** A broker is offline after this long without a heartbeat. */
+  readonly brokerTimeoutSeconds: number
+  readonly onError: (what: string, error: unknown) => void
+}
+
+/** A member's topic runtime. Non-brokers also watch the metadata, to locate partition leaders. */
+export class LocalBroker {
+  readonly memberId: bigint
+  readonly metadata: Metadata
+  readonly groups: PartitionGroups
+  readonly reconciler: Reconciler
+  readonly #network: BrokerNetwork
+  readonly #calls: BrokerCalls
+  readonly #waitingReads: BrokerCalls
+  readonly #heartbeat: Heartbeat
+  readonly #cleaner: BackgroundTask
+
+  /** Starts immediately and takes ownership of `groups`. */
+  constructor(options: LocalBrokerOptions) {
+    const { memberId, store, clock, groups, network, onError } = options
+    this.memberId = memberId
+    this.groups = groups
+    this.#network = network
+    this.metadata = new Metadata({ store, clock, onError })
+    const shared = { memberId, store, clock, onError, metadata: this.metadata }
+    this.reconciler = new Reconciler({
+      ...shared,
+      groups,
+      counts: options.counts,
+      logger: options.logger,
+      ask: (...request) => this.ask(...request),
+    })
+    this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
+    this.#cleaner = startCleaner({ metadata: this.metadata, groups, clock, onError })
+    const callsOf = (id: bigint) =>
+      new BrokerCalls(network.transport(id), (request, signal) => this.#handle(request, signal))
+    this.#calls = callsOf(brokerCallsId)
+    this.#waitingReads = callsOf(waitingReadsId)
+  }
+
+  /** Whether a request would reach the member now. */
+  reaches(memberId: bigint): boolean {
+    return memberId === this.memberId || this.#network.isConnected(memberId)
+  }
+
+  /** Sends a request to a broker, possibly this member. See {@link BrokerCalls.ask}. */
+  ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
+    if (memberId === this.memberId) return this.#handle(request, signal)
+    const calls = (request.read?.waitMs ?? 0) > 0 ? this.#waitingReads : this.#calls
+    return calls.ask(memberId, request, signal)
+  }
+
+  /** Goes offline and stops all partitions, keeping their data. Idempotent. */
+  async close(): Promise<void> {
+    await this.#heartbeat.close()
+    await this.#calls.close()
+    await this.#waitingReads.close()
+    await this.#cleaner.close()
+    await this.reconciler.close()
+    await this.groups.close()
+    this.metadata.close()
+  }
+
+  #quorumOf(topicId: number): DescribeQuorumResponse {
+    const ids = this.groups.list().filter((id) => topicIdOf(id) === topicId)
+    const replicas = ids.flatMap((id) => {
+      const status = this.groups.status(id)
+      if (status === undefined) return []
+      const { role, leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes } = status
+      const followers = status.followers.map(({ id: brokerId, match: matchIndex, lag }) => {
+        return FollowerStatus.create({ brokerId, matchIndex, lag })
+      })
+      return ReplicaStatus.create({
+        ...{ partition: partitionOf(id), brokerId: this.memberId, state: role },
+        ...{ leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes, followers },
+      })
+    })
+    return DescribeQuorumResponse.create({ replicas })
+  }
+
+  async #read(groupId: bigint, request: ReadRequest, signal: CancelSignal): Promise<ReadResponse> {
+    const { groups } = this
+    const { waitMs, maxRecords, maxBytes, earliest } = request
+    // A leader with a full disk cannot confirm leadership. It serves reads until a new leader is
+    // recorded.
+    if (groups.status(groupId)?.isRetired !== true)
+      await groups.confirmLeadership(groupId, { signal })
+    const firstOffset = groups.status(groupId)?.firstOffset ?? 0
+    const offset = earliest ? Math.max(request.offset, firstOffset) : request.offset
+    const limits = {
+      maxRecords: Math.min(maxRecords, maxReadRecords) || undefined,
+      maxBytes: Math.min(maxBytes, maxReadBytes) || undefined,
+    }
+    return groups.read(groupId, offset, limits, { signal, waitMs })
+  }
+
+  async #handle(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
+    const { append, read, targetId, started, stopped, groupId = 0n } = request
+    const { groups, reconciler } = this
+    if (append !== undefined) {
+      const { records, producerId, sequence } = append
+      const origin = { producerId, sequence }
+      const { baseOffset } = await groups.append(groupId, records, { signal, origin })
+      return AppendResponse.encode({ baseOffset })
+    }
+    if (read !== undefined) return ReadResponse.encode(await this.#read(groupId, read, signal))
+    if (request.quorum !== undefined) {
+      return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
+    }
+    if (targetId !== undefined) await groups.transferLeadership(groupId, targetId, { signal })
+    else if (started !== undefined) {
+      await reconciler.started(started.topicId, started.revision, signal)
+    } else if (stopped !== undefined) {
+      await reconciler.stopped(stopped.topicId, stopped.revision, signal)
+    } else throw new MetastoreError('unimplemented')
+    return BrokerDone.encode({})
+  }
+}

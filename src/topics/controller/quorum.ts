@@ -1,0 +1,36 @@
+import type { Clock } from '../../base/clock.js'
+import { messageOf } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { CallOptions } from '../../store/index.js'
+import { DescribeQuorumResponse, type ReplicaStatus } from '../../wire/index.js'
+import type { LocalBroker } from './local-broker.js'
+import { allHostsOf, type TopicMetadata } from './metadata-schema.js'
+import { within } from './within.js'
+
+const timeoutMs = 2_000
+
+/** Collects the Raft status of a topic's partitions from all its brokers. */
+export async function describeQuorum(
+  topic: TopicMetadata,
+  broker: LocalBroker,
+  clock: Clock,
+  options: CallOptions,
+): Promise<DescribeQuorumResponse> {
+  const replicas: ReplicaStatus[] = []
+  const failures: string[] = []
+  const asked = allHostsOf(topic).map(async (id) => {
+    const fail = (why: string) => failures.push(`broker ${toHexId(id)}: ${why}`)
+    if (!broker.reaches(id)) return fail('unreachable')
+    const quorum = { topicId: topic.id, revision: topic.modRevision }
+    return within(clock, timeoutMs, options.signal, async (signal) => {
+      const response = await broker.ask(id, { quorum }, signal)
+      replicas.push(...DescribeQuorumResponse.decode(response).replicas)
+    }).then(
+      (isDone) => isDone || fail('request timed out'),
+      (error: unknown) => fail(messageOf(error)),
+    )
+  })
+  await Promise.all(asked)
+  replicas.sort((left, right) => left.partition - right.partition)
+  return DescribeQuorumResponse.create({ replicas, failures })
+}

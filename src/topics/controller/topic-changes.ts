@@ -1,0 +1,478 @@
+import { topicKeeper } from '../../base/caller.js'
+import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import { type Clock, pause } from '../../base/clock.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { excerpt } from '../../base/quoting.js'
+import type { CallOptions, Store } from '../../store/index.js'
+import {
+  type AlterTopicConfigRequest,
+  AlterTopicConfigResponse,
+  type Broker,
+  type CreatePartitionsRequest,
+  CreatePartitionsResponse,
+  type CreateTopicRequest,
+  CreateTopicResponse,
+  type DeleteTopicRequest,
+  DeleteTopicResponse,
+  type ElectPreferredLeadersRequest,
+  ElectPreferredLeadersResponse,
+  ListBrokersRequest,
+  type Reassignment,
+  type ReassignPartitionsRequest,
+  ReassignPartitionsResponse,
+} from '../../wire/index.js'
+import type { Brokers } from './brokers.js'
+import type { Catalog, FoundTopic } from './catalog.js'
+import type { LocalBroker } from './local-broker.js'
+import {
+  allHostsOf,
+  groupIdOf,
+  hostsOf,
+  leadersOf,
+  type TopicMetadata,
+  topicKey,
+  withMoves,
+} from './metadata-schema.js'
+import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
+import { modifiedAt, putTopic, remove, removeAll, txn } from './requests.js'
+import { readConfig } from './retention.js'
+import type { TopicCounts } from './topic-counts.js'
+import { within } from './within.js'
+
+/** Total time a request may wait for brokers and leaders. */
+const callTimeoutMs = 30_000
+/** Partitions reject appends during a leadership transfer, so transfers are batched. */
+const leadersPerBatch = 32
+/** How long one batch may take. */
+const moveTimeoutMs = 5_000
+const moveRetryMs = 50
+/** How long a deletion waits until the partitions have stopped everywhere. */
+const deleteTimeoutMs = 10_000
+/** How long new brokers may take to come online. */
+const onlineTimeoutMs = 5_000
+
+export interface TopicChangesParts {
+  readonly store: Store
+  readonly clock: Clock
+  readonly broker: LocalBroker
+  readonly brokers: Brokers
+  readonly catalog: Catalog
+  readonly counts: TopicCounts
+}
+
+/** Creates and deletes topics: first the metadata, then the partitions on every broker. */
+export class TopicChanges {
+  readonly #parts: TopicChangesParts
+
+  constructor(parts: TopicChangesParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Resolves when all partitions have leaders, or after 30 s. Rolls back if a partition cannot
+   * start.
+   * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`, `partition-failed`
+   */
+  async create(
+    request: CreateTopicRequest,
+    options: CallOptions,
+    deadlineMs = this.#deadlineMs(),
+  ): Promise<CreateTopicResponse> {
+    const { catalog } = this.#parts
+    checkTopic(request)
+    catalog.require('write', request.name, options)
+    const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
+    if (existing !== undefined) {
+      requireSame(existing.stored, request)
+      await this.#untilLed(existing.stored, deadlineMs, options)
+      return this.#describe(existing.stored, options)
+    }
+    const planned = await this.#plan(request, options)
+    if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
+    const stored = await this.#addMetadata(planned, options)
+    // The topic was created concurrently, or a broker was unregistered.
+    if (stored === undefined) return this.create(request, options, deadlineMs)
+    this.#parts.counts.created++
+    try {
+      await this.#untilLed(stored, deadlineMs, options)
+    } catch (error) {
+      if (hasCode(error, 'partition-failed')) await this.#delete(stored, new Map(), options)
+      throw error
+    }
+    return this.#describe(stored, options)
+  }
+
+  /**
+   * Resolves when all partitions have stopped on all their brokers, or after 10 s.
+   * @throws MetastoreError `topic-not-found`
+   */
+  async delete(request: DeleteTopicRequest, options: CallOptions): Promise<DeleteTopicResponse> {
+    const found = await this.#parts.catalog.get(request, 'write', {
+      ...options,
+      linearizable: true,
+    })
+    const response = await this.#delete(found.stored, brokersOf(found), options)
+    return response ?? this.delete(request, options)
+  }
+
+  /**
+   * Adds partitions and resolves like {@link create}. A start failure only produces a warning:
+   * other partitions may already have records, and group IDs must never be reused.
+   * @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-few-brokers`
+   */
+  async createPartitions(
+    request: CreatePartitionsRequest,
+    options: CallOptions,
+    deadlineMs = this.#deadlineMs(),
+  ): Promise<CreatePartitionsResponse> {
+    const { name, partitions: wanted } = request
+    const stored = await this.#get(name, options)
+    const present = stored.partitions.length
+    const spec = { name, partitions: wanted, replicationFactor: stored.replicationFactor }
+    checkTopic(spec)
+    if (wanted < present) {
+      const message = `topic ${excerpt(name)} already has ${present} partitions: the partition count cannot be reduced`
+      throw new MetastoreError('invalid-topic', message)
+    }
+    const added = { ...spec, partitions: wanted - present, dryRun: false }
+    const { partitions } = await this.#plan(added, options)
+    const larger = { ...stored, partitions: [...stored.partitions, ...partitions] }
+    const modRevision = await this.#replace(larger, options)
+    if (modRevision === undefined) return this.createPartitions(request, options, deadlineMs)
+    const failures: string[] = []
+    try {
+      await this.#untilLed({ ...larger, modRevision }, deadlineMs, options)
+    } catch (error) {
+      if (!hasCode(error, 'partition-failed')) throw error
+      failures.push(error.message)
+    }
+    const { header, topic, warnings } = await this.#describe(larger, options)
+    return CreatePartitionsResponse.create({ header, topic, warnings: [...failures, ...warnings] })
+  }
+
+  /** @throws MetastoreError `topic-not-found`, `invalid-topic` */
+  async alterConfig(
+    request: AlterTopicConfigRequest,
+    options: CallOptions,
+  ): Promise<AlterTopicConfigResponse> {
+    const stored = await this.#get(request.name, options)
+    const config = new Map(stored.config)
+    for (const { name, value } of request.config) {
+      const number = readConfig(name, value)
+      if (number === undefined) config.delete(name)
+      else config.set(name, number)
+    }
+    const modRevision = await this.#replace({ ...stored, config }, options)
+    if (modRevision === undefined) return this.alterConfig(request, options)
+    const { header, topic } = await this.#parts.catalog.get(
+      { name: stored.name, topicId: stored.id },
+      'write',
+      options,
+    )
+    return AlterTopicConfigResponse.create({ header, topic })
+  }
+
+  /** @throws MetastoreError `topic-not-found`, `invalid-topic` */
+  async reassign(
+    request: ReassignPartitionsRequest,
+    options: CallOptions,
+  ): Promise<ReassignPartitionsResponse> {
+    const { brokers, store } = this.#parts
+    const stored = await this.#get(request.name, options)
+    const known = await brokers.list(ListBrokersRequest.create({ linearizable: true }), options)
+    const targets = new Map(
+      request.reassignments.map((each) => [each.partition, targetOf(stored, each, known.brokers)]),
+    )
+    const modRevision = await this.#replace(withMoves(stored, targets), options)
+    if (modRevision === undefined) return this.reassign(request, options)
+    return ReassignPartitionsResponse.create({ header: store.header() })
+  }
+
+  /** @throws MetastoreError `topic-not-found` */
+  async electPreferred(
+    { name }: ElectPreferredLeadersRequest,
+    options: CallOptions,
+  ): Promise<ElectPreferredLeadersResponse> {
+    const stored = await this.#get(name, options)
+    await this.#untilPreferred(stored, this.#deadlineMs(), options)
+    return ElectPreferredLeadersResponse.create(await this.#describe(stored, options))
+  }
+
+  /** @throws MetastoreError `topic-not-found` */
+  async #get(name: string, options: CallOptions): Promise<TopicMetadata> {
+    const wanted = { name, topicId: 0 }
+    const found = await this.#parts.catalog.get(wanted, 'write', { ...options, linearizable: true })
+    return found.stored
+  }
+
+  /** Returns the new revision, or undefined if the metadata changed concurrently. */
+  async #replace(stored: TopicMetadata, options: CallOptions): Promise<number | undefined> {
+    const { succeeded, header } = await this.#parts.store.txn(putTopic(stored), {
+      ...options,
+      caller: topicKeeper,
+    })
+    return succeeded ? header?.revision : undefined
+  }
+
+  /** @throws MetastoreError `too-few-brokers` */
+  async #plan(
+    spec: TopicSpec & { readonly dryRun: boolean },
+    options: CallOptions,
+  ): Promise<TopicMetadata> {
+    const { metadata } = this.#parts.broker
+    const { name, replicationFactor } = spec
+    const brokers = await this.#onlineBrokers(spec, options)
+    if (brokers.length < replicationFactor) {
+      const message = `replication factor ${replicationFactor} exceeds the number of online brokers (${brokers.length})`
+      throw new MetastoreError('too-few-brokers', message)
+    }
+    const partitions = placePartitions(spec, brokers, preferences(metadata.topics.values()))
+    const empty = { id: 0, modRevision: 0, moves: new Map(), leaving: new Map(), config: new Map() }
+    return { ...empty, name, replicationFactor, partitions }
+  }
+
+  /**
+   * Registers all voters if there are no brokers yet. Waits briefly for new brokers to come online.
+   */
+  async #onlineBrokers(
+    { replicationFactor, dryRun }: Pick<TopicSpec, 'replicationFactor'> & { dryRun: boolean },
+    options: CallOptions,
+  ): Promise<bigint[]> {
+    const { broker, brokers, clock, store } = this.#parts
+    const { metadata } = broker
+    await metadata.until(() => true, options.signal)
+    let needed = replicationFactor
+    const isFirst = metadata.brokers.size === 0
+    if (isFirst) {
+      const voters = await brokers.voters(options)
+      if (dryRun) return voters
+      await brokers.registerAll(options)
+      needed = voters.length
+    }
+    // A removed member appears online until its lease expires.
+    const members = (await store.members()).map(({ id }) => id)
+    const online = () => members.filter((id) => metadata.brokers.has(id) && metadata.online.has(id))
+    if (isFirst || metadata.brokers.size >= needed) {
+      const areEnough = () => online().length >= needed
+      const wait = (signal: CancelSignal) => metadata.until(areEnough, signal)
+      await within(clock, onlineTimeoutMs, options.signal, wait)
+    }
+    return online()
+  }
+
+  /** Returns the stored metadata, or undefined if it changed concurrently. */
+  async #addMetadata(
+    planned: TopicMetadata,
+    options: CallOptions,
+  ): Promise<TopicMetadata | undefined> {
+    const id = await this.#replace(planned, options)
+    return id === undefined ? undefined : { ...planned, id, modRevision: id }
+  }
+
+  async #describe(stored: TopicMetadata, options: CallOptions): Promise<CreateTopicResponse> {
+    const name = { name: stored.name, topicId: stored.id }
+    const { header, topic } = await this.#parts.catalog.get(name, 'write', options)
+    const warnings = topic.partitions
+      .filter(({ leaderId }) => leaderId === 0n)
+      .map(({ partition }) => `partition ${partition} has no leader yet`)
+    return CreateTopicResponse.create({ header, topic, warnings })
+  }
+
+  /**
+   * Waits until every partition has a leader, if possible the preferred one.
+   * @throws MetastoreError `partition-failed`
+   */
+  async #untilLed(stored: TopicMetadata, deadlineMs: number, options: CallOptions): Promise<void> {
+    const { broker, clock } = this.#parts
+    const { metadata } = broker
+    const { name, partitions, id, modRevision } = stored
+    const isGone = () => metadata.revision >= modRevision && metadata.topics.get(name)?.id !== id
+    const isLed = (_: unknown, partition: number) =>
+      metadata.leaderOf(name, partition) !== undefined
+    const startedMs = clock.nowMs()
+    await within(clock, Math.max(0, deadlineMs - startedMs), options.signal, async (signal) => {
+      await withLinkedSource(signal, async (source) => {
+        const areLed = metadata.until(() => isGone() || partitions.every(isLed), source)
+        await Promise.race([areLed, this.#startFailure(stored, source)])
+        source.abort(undefined)
+      })
+    })
+    this.#parts.counts.leaderWaits.add((clock.nowMs() - startedMs) / 1000)
+    await this.#untilPreferred(stored, deadlineMs, options)
+  }
+
+  async #untilPreferred(
+    stored: TopicMetadata,
+    deadlineMs: number,
+    options: CallOptions,
+  ): Promise<void> {
+    const { broker, clock } = this.#parts
+    const { name, partitions } = stored
+    const misplaced = [...partitions.keys()].filter(
+      (each) => broker.metadata.leaderOf(name, each)?.leaderId !== partitions[each]?.[0],
+    )
+    while (misplaced.length > 0 && clock.nowMs() < deadlineMs) {
+      const batch = misplaced.splice(0, leadersPerBatch)
+      const timeoutMs = Math.min(moveTimeoutMs, deadlineMs - clock.nowMs())
+      await within(clock, timeoutMs, options.signal, async (signal) => {
+        await Promise.all(batch.map((each) => this.#moveToPreferred(stored, each, signal)))
+      })
+    }
+  }
+
+  #deadlineMs(): number {
+    return this.#parts.clock.nowMs() + callTimeoutMs
+  }
+
+  /** Rejects if a broker cannot start its partitions. Unreachable brokers may start them later. */
+  #startFailure(
+    { id, modRevision, name, partitions }: TopicMetadata,
+    signal: CancelSignal,
+  ): Promise<never> {
+    const started = { topicId: id, revision: modRevision }
+    return new Promise((_resolve, reject) => {
+      for (const broker of new Set(partitions.flat())) {
+        this.#parts.broker.ask(broker, { started }, signal).catch((error: unknown) => {
+          if (signal.aborted || isUnavailable(error)) return
+          const message = `topic ${excerpt(name)}: broker ${toHexId(broker)} cannot start its partitions: ${messageOf(error)}`
+          reject(new MetastoreError('partition-failed', message, { cause: error }))
+        })
+      }
+    })
+  }
+
+  /** Does nothing when the preferred leader is offline. */
+  async #moveToPreferred(
+    { id, name, partitions }: TopicMetadata,
+    partition: number,
+    signal: CancelSignal,
+  ): Promise<void> {
+    const { broker, clock } = this.#parts
+    const { metadata } = broker
+    const targetId = partitions[partition]?.[0] ?? 0n
+    const groupId = groupIdOf(id, partition)
+    while (!signal.aborted && metadata.online.has(targetId)) {
+      const leader = metadata.leaderOf(name, partition)?.leaderId
+      if (leader === undefined || leader === targetId) return
+      try {
+        await broker.ask(leader, { targetId, groupId }, signal)
+        await metadata.until(() => metadata.leaderOf(name, partition)?.leaderId !== leader, signal)
+      } catch {
+        // The leader has already changed, or the preferred leader has not started yet.
+        await pause(clock, moveRetryMs, signal)
+      }
+    }
+  }
+
+  /** Returns undefined if the metadata changed concurrently. */
+  async #delete(
+    stored: TopicMetadata,
+    names: ReadonlyMap<bigint, string>,
+    options: CallOptions,
+  ): Promise<DeleteTopicResponse | undefined> {
+    const { name, id: topicId, partitions, modRevision } = stored
+    const key = topicKey(name)
+    const { succeeded, header } = await this.#parts.store.txn(
+      txn([modifiedAt(key, modRevision)], [remove(key), removeAll(leadersOf(name))]),
+      { ...options, caller: topicKeeper },
+    )
+    if (!succeeded) return undefined
+    const { counts } = this.#parts
+    counts.deleted++
+    counts.partitionsDeleted += partitions.length
+    const failures = await this.#untilStopped(stored, header?.revision ?? 0, options)
+    const isStopped = (_: unknown, partition: number) =>
+      !hostsOf(stored, partition).some((id) => failures.has(id))
+    return DeleteTopicResponse.create({
+      ...{ header, name, topicId, partitionsDeleted: partitions.length },
+      raftGroupsStopped: partitions.filter(isStopped).length,
+      failures: [...failures].map(([id, error]) => {
+        const broker = `broker ${excerpt(names.get(id) ?? '')} (${toHexId(id)})`
+        return `${broker} has not stopped its partitions yet: ${messageOf(error)}`
+      }),
+    })
+  }
+
+  /**
+   * Queries the topic's brokers in parallel. Returns an error for each that has not stopped its
+   * partitions.
+   */
+  async #untilStopped(
+    stored: TopicMetadata,
+    revision: number,
+    options: CallOptions,
+  ): Promise<Map<bigint, unknown>> {
+    const { broker, clock } = this.#parts
+    const failures = new Map<bigint, unknown>()
+    const waits = allHostsOf(stored).map(async (id) => {
+      const ask = async (signal: CancelSignal): Promise<void> => {
+        await broker.ask(id, { stopped: { topicId: stored.id, revision } }, signal)
+      }
+      try {
+        if (!broker.reaches(id)) throw new MetastoreError('unreachable', 'broker is unreachable')
+        const isDone = await within(clock, deleteTimeoutMs, options.signal, ask)
+        if (!isDone) throw new MetastoreError('request-timed-out')
+      } catch (error) {
+        failures.set(id, error)
+      }
+    })
+    await Promise.all(waits)
+    return failures
+  }
+}
+
+/** @throws MetastoreError `topic-exists` */
+function requireSame(
+  { name, partitions, replicationFactor }: TopicMetadata,
+  spec: TopicSpec,
+): void {
+  if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
+  const message = `topic ${excerpt(name)} already exists with ${partitions.length} partitions and replication factor ${replicationFactor}`
+  throw new MetastoreError('topic-exists', message)
+}
+
+/**
+ * Returns the target broker IDs, or the current replicas if none are given.
+ * @throws MetastoreError `invalid-topic`
+ */
+function targetOf(
+  { name, partitions, replicationFactor }: TopicMetadata,
+  { partition, replicas }: Reassignment,
+  brokers: readonly Broker[],
+): readonly bigint[] {
+  const what = `partition ${partition} of topic ${excerpt(name)}`
+  if (partitions[partition] === undefined) {
+    throw new MetastoreError('topic-not-found', `${what} does not exist`)
+  }
+  if (replicas.length === 0) return partitions[partition]
+  const ids = replicas.map(({ brokerId, name: broker }) => {
+    const known = brokers.find((each) =>
+      brokerId === 0n ? each.name === broker : each.brokerId === brokerId,
+    )
+    if (known !== undefined) return known.brokerId
+    const message = `cannot move ${what} to ${excerpt(broker) || toHexId(brokerId)}: not a registered broker`
+    throw new MetastoreError('invalid-topic', message)
+  })
+  if (ids.length === replicationFactor && new Set(ids).size === ids.length) return ids
+  const message = `${what} needs exactly ${replicationFactor} distinct brokers, one per replica`
+  throw new MetastoreError('invalid-topic', message)
+}
+
+/** How many partitions prefer each broker as their leader. */
+function preferences(topics: Iterable<TopicMetadata>): Map<bigint, number> {
+  const counts = new Map<bigint, number>()
+  for (const { partitions } of topics) {
+    for (const [id] of partitions) if (id !== undefined) counts.set(id, (counts.get(id) ?? 0) + 1)
+  }
+  return counts
+}
+
+function brokersOf({ topic }: FoundTopic): ReadonlyMap<bigint, string> {
+  const replicas = topic.partitions.flatMap((each) => [...each.replicas, ...each.movingTo])
+  return new Map(replicas.map(({ brokerId, name }) => [brokerId, name]))
+}
+
+function isUnavailable(error: unknown): boolean {
+  return hasCode(error, 'no-leader', 'server-stopped', 'context-canceled', 'too-many-requests')
+}

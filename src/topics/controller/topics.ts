@@ -1,0 +1,197 @@
+import type { BackgroundTask } from '../../base/background-task.js'
+import { anonymous, program } from '../../base/caller.js'
+import type { Clock } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import type { CallOptions, ReplicatedStore } from '../../store/index.js'
+import type {
+  AlterTopicConfigRequest,
+  AppendRequest,
+  AppendResponse,
+  CreatePartitionsRequest,
+  CreateTopicRequest,
+  CreateTopicResponse,
+  DeleteTopicRequest,
+  DeleteTopicResponse,
+  DescribeQuorumRequest,
+  ElectPreferredLeadersRequest,
+  ReadRequest,
+  ReadResponse,
+  ReassignPartitionsRequest,
+} from '../../wire/index.js'
+import type { PartitionGroups } from '../partitions/index.js'
+import { Brokers } from './brokers.js'
+import { Catalog } from './catalog.js'
+import { startHealer } from './healer.js'
+import { type BrokerNetwork, LocalBroker } from './local-broker.js'
+import { type BackupDatabase, startMetadataBackup } from './metadata-backup.js'
+import { PartitionCalls } from './partition-calls.js'
+import { describeQuorum } from './quorum.js'
+import { TopicChanges } from './topic-changes.js'
+import type { TopicCounts } from './topic-counts.js'
+
+export interface TopicsOptions {
+  readonly store: ReplicatedStore
+  readonly network: BrokerNetwork
+  /** Called once topics or brokers exist. */
+  readonly openGroups: () => Promise<PartitionGroups>
+  /** Opens the database for {@link startMetadataBackup}. Undefined disables the backup. */
+  readonly openBackup?: (() => Promise<BackupDatabase>) | undefined
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly counts: TopicCounts
+  /** A broker is offline after this long without a heartbeat. */
+  readonly brokerTimeoutSeconds: number
+}
+
+/** Components that run once topic metadata exists. */
+interface Work {
+  readonly broker: LocalBroker
+  readonly backup: BackgroundTask | undefined
+  readonly healer: BackgroundTask
+  readonly changes: TopicChanges
+  readonly partitions: PartitionCalls
+}
+
+/** Serves brokers, topics and records on one member. Inactive until topics are used. */
+export class Topics {
+  readonly brokers: Brokers
+  readonly catalog: Catalog
+  readonly #options: TopicsOptions
+  readonly #warnings: RateLimitedLogger
+  #work: Promise<Work> | undefined
+  #isClosed = false
+
+  /** Starts as soon as metadata exists, which another member may write first. */
+  constructor(options: TopicsOptions) {
+    this.#options = options
+    const { store, clock } = options
+    const logger = options.logger.with({ caller: 'topics/controller/topics.ts' })
+    this.#warnings = new RateLimitedLogger(logger, clock)
+    this.brokers = new Brokers(store)
+    this.catalog = new Catalog(store)
+    store.onTopics(() => this.#beginSoon())
+    if (store.isPrefixReserved) this.#beginSoon()
+  }
+
+  /** See {@link TopicChanges.create}. */
+  async create(request: CreateTopicRequest, options: CallOptions): Promise<CreateTopicResponse> {
+    return (await this.#begin()).changes.create(request, options)
+  }
+
+  /** See {@link TopicChanges.delete}. */
+  async delete(request: DeleteTopicRequest, options: CallOptions): Promise<DeleteTopicResponse> {
+    return (await this.#begin()).changes.delete(request, options)
+  }
+
+  /** See {@link TopicChanges.createPartitions}. */
+  async createPartitions(request: CreatePartitionsRequest, options: CallOptions) {
+    return (await this.#begin()).changes.createPartitions(request, options)
+  }
+
+  /** See {@link TopicChanges.alterConfig}. */
+  async alterConfig(request: AlterTopicConfigRequest, options: CallOptions) {
+    return (await this.#begin()).changes.alterConfig(request, options)
+  }
+
+  /** See {@link TopicChanges.reassign}. */
+  async reassign(request: ReassignPartitionsRequest, options: CallOptions) {
+    return (await this.#begin()).changes.reassign(request, options)
+  }
+
+  /** See {@link TopicChanges.electPreferred}. */
+  async electPreferred(request: ElectPreferredLeadersRequest, options: CallOptions) {
+    return (await this.#begin()).changes.electPreferred(request, options)
+  }
+
+  /** See {@link describeQuorum}. */
+  async quorum(request: DescribeQuorumRequest, options: CallOptions) {
+    const wanted = { name: request.name, topicId: 0 }
+    const { stored } = await this.catalog.get(wanted, 'read', options)
+    const { broker } = await this.#begin()
+    const { clock, store } = this.#options
+    const quorum = await describeQuorum(stored, broker, clock, options)
+    return { ...quorum, header: store.header() }
+  }
+
+  /** See {@link PartitionCalls.append}. */
+  async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
+    this.catalog.require('write', request.topic, options)
+    return (await this.#begin()).partitions.append(request, options)
+  }
+
+  /** See {@link PartitionCalls.read}. */
+  async read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+    this.catalog.require('read', request.topic, options)
+    const found = await (await this.#begin()).partitions.read(request, options)
+    this.#requireStillReadable(request.topic, options)
+    return found
+  }
+
+  /** See {@link PartitionCalls.follow}. */
+  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
+    this.catalog.require('read', request.topic, options)
+    for await (const found of (await this.#begin()).partitions.follow(request, options)) {
+      this.#requireStillReadable(request.topic, options)
+      if (found.records.length > 0) yield found
+    }
+  }
+
+  /** Takes this broker offline and stops its partitions. Idempotent. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    const work = await this.#work?.catch(() => undefined)
+    await work?.healer.close()
+    await work?.backup?.close()
+    await work?.broker.close()
+  }
+
+  /** Like a watch, a running request outlives its token but still requires read permission. */
+  #requireStillReadable(topic: string, { caller = program }: CallOptions): void {
+    if (caller.bypassesAuth === true) return
+    this.catalog.require('read', topic, { caller: { ...anonymous, user: caller.user } })
+  }
+
+  #beginSoon(): void {
+    if (this.#work !== undefined || this.#isClosed) return
+    this.#begin().catch((error: unknown) => this.#warn('opening partition storage', error))
+  }
+
+  #begin(): Promise<Work> {
+    if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
+    this.#work ??= this.#open().catch((error: unknown) => {
+      this.#work = undefined
+      throw error
+    })
+    return this.#work
+  }
+
+  async #open(): Promise<Work> {
+    const { store, network, clock, counts, brokerTimeoutSeconds, openGroups } = this.#options
+    const broker = new LocalBroker({
+      ...{ store, network, clock, counts, brokerTimeoutSeconds, groups: await openGroups() },
+      logger: this.#options.logger,
+      memberId: store.getRaftStatus().nodeId,
+      onError: (what, error) => this.#warn(what, error),
+    })
+    const { catalog, brokers } = this
+    const refresh = async (name: string, options: CallOptions): Promise<void> => {
+      const found = await catalog.find({ name, topicId: 0 }, true, options)
+      const revision = found?.stored.modRevision ?? 0
+      await broker.metadata.until(() => broker.metadata.revision >= revision, options.signal)
+    }
+    const onError = (what: string, error: unknown): void => this.#warn(what, error)
+    const { openBackup: open } = this.#options
+    return {
+      broker,
+      backup: open && startMetadataBackup({ store, clock, counts, open, onError }),
+      healer: startHealer({ store, clock, brokers, metadata: broker.metadata, onError }),
+      changes: new TopicChanges({ store, clock, broker, brokers, catalog, counts }),
+      partitions: new PartitionCalls({ broker, clock, refresh }),
+    }
+  }
+
+  #warn(what: string, error: unknown): void {
+    this.#warnings.warn('topic background task failed; retrying', { what, error })
+  }
+}

@@ -1,0 +1,353 @@
+import type { Clock } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { Random } from '../../base/random.js'
+import { setImmediate } from '../../base/timers.js'
+import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
+import { Ticker } from '../../consensus/driver/raft-node.js'
+import type { MemberId } from '../../consensus/raft/index.js'
+import { TransferQueue } from './catch-up.js'
+import { heartbeatGroupId, Presence } from './presence.js'
+import type { ReadLimits, Retention } from './record-store.js'
+import type { ReadRecords } from './records.js'
+import { type AppendOptions, type PartitionStatus, type ReadOptions, Replica } from './replica.js'
+import {
+  DiskStorage,
+  MemoryStorage,
+  type PartitionStorage,
+  type PartitionStorageOptions,
+  type StoredReplica,
+} from './storage.js'
+
+/** The partitions that have a replica on this member. Each partition is a Raft group. */
+export interface PartitionGroups {
+  /**
+   * Starts the local replica. Idempotent. If it has existing data, its log overrides `replicas`.
+   */
+  start(group: PartitionGroup): Promise<void>
+  /** Stops the replica, if any, and deletes all its data. */
+  remove(id: bigint): Promise<void>
+  /**
+   * Quarantines a stopped group: its data is kept, but it is unlisted and cannot start, even after
+   * a restart.
+   */
+  quarantine(id: bigint): Promise<void>
+  /** Running groups, plus those found on disk but not started. */
+  list(): readonly bigint[]
+  /** Whether the group is running on this member. */
+  has(id: bigint): boolean
+  /** Undefined if the group is not running here. */
+  status(id: bigint): PartitionStatus | undefined
+  /**
+   * Appends records as a single log entry (leader only). Resolves with the first record's offset
+   * once a majority has stored them. Rejects with `not-leader`, `leader-changed`,
+   * `request-timed-out`, `too-many-requests`, `request-too-large` (over 8 MiB),
+   * `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
+   * `leader-changed` or `request-timed-out`, the append may still commit.
+   */
+  append(
+    id: bigint,
+    records: readonly Uint8Array[],
+    options?: AppendOptions,
+  ): Promise<{ baseOffset: number }>
+  /**
+   * Reads committed records from any replica; followers may lag slightly. Waits up to `waitMs` if
+   * there are no records at the offset yet.
+   * @throws MetastoreError `offset-out-of-range`, `partition-not-found`
+   */
+  read(id: bigint, offset: number, limits?: ReadLimits, options?: ReadOptions): Promise<ReadRecords>
+  /**
+   * On the leader, proposes removal of records beyond retention, without waiting for the commit.
+   * No-op on followers.
+   */
+  removeOld(id: bigint, retention: Retention): Promise<void>
+  /**
+   * Confirms leadership with ReadIndex. Rejects with `not-leader`, `leader-changed` or
+   * `request-timed-out`.
+   */
+  confirmLeadership(id: bigint, options?: WaitOptions): Promise<void>
+  /**
+   * Resolves when `to` is the leader. Rejects with `not-leader`, `bad-leader-transferee` or
+   * `request-timed-out`.
+   */
+  transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
+  /**
+   * Changes the replica set (leader only, within its term). New replicas must be started with
+   * `joins`, and vote once caught up. After `request-timed-out`, another call resumes the change. A
+   * leader outside the set transfers leadership and rejects with `leader-changed`.
+   */
+  changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
+  /**
+   * Calls `listener` when this member observes a leader change (0n means no leader). Returns an
+   * unsubscribe function.
+   */
+  onLeaderChange(listener: LeaderListener): () => void
+  /** Stops all replicas and keeps their data. Idempotent. */
+  close(): Promise<void>
+}
+
+export interface PartitionGroup {
+  /** Greater than 1 and never reused. */
+  readonly id: bigint
+  /** The first is the preferred leader. */
+  readonly replicas: readonly MemberId[]
+  /**
+   * Set if this member is being added to an existing group by
+   * {@link PartitionGroups.changeReplicas}, or has lost its data. It cannot vote until the leader
+   * promotes it.
+   */
+  readonly joins?: boolean | undefined
+}
+
+export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => void
+
+export interface PartitionGroupsOptions {
+  readonly memberId: MemberId
+  /** Provides a transport per group. */
+  readonly network: { transport(groupId: bigint): Transport }
+  readonly clock: Clock
+  /** Returns the Unix time in milliseconds. */
+  readonly dateMs: () => number
+  readonly random: Random
+  /** If undefined, data is kept in memory only. */
+  readonly storage?: PartitionStorageOptions | undefined
+  /** Called on a fatal error. */
+  readonly onFatal: (error: unknown) => void
+  /** Called when the disk is full. Local replicas leave Raft until restart, but remain readable. */
+  readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
+  /** Defers a callback until the event loop has handled pending I/O. Defaults to `setImmediate`. */
+  readonly defer?: (callback: () => void) => void
+}
+
+const tickMs = 100
+/** Limit on unflushed records across all groups. */
+const maxNewBytes = 64 * 1024 * 1024
+
+/**
+ * Opens the storage. Groups must be started explicitly.
+ * @throws MetastoreError `log-corrupt`, `data-directory-unusable`, `no-space`, `disk-failed`
+ */
+export async function openPartitionGroups(
+  options: PartitionGroupsOptions,
+): Promise<PartitionGroups> {
+  const { storage, memberId, random, clock } = options
+  if (storage === undefined) return new Groups(options, new MemoryStorage())
+  return new Groups(options, await DiskStorage.open({ ...storage, memberId, random, clock }))
+}
+
+/** All replicas of this process. They share one ticker, one log, and one heartbeat to each other member. */
+class Groups implements PartitionGroups {
+  readonly #options: PartitionGroupsOptions
+  readonly #storage: PartitionStorage
+  readonly #replicas = new Map<bigint, Replica>()
+  /** Pending starts and removals, serialized per group. */
+  readonly #changes = new Map<bigint, Promise<void>>()
+  readonly #transfers = new TransferQueue()
+  readonly #listeners = new Set<LeaderListener>()
+  readonly #presence: Presence
+  readonly #ticker: Ticker
+  readonly #defer: (callback: () => void) => void
+  /** Replicas with pending work. */
+  #scheduled = new Set<Replica>()
+  /** Cached members that share a group with this one. */
+  #peers: ReadonlySet<MemberId> | undefined
+  #outOfSpace: MetastoreError | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(options: PartitionGroupsOptions, storage: PartitionStorage) {
+    const { memberId, network, random, clock } = options
+    this.#options = options
+    this.#storage = storage
+    storage.attach((id) => this.#replicas.get(id))
+    this.#defer = options.defer ?? ((callback) => void setImmediate(callback))
+    this.#presence = new Presence({
+      memberId,
+      transport: network.transport(heartbeatGroupId),
+      run: random.below(0x1_0000_0000),
+      onAppeared: (peer) => {
+        for (const replica of this.#replicas.values()) replica.appeared(peer)
+      },
+      onGone: (peer) => {
+        for (const replica of this.#replicas.values()) replica.gone(peer)
+      },
+    })
+    this.#ticker = new Ticker(clock, tickMs, () => this.#tick())
+    this.#ticker.start()
+  }
+
+  start(group: PartitionGroup): Promise<void> {
+    return this.#change(group.id, async () => {
+      if (this.#replicas.has(group.id)) return
+      const stored = await this.#storage.open(group)
+      if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
+      this.#replicas.set(group.id, this.#newReplica(group, stored))
+      this.#peers = undefined
+    })
+  }
+
+  remove(id: bigint): Promise<void> {
+    return this.#change(id, async () => {
+      const replica = this.#replicas.get(id)
+      this.#replicas.delete(id)
+      this.#peers = undefined
+      await replica?.stop()
+      await this.#storage.remove(id)
+    })
+  }
+
+  quarantine(id: bigint): Promise<void> {
+    return this.#change(id, () => this.#storage.quarantine(id))
+  }
+
+  list(): readonly bigint[] {
+    return [...new Set([...this.#replicas.keys(), ...this.#storage.groupIds])]
+  }
+
+  has(id: bigint): boolean {
+    return this.#replicas.has(id)
+  }
+
+  status(id: bigint): PartitionStatus | undefined {
+    return this.#replicas.get(id)?.status()
+  }
+
+  async append(id: bigint, records: readonly Uint8Array[], options: AppendOptions = {}) {
+    return { baseOffset: await this.#replica(id).append(records, options) }
+  }
+
+  async read(id: bigint, offset: number, limits: ReadLimits = {}, options: ReadOptions = {}) {
+    return this.#replica(id).read(offset, limits, options)
+  }
+
+  async removeOld(id: bigint, retention: Retention): Promise<void> {
+    await this.#replica(id).removeOld(retention)
+  }
+
+  async confirmLeadership(id: bigint, options: WaitOptions = {}): Promise<void> {
+    await this.#replica(id).confirmLeadership(options)
+  }
+
+  async transferLeadership(id: bigint, to: MemberId, options: WaitOptions = {}): Promise<void> {
+    await this.#replica(id).transferLeadership(to, options)
+  }
+
+  async changeReplicas(
+    id: bigint,
+    replicas: readonly MemberId[],
+    options: WaitOptions = {},
+  ): Promise<void> {
+    await this.#replica(id).changeReplicas(replicas, options)
+  }
+
+  onLeaderChange(listener: LeaderListener): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    this.#ticker.stop()
+    await Promise.allSettled(this.#changes.values())
+    await Promise.all([...this.#replicas.values()].map((replica) => replica.stop()))
+    this.#replicas.clear()
+    await this.#presence.close()
+    await this.#storage.close()
+  }
+
+  #change(id: bigint, change: () => Promise<void>): Promise<void> {
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    const before = this.#changes.get(id) ?? Promise.resolve()
+    const changed = before.catch(() => {}).then(change)
+    this.#changes.set(id, changed)
+    const forget = () => {
+      if (this.#changes.get(id) === changed) this.#changes.delete(id)
+    }
+    changed.then(forget, forget)
+    return changed
+  }
+
+  #newReplica({ id, replicas }: PartitionGroup, stored: StoredReplica): Replica {
+    const { memberId, network, clock, dateMs, random } = this.#options
+    return new Replica({
+      ...{ groupId: id, memberId, clock, dateMs, random, replicas, ...stored },
+      store: (write) => this.#storage.append(id, write),
+      transfers: this.#transfers,
+      transport: network.transport(id),
+      isPresent: (member) => this.#presence.has(member),
+      schedule: (replica) => this.#schedule(replica),
+      onLeaderChange: (leaderId, term) => {
+        for (const listener of this.#listeners) listener(id, leaderId, term)
+      },
+      onReplicasChange: () => {
+        this.#peers = undefined
+      },
+      onFailure: (error) => this.#failed(error),
+    })
+  }
+
+  #failed(error: unknown): void {
+    if (!hasCode(error, 'no-space')) {
+      this.#options.onFatal(error)
+      return
+    }
+    if (this.#outOfSpace !== undefined) return
+    this.#outOfSpace = error
+    this.#presence.leave()
+    for (const replica of this.#replicas.values()) replica.retire(error)
+    this.#options.onOutOfSpace?.(error)
+  }
+
+  /** @throws MetastoreError `partition-not-found` */
+  #replica(id: bigint): Replica {
+    const replica = this.#replicas.get(id)
+    if (replica !== undefined) return replica
+    const message = `partition group ${toHexId(id)} has no replica on this member`
+    throw new MetastoreError('partition-not-found', message)
+  }
+
+  #tick(): void {
+    if (this.#replicas.size === 0) return
+    this.#presence.tick(this.#countPeers())
+    const nowMs = this.#options.clock.nowMs()
+    let newBytes = 0
+    for (const replica of this.#replicas.values()) {
+      replica.tick(nowMs)
+      newBytes += replica.newBytes
+    }
+    if (newBytes > maxNewBytes) this.#makeCheckpoints(newBytes)
+  }
+
+  /** Bounds total memory by checkpointing the largest groups first. */
+  #makeCheckpoints(newBytes: number): void {
+    let excess = newBytes - maxNewBytes / 2
+    const largest = [...this.#replicas.values()].sort((one, other) => other.newBytes - one.newBytes)
+    for (const replica of largest) {
+      if (excess <= 0) return
+      excess -= replica.newBytes
+      void replica.makeCheckpoint()
+    }
+  }
+
+  #schedule(replica: Replica): void {
+    this.#scheduled.add(replica)
+    if (this.#scheduled.size > 1) return
+    this.#defer(() => {
+      const scheduled = this.#scheduled
+      this.#scheduled = new Set()
+      for (const each of scheduled) each.run()
+    })
+  }
+
+  #countPeers(): ReadonlySet<MemberId> {
+    this.#peers ??= new Set(
+      [...this.#replicas.values()]
+        .flatMap(({ members }) => members)
+        .filter((id) => id !== this.#options.memberId),
+    )
+    return this.#peers
+  }
+}

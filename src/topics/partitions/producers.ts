@@ -1,0 +1,92 @@
+import { MetastoreError } from '../../base/errors.js'
+import { ByteReader, ByteWriter } from '../../consensus/wal/format.js'
+import type { BatchHeader } from './record-batch.js'
+
+/** How many recent appends per producer can be retried. */
+const keptOffsets = 16
+const maxProducers = 10_000
+/** Minimum time a producer is retained after its last append. */
+const keptMs = 60_000
+
+interface Producer {
+  readonly id: bigint
+  nextSequence: number
+  /** Time of the last append. */
+  dateMs: number
+  /** Base offsets of recent appends, oldest first. */
+  offsets: number[]
+}
+
+/**
+ * Per-producer state for deduplicating appends. Derived from the log, so identical on all replicas.
+ */
+export class Producers {
+  /** Least recently used first. */
+  readonly #known = new Map<bigint, Producer>()
+
+  /** The inverse of {@link encode}. */
+  static decode(bytes: Buffer): Producers {
+    const producers = new Producers()
+    const reader = new ByteReader(bytes)
+    while (reader.remaining > 0) {
+      const [id, nextSequence, dateMs] = [reader.uint64(), reader.uint53(), reader.uint53()]
+      const offsets = Array.from({ length: reader.uint8() }, () => reader.uint53())
+      producers.#known.set(id, { id, nextSequence, dateMs, offsets })
+    }
+    return producers
+  }
+
+  encode(): Buffer {
+    const writer = new ByteWriter()
+    for (const { id, nextSequence, dateMs, offsets } of this.#known.values()) {
+      writer.uint64(id)
+      writer.uint53(nextSequence)
+      writer.uint53(dateMs)
+      writer.uint8(offsets.length)
+      for (const offset of offsets) writer.uint53(offset)
+    }
+    return Buffer.from(writer.view())
+  }
+
+  /** The next expected sequence number, or 0 for an unknown producer. */
+  nextSequence(id: bigint): number {
+    return this.#known.get(id)?.nextSequence ?? 0
+  }
+
+  /**
+   * Returns the append's base offset (the original one for a duplicate), or the rejection error.
+   */
+  add({ producerId: id, sequence, dateMs }: BatchHeader, offset: number): number | MetastoreError {
+    if (id === 0n) return offset
+    const known = this.#known.get(id)
+    const next = known?.nextSequence ?? 0
+    if (sequence > next) return outOfOrder(id, sequence, next)
+    if (sequence < next) {
+      const before = known?.offsets.at(sequence - next)
+      return before ?? outOfOrder(id, sequence, next)
+    }
+    if (known === undefined && !this.#makeRoom(dateMs)) {
+      const message = `too many producers: ${maxProducers} appended to this partition in the last minute`
+      return new MetastoreError('too-many-requests', message)
+    }
+    const offsets = [...(known?.offsets ?? []), offset].slice(-keptOffsets)
+    this.#known.delete(id)
+    this.#known.set(id, { id, nextSequence: next + 1, dateMs, offsets })
+    return offset
+  }
+
+  #makeRoom(dateMs: number): boolean {
+    if (this.#known.size < maxProducers) return true
+    const [oldest] = this.#known.values()
+    if (oldest === undefined || oldest.dateMs + keptMs > dateMs) return false
+    return this.#known.delete(oldest.id)
+  }
+}
+
+export function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError {
+  const message =
+    sequence > next
+      ? `sequence number ${sequence} of producer ${id} is out of order: expected ${next}`
+      : `sequence number ${sequence} of producer ${id} is too old: only the last ${keptOffsets} appends can be retried`
+  return new MetastoreError('sequence-out-of-order', message)
+}

@@ -1,0 +1,267 @@
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { MetastoreError } from '../../base/errors.js'
+import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { asDiskError, creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
+import { ByteWriter } from '../../consensus/wal/format.js'
+import {
+  endOffsetOf,
+  type RecordBatch,
+  type RecordReader,
+  type RecordStore,
+} from './record-store.js'
+
+const mebibyte = 1024 * 1024
+const maxFileBytes = 64 * mebibyte
+/** Spacing of the sparse index entries. */
+const markEveryBytes = 64 * 1024
+const readBytes = 256 * 1024
+/** Write chunk size. */
+const pieceBytes = 512 * 1024
+/** Data length, checksum and base offset. */
+const headerBytes = 16
+const stateBytes = 24
+/** Maximum number of files with a cached sparse index. */
+const maxMarkedFiles = 16
+const namePattern = /^[0-9a-f]{16}\.records$/
+
+/** A sparse index entry: a batch's position in its file. */
+interface Mark {
+  readonly offset: number
+  readonly position: number
+}
+
+/**
+ * Stores a partition's records in files named after their base offsets. Files are not kept open
+ * between calls. Data beyond {@link state}, left by a crash, is ignored and overwritten.
+ */
+export class RecordFiles implements RecordStore {
+  readonly #fileSystem: FileSystem
+  readonly #directory: string
+  #endOffset = 0
+  /** The active file's base offset and size. */
+  #last = 0
+  #lastBytes = 0
+  /** Sorted base offsets of all files, loaded lazily. */
+  #files: number[] | undefined
+  /** Sparse indexes of recently read files. */
+  readonly #marks = new Map<number, Mark[]>()
+  /** The files may have uncommitted trailing data. */
+  #mayHaveRest = true
+
+  constructor(fileSystem: FileSystem, directory: string) {
+    this.#fileSystem = fileSystem
+    this.#directory = directory
+  }
+
+  get endOffset(): number {
+    return this.#endOffset
+  }
+
+  get state(): Buffer {
+    const state = Buffer.alloc(stateBytes)
+    const numbers = [this.#endOffset, this.#last, this.#lastBytes]
+    for (const [at, number] of numbers.entries()) state.writeDoubleLE(number, 8 * at)
+    return state
+  }
+
+  reset(state: Buffer): void {
+    if (state.length !== stateBytes) throw new MetastoreError('data-corrupt')
+    this.#endOffset = state.readDoubleLE(0)
+    this.#last = state.readDoubleLE(8)
+    this.#lastBytes = state.readDoubleLE(16)
+    this.#files = undefined
+    this.#marks.clear()
+    this.#mayHaveRest = true
+  }
+
+  async append(batches: readonly RecordBatch[]): Promise<void> {
+    try {
+      if (this.#mayHaveRest) await this.#removeRest()
+      let written = 0
+      while (written < batches.length) written += await this.#appendToFile(batches.slice(written))
+    } catch (error) {
+      this.#mayHaveRest = true
+      throw creationFailed(`writing ${this.#directory}`, error)
+    }
+  }
+
+  skipTo(offset: number): void {
+    this.#endOffset = offset
+    this.#last = offset
+    this.#lastBytes = 0
+  }
+
+  async removeBefore(offset: number): Promise<void> {
+    const files = await this.#listFiles()
+    const isUnneeded = (_: number, at: number): boolean => {
+      const next = files[at + 1] ?? (this.#lastBytes === 0 ? this.#last : Number.POSITIVE_INFINITY)
+      return next <= offset
+    }
+    const unneeded = files.filter(isUnneeded)
+    if (unneeded.length === 0) return
+    this.#files = files.slice(unneeded.length)
+    try {
+      for (const file of unneeded) {
+        this.#marks.delete(file)
+        await this.#fileSystem.remove(this.#path(file))
+      }
+    } catch (error) {
+      throw asDiskError(`removing records from ${this.#directory}`, error)
+    }
+  }
+
+  async read(reader: RecordReader, endOffset: number): Promise<void> {
+    const end = Math.min(endOffset, this.#endOffset)
+    while (!reader.isFull && reader.nextOffset < end) {
+      const before = reader.nextOffset
+      const file = await this.#fileOf(before)
+      const handle = await this.#fileSystem.open(this.#path(file), 'read')
+      try {
+        await this.#readFile(file, handle, reader, end)
+      } finally {
+        await handle.close()
+      }
+      if (reader.nextOffset === before && !reader.isFull) throw this.#corrupt(file, before)
+    }
+  }
+
+  /** Writes as many batches as fit in one file, and returns the count. */
+  async #appendToFile(batches: readonly RecordBatch[]): Promise<number> {
+    const [first] = batches as [RecordBatch]
+    const isNew = this.#lastBytes === 0 || this.#lastBytes >= maxFileBytes
+    const file = isNew ? first.baseOffset : this.#last
+    const start = isNew ? 0 : this.#lastBytes
+    if (isNew) await makeDurableDirectory(this.#fileSystem, this.#directory)
+    const handle = await this.#fileSystem.open(this.#path(file), isNew ? 'create' : 'read-write')
+    let end = start
+    let count = 0
+    try {
+      // Reuse one buffer for all chunks.
+      const writer = new ByteWriter()
+      while (count < batches.length && (count === 0 || end < maxFileBytes)) {
+        writer.reset()
+        while (count < batches.length && writer.length < pieceBytes) {
+          writeBatch(writer, batches[count++] as RecordBatch)
+        }
+        await handle.write(writer.view(), end)
+        end += writer.length
+      }
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+    if (isNew) {
+      await this.#fileSystem.syncDirectory(this.#directory)
+      this.#files?.push(file)
+    }
+    this.#last = file
+    this.#lastBytes = end
+    this.#endOffset = endOffsetOf(batches[count - 1] as RecordBatch)
+    return count
+  }
+
+  /** Truncates data left by a crash or an aborted transfer. */
+  async #removeRest(): Promise<void> {
+    this.#mayHaveRest = false
+    if (!(await this.#fileSystem.exists(this.#directory))) return
+    const names = await this.#fileSystem.list(this.#directory)
+    const isRest = (file: number) =>
+      this.#lastBytes === 0 ? file >= this.#last : file > this.#last
+    for (const file of filesAmong(names).filter(isRest)) {
+      await this.#fileSystem.remove(this.#path(file))
+    }
+    await this.#fileSystem.syncDirectory(this.#directory)
+    if (this.#lastBytes === 0) return
+    const handle = await this.#fileSystem.open(this.#path(this.#last), 'read-write')
+    try {
+      await handle.truncate(this.#lastBytes)
+    } finally {
+      await handle.close()
+    }
+  }
+
+  /** Returns the file that contains `offset`. */
+  async #fileOf(offset: number): Promise<number> {
+    const file = (await this.#listFiles()).findLast((first) => first <= offset)
+    if (file === undefined) throw this.#corrupt(0, offset)
+    return file
+  }
+
+  async #listFiles(): Promise<number[]> {
+    if (this.#files === undefined) {
+      const isThere = await this.#fileSystem.exists(this.#directory)
+      const names = isThere ? await this.#fileSystem.list(this.#directory) : []
+      this.#files = filesAmong(names).filter((file) => file <= this.#last)
+    }
+    return this.#files
+  }
+
+  /** Reads from one file until the reader is full or the file is exhausted. */
+  async #readFile(
+    file: number,
+    handle: FileHandle,
+    reader: RecordReader,
+    endOffset: number,
+  ): Promise<void> {
+    const size = file === this.#last ? this.#lastBytes : await handle.size()
+    const marks = this.#marksOf(file)
+    let position = marks.findLast((mark) => mark.offset <= reader.nextOffset)?.position ?? 0
+    let chunk: Buffer = Buffer.alloc(0)
+    let chunkStart = 0
+    const bytesAt = async (at: number, length: number): Promise<Buffer> => {
+      if (at < chunkStart || at + length > chunkStart + chunk.length) {
+        chunk = await handle.read(Math.min(Math.max(length, readBytes), size - at), at)
+        chunkStart = at
+      }
+      return chunk.subarray(at - chunkStart, at - chunkStart + length)
+    }
+    while (position < size && !reader.isFull && reader.nextOffset < endOffset) {
+      const header = await bytesAt(position, headerBytes)
+      if (header.length < headerBytes) throw this.#corrupt(file, reader.nextOffset)
+      const length = header.readUInt32LE(0)
+      const batch = readBatch(header, await bytesAt(position + headerBytes, length), length)
+      if (batch === undefined) throw this.#corrupt(file, reader.nextOffset)
+      const nextMark = (marks.at(-1)?.position ?? -markEveryBytes) + markEveryBytes
+      if (position >= nextMark) marks.push({ offset: batch.baseOffset, position })
+      position += headerBytes + length
+      if (endOffsetOf(batch) > reader.nextOffset) reader.add(batch)
+    }
+  }
+
+  #marksOf(file: number): Mark[] {
+    const marks = this.#marks.get(file) ?? []
+    this.#marks.set(file, marks)
+    const [oldest] = this.#marks.keys()
+    if (this.#marks.size > maxMarkedFiles && oldest !== undefined) this.#marks.delete(oldest)
+    return marks
+  }
+
+  #path(file: number): string {
+    return join(this.#directory, `${file.toString(16).padStart(16, '0')}.records`)
+  }
+
+  #corrupt(file: number, offset: number): MetastoreError {
+    const message = `stored data is corrupt: cannot read ${this.#path(file)} at offset ${offset}`
+    return new MetastoreError('data-corrupt', message)
+  }
+}
+
+function filesAmong(names: readonly string[]): number[] {
+  return names.filter((name) => namePattern.test(name)).map((name) => Number.parseInt(name, 16))
+}
+
+function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {
+  writer.reserve(headerBytes + data.length)
+  writer.uint32(data.length)
+  writer.uint32(crc32(data, baseOffset >>> 0))
+  writer.uint53(baseOffset)
+  writer.bytes(data)
+}
+
+/** Returns undefined if the batch is corrupt. */
+function readBatch(header: Buffer, data: Buffer, length: number): RecordBatch | undefined {
+  const baseOffset = header.readUInt32LE(8) + header.readUInt32LE(12) * 0x1_0000_0000
+  const isWhole = data.length === length && crc32(data, baseOffset >>> 0) === header.readUInt32LE(4)
+  return isWhole ? { baseOffset, data } : undefined
+}

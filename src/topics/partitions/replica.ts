@@ -1,0 +1,579 @@
+import { asBuffer } from '../../base/bytes.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { Random } from '../../base/random.js'
+import type {
+  PeerMessage,
+  SnapshotRequest,
+  Transport,
+  WaitOptions,
+} from '../../consensus/driver/index.js'
+import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
+import { isNodeMessage } from '../../consensus/driver/transport.js'
+import {
+  defaultRaftLimits,
+  type Entry,
+  type HardState,
+  type LogPosition,
+  type MemberId,
+  type Message,
+  noMember,
+  type ProposeResult,
+  Raft,
+  type Ready,
+  type Role,
+  type SnapshotMetadata,
+} from '../../consensus/raft/index.js'
+import type { GroupCheckpoint, GroupWrite } from '../../consensus/wal/shared-log.js'
+import { PendingAppend, PendingAppends } from './appends.js'
+import { Campaigns } from './campaigns.js'
+import {
+  handleReplicaRequest,
+  RecordSender,
+  receiveRecords,
+  type TransferQueue,
+} from './catch-up.js'
+import { Idleness } from './idleness.js'
+import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
+import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
+import type { ReadLimits, Retention } from './record-store.js'
+import type { ReadRecords, Records } from './records.js'
+
+const mebibyte = 1024 * 1024
+const heartbeatTicks = 5
+const electionTicks = 10
+/** Size limit that lets an append fit in one peer message. */
+const maxAppendBytes = 8 * mebibyte
+const maxWaitingReads = 10_000
+/** Unflushed record size that triggers a checkpoint. */
+const checkpointBytes = 8 * mebibyte
+/** Appends are rejected above this flush backlog. */
+const maxNewBytes = 8 * checkpointBytes
+
+const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
+
+export interface ReplicaOptions {
+  readonly groupId: bigint
+  readonly memberId: MemberId
+  /** Used until the log provides a configuration. */
+  readonly replicas: readonly MemberId[]
+  /** The group has never had a leader. */
+  readonly isNew: boolean
+  /** The log position covered by the stored records. */
+  readonly checkpoint: SnapshotMetadata
+  readonly hardState: HardState
+  /** The log after the checkpoint. */
+  readonly entries: readonly Entry[]
+  readonly records: Records
+  /** Persists Raft state. Resolves when it is durable. */
+  readonly store: (write: GroupWrite) => Promise<void>
+  readonly transfers: TransferQueue
+  readonly transport: Transport
+  readonly isPresent: (member: MemberId) => boolean
+  readonly clock: Clock
+  /** Returns the Unix time in milliseconds. */
+  readonly dateMs: () => number
+  readonly random: Random
+  /** Defers {@link Replica.run} until the event loop has handled pending I/O. */
+  readonly schedule: (replica: Replica) => void
+  readonly onLeaderChange: (leaderId: MemberId, term: number) => void
+  readonly onReplicasChange: () => void
+  /** Called with the error when the replica cannot continue. */
+  readonly onFailure: (error: unknown) => void
+}
+
+export interface PartitionStatus {
+  readonly role: Role
+  /** The disk is full: the replica is readable but no longer participates in its group. */
+  readonly isRetired: boolean
+  /** 0n if the leader is unknown. */
+  readonly leaderId: MemberId
+  readonly term: number
+  /** Raft log indexes, which are distinct from record offsets. */
+  readonly commit: number
+  readonly applied: number
+  /** The offset of the next record, as seen by this replica. */
+  readonly endOffset: number
+  /** The offset of the oldest retained record. */
+  readonly firstOffset: number
+  readonly sizeBytes: number
+  /** Voters, both old and new during a change. */
+  readonly replicas: readonly MemberId[]
+  /** On the leader, each follower's match index and lag in entries. */
+  readonly followers: readonly {
+    readonly id: MemberId
+    readonly match: number
+    readonly lag: number
+  }[]
+}
+
+export interface AppendOptions extends WaitOptions {
+  /** Enables deduplication. */
+  readonly origin?: AppendOrigin | undefined
+}
+
+export interface ReadOptions {
+  readonly signal?: CancelSignal | undefined
+  /** How long to wait if there is no record at the offset yet. Defaults to 0. */
+  readonly waitMs?: number | undefined
+}
+
+/** A partition replica, which drives Raft and stores the committed records. */
+export class Replica {
+  readonly #options: ReplicaOptions
+  readonly #raft: Raft
+  readonly #idleness: Idleness
+  readonly #campaigns: Campaigns
+  readonly #leadership: PartitionLeader
+  readonly #appends = new PendingAppends()
+  readonly #reads = new PendingRequests<PendingRequest<void>>({
+    count: maxWaitingReads,
+    bytes: Number.POSITIVE_INFINITY,
+  })
+  readonly #sender: RecordSender
+  #leaderId = noMember
+  #applied: LogPosition
+  /** The last log index covered by the record store. */
+  #checkpointIndex: number
+  #checkpointing: Promise<void> | undefined
+  /** Records received from the leader. `stored` resolves when they are durable. */
+  #installing: { readonly stored: Promise<void>; readonly firstOffset: number } | undefined
+  /** Why this replica left Raft. */
+  #retired: MetastoreError | undefined
+  #stopped = false
+
+  constructor(options: ReplicaOptions) {
+    const { memberId, checkpoint, random, clock, transport, isPresent, isNew } = options
+    const { hardState, entries, records, transfers: queue } = options
+    this.#options = options
+    this.#applied = checkpoint
+    this.#checkpointIndex = checkpoint.index
+    this.#raft = new Raft({
+      ...{ id: memberId, electionTicks, heartbeatTicks, random, preVote: true, checkQuorum: true },
+      ...{ configuration: checkpoint.configuration, hardState, applied: checkpoint.index },
+      log: { previous: checkpoint, entries },
+      limits: { ...defaultRaftLimits, maxUncommittedBytes: 32 * mebibyte },
+    })
+    const raft = this.#raft
+    const send = (messages: readonly PeerMessage[]) => transport.send(messages)
+    this.#idleness = new Idleness({ memberId, raft, isPresent, send })
+    const greet = (to: MemberId) => {
+      send([{ type: 'heartbeat-response', from: memberId, to, term: raft.term, readRound: 0 }])
+    }
+    this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
+    this.#leadership = new PartitionLeader({ raft, clock, onWork: () => this.#wake() })
+    transport.start({
+      receive: (message) => this.#guard(() => this.#receive(message)),
+      connected: () => {},
+      receiveSnapshot: (request, pieces) => this.#receiveRecords(request, pieces),
+      handleRequest: async (_from, request) => handleReplicaRequest(request, records),
+    })
+    this.#sender = new RecordSender({
+      ...{ records, transport, clock, queue },
+      onEnded: (to, arrived) => {
+        this.#guard(() => raft.reportSnapshot(to, arrived))
+        options.schedule(this)
+      },
+    })
+    this.#campaigns.start(isNew)
+    options.schedule(this)
+  }
+
+  get replicas(): readonly MemberId[] {
+    const { voters, votersOutgoing } = this.#raft.configuration
+    return voters.length === 0
+      ? this.#options.replicas
+      : [...new Set([...voters, ...votersOutgoing])]
+  }
+
+  /** Includes learners. */
+  get members(): readonly MemberId[] {
+    return [...this.replicas, ...this.#raft.configuration.learners]
+  }
+
+  /** Memory used by unflushed records. */
+  get newBytes(): number {
+    return this.#options.records.newBytes
+  }
+
+  /** Returns all entries after the latest checkpoint. */
+  entriesAfter(checkpointIndex: number): readonly Entry[] {
+    return this.#raft.entriesAfter(checkpointIndex)
+  }
+
+  /** Flushes new records to the store so that the log can be compacted. */
+  makeCheckpoint(): Promise<void> {
+    this.#checkpointing ??= this.#makeCheckpoint()
+      .catch((error: unknown) => this.#fail(error))
+      .finally(() => {
+        this.#checkpointing = undefined
+      })
+    return this.#checkpointing
+  }
+
+  status(): PartitionStatus {
+    const { term, commit, applied, lastIndex, ...known } = this.#raft.status()
+    const isRetired = this.#retired !== undefined
+    const { role, leaderId } = isRetired
+      ? ({ role: 'follower', leaderId: noMember } as const)
+      : known
+    const { endOffset, firstOffset, sizeBytes } = this.#options.records
+    const followers = this.#raft.progress().map(({ id, match }) => {
+      return { id, match, lag: lastIndex - match }
+    })
+    return {
+      ...{ role, leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes },
+      ...{ replicas: this.replicas, followers, isRetired },
+    }
+  }
+
+  /** See `PartitionGroups.append`. */
+  append(records: readonly Uint8Array[], options: AppendOptions): Promise<number> {
+    const { origin = noOrigin } = options
+    const sizeBytes = encodedBytes(records)
+    const rejection =
+      this.#rejectionOf(records.length, sizeBytes, options) ??
+      this.#appends.gapBefore(origin, this.#options.records)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const deadlineMs = this.#deadlineMs(options)
+    return new Promise((resolve, reject) => {
+      const { signal } = options
+      const request = [this.#appends, sizeBytes, deadlineMs, signal, resolve, reject] as const
+      const pending = new PendingAppend(origin, ...request)
+      const data = encodeRecords(records, origin, Math.floor(this.#options.dateMs()))
+      const error = this.#errorOf(this.#raft.propose([{ data, attachment: pending }]))
+      if (error !== undefined) {
+        pending.reject(error)
+        return
+      }
+      this.#appends.add(pending)
+      this.#wake()
+    })
+  }
+
+  /** See `PartitionGroups.read`. */
+  async read(offset: number, limits: ReadLimits, options: ReadOptions): Promise<ReadRecords> {
+    const { records } = this.#options
+    const { waitMs = 0, signal } = options
+    if (offset === records.endOffset && waitMs > 0) await this.#nextRecords(waitMs, signal)
+    return records.read(offset, limits)
+  }
+
+  /** See `PartitionGroups.removeOld`. */
+  async removeOld(retention: Retention): Promise<void> {
+    const { records, dateMs } = this.#options
+    const removal = await records.findOld(retention, dateMs())
+    if (removal === undefined || this.#stopped || this.#retired !== undefined) return
+    this.#raft.propose([{ data: encodeRemoval(removal) }])
+    this.#wake()
+  }
+
+  async confirmLeadership(options: WaitOptions): Promise<void> {
+    if (this.#retired !== undefined) throw this.#retired
+    await this.#leadership.confirm(options)
+  }
+
+  async transferLeadership(to: MemberId, options: WaitOptions): Promise<void> {
+    if (this.#retired !== undefined) throw this.#retired
+    await this.#leadership.transfer(to, options)
+  }
+
+  /** See `PartitionGroups.changeReplicas`. */
+  async changeReplicas(replicas: readonly MemberId[], options: WaitOptions): Promise<void> {
+    if (this.#retired !== undefined) throw this.#retired
+    await this.#leadership.changeReplicas(replicas, options)
+    // After a crash, the log alone would not show that the change committed, and the removed
+    // replicas could not confirm it.
+    await this.#checkpointing
+    await this.makeCheckpoint()
+  }
+
+  #wake(): void {
+    this.#idleness.wake()
+    this.#options.schedule(this)
+  }
+
+  tick(nowMs: number): void {
+    if (this.#reads.count > 0) this.#reads.expire(nowMs)
+    this.#leadership.conditions.check()
+    this.#guard(() => {
+      if (this.#idleness.isIdle) {
+        this.#idleness.idleTick()
+        return
+      }
+      if (this.#appends.count > 0) this.#appends.expire(nowMs)
+      this.#raft.tick()
+      this.#campaigns.tick()
+      this.#idleness.ticked()
+      this.#run()
+    })
+  }
+
+  /** Called when a peer process starts. */
+  appeared(member: MemberId): void {
+    if (this.members.includes(member)) this.#guard(() => this.#idleness.wake())
+  }
+
+  /** Called when a peer process goes down. */
+  gone(member: MemberId): void {
+    if (!this.members.includes(member)) return
+    this.#sender.stop(member)
+    this.#guard(() => {
+      if (this.#raft.status().leaderId === member) this.#leaderGone()
+      else this.#idleness.memberGone()
+      this.#run()
+    })
+  }
+
+  /** Processes all pending Raft output. */
+  run(): void {
+    this.#guard(() => this.#run())
+  }
+
+  /** Leaves Raft as if crashed, but remains readable. */
+  retire(error: MetastoreError): void {
+    this.#retired = error
+    for (const append of this.#appends) append.reject(error)
+    this.#leadership.conditions.rejectAll(new MetastoreError('leader-changed'))
+    this.#sender.stopAll()
+  }
+
+  /** Idempotent. */
+  async stop(): Promise<void> {
+    if (this.#stopped) return
+    this.#stopped = true
+    const error = new MetastoreError('server-stopped')
+    this.#appends.rejectAll(error)
+    this.#reads.rejectAll(error)
+    this.#leadership.conditions.rejectAll(error)
+    this.#sender.stopAll()
+    await this.#options.transport.close()
+    await this.#options.records.close()
+    await this.#checkpointing
+  }
+
+  #guard(step: () => void): void {
+    if (this.#stopped || this.#retired !== undefined) return
+    try {
+      step()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (!this.#stopped) this.#options.onFailure(error)
+  }
+
+  #receive(message: PeerMessage): void {
+    const raft = this.#raft
+    if (!isRaftMessage(message) || raft.validate(message) !== undefined) return
+    // A member requesting votes is no longer the leader.
+    const asksForVote = message.type === 'pre-vote-request' || message.type === 'vote-request'
+    if (asksForVote && message.from === raft.status().leaderId) raft.forgetLeader()
+    // A joining replica may be a former voter, and could elect a replica unaware of its own
+    // removal.
+    if (asksForVote && raft.configuration.voters.length === 0) return
+    const hasEntries = message.type === 'append-request' && message.entries.length > 0
+    if (hasEntries && this.newBytes > maxNewBytes) return
+    raft.step(message)
+    if (message.type === 'heartbeat-response') this.#campaigns.greeted(message.term)
+    this.#idleness.received(message)
+    this.#options.schedule(this)
+  }
+
+  #run(): void {
+    while (!this.#stopped && this.#raft.hasReady()) this.#process(this.#raft.ready())
+  }
+
+  #process(ready: Ready): void {
+    const { softState, messages, snapshotTargets, committedEntries } = ready
+    if (softState !== undefined) this.#roleChanged(softState.role, softState.leaderId)
+    if (messages.length > 0) this.#send(messages)
+    this.#store(ready)
+    if (committedEntries.length > 0) this.#apply(committedEntries)
+    if (ready.readStates.length > 0) this.#leadership.confirmed(ready.readStates)
+    // The request is sent with the next Ready, before more entries are applied, so the records
+    // match its index.
+    for (const to of snapshotTargets) this.#raft.sendSnapshot(to, this.#captureApplied())
+  }
+
+  #send(messages: readonly Message[]): void {
+    this.#idleness.sent(messages)
+    for (const message of messages) {
+      if (message.type !== 'snapshot-request') continue
+      this.#sender.start(message)
+    }
+    this.#options.transport.send(messages.filter(({ type }) => type !== 'snapshot-request'))
+  }
+
+  #store({ snapshot, hardState, entries, messagesAfterPersist, mustSync }: Ready): void {
+    const last = entries.at(-1) ?? snapshot
+    if (last === undefined && hardState === undefined && messagesAfterPersist.length === 0) return
+    const checkpoint = snapshot && this.#installRecords(snapshot)
+    const stored = () => {
+      const { memberId, transport } = this.#options
+      if (last !== undefined) this.#raft.persisted(last.index, last.term)
+      for (const message of messagesAfterPersist) {
+        if (message.to === memberId) this.#raft.step(message)
+      }
+      const others = messagesAfterPersist.filter(({ to }) => to !== memberId)
+      if (others.length > 0) transport.send(others)
+      this.#run()
+    }
+    const storing = this.#options.store({ checkpoint, entries, hardState, mustSync })
+    if (snapshot !== undefined) {
+      this.#installing = { stored: storing, firstOffset: this.#options.records.firstOffset }
+    }
+    storing.then(
+      () => this.#guard(stored),
+      (error: unknown) => this.#fail(error),
+    )
+  }
+
+  #apply(entries: readonly Entry[]): void {
+    const { records } = this.#options
+    for (const entry of entries) {
+      if (entry.kind === 'configuration') {
+        this.#raft.applyConfigurationChange(entry)
+        this.#replicasChanged()
+      } else if (entry.data.length > 0) {
+        const outcome = records.add(asBuffer(entry.data))
+        if (entry.attachment !== undefined) {
+          this.#appends.committed(entry.attachment as PendingAppend, outcome)
+        }
+      }
+      this.#applied = { index: entry.index, term: entry.term }
+      this.#raft.applied(entry.index)
+    }
+    this.#leadership.conditions.check()
+    for (const read of this.#reads) read.respond(undefined)
+    const largest = Math.max(records.newBytes, records.removedBytes)
+    if (largest >= checkpointBytes) void this.makeCheckpoint()
+  }
+
+  /** Forgets a leader that was removed from the group. */
+  #replicasChanged(): void {
+    const { leaderId } = this.#raft.status()
+    if (leaderId !== noMember && !this.replicas.includes(leaderId)) this.#leaderGone()
+    this.#options.onReplicasChange()
+  }
+
+  #leaderGone(): void {
+    this.#raft.forgetLeader()
+    this.#campaigns.leaderGone()
+    this.#idleness.wake()
+  }
+
+  async #makeCheckpoint(): Promise<void> {
+    const { records, store } = this.#options
+    const flushed = await records.flush(() => this.#captureApplied())
+    const { captured: snapshot, state, firstOffset } = flushed
+    // A transfer from the leader may have superseded this checkpoint.
+    if (this.#stopped || snapshot.index <= this.#checkpointIndex) return
+    const before = this.#checkpointIndex
+    this.#checkpointIndex = snapshot.index
+    const checkpoint = { snapshot, state, replacesLog: false }
+    await store({ checkpoint, entries: [], hardState: undefined, mustSync: true })
+    this.#guard(() => this.#raft.compact(this.#compactIndex(before, snapshot.index)))
+    if (!this.#stopped && firstOffset > 0) await records.giveBack(firstOffset)
+  }
+
+  /** Retains enough entries for slightly lagging followers to catch up from the log. */
+  #compactIndex(before: number, checkpoint: number): number {
+    const present = this.#raft.progress().filter(({ id }) => this.#options.isPresent(id))
+    const slowest = Math.min(checkpoint, ...present.map(({ match }) => match))
+    return slowest > before ? slowest : checkpoint
+  }
+
+  #captureApplied(): SnapshotMetadata {
+    return { ...this.#applied, configuration: this.#raft.configuration }
+  }
+
+  /** Receives records directly, because the leader has compacted the entries this replica needs. */
+  async #receiveRecords(request: SnapshotRequest, pieces: AsyncIterable<Buffer>): Promise<void> {
+    if (this.#stopped) throw new MetastoreError('server-stopped')
+    if (this.#raft.validate(request) !== undefined) throw new MetastoreError('malformed-message')
+    const { records } = this.#options
+    const install = () => {
+      this.#raft.step(request)
+      this.#idleness.received(request)
+      this.#run()
+    }
+    await receiveRecords(records, pieces, () => this.#guard(install))
+    const { stored, firstOffset = 0 } = this.#installing ?? {}
+    await stored
+    await records.giveBack(firstOffset)
+  }
+
+  #installRecords(snapshot: SnapshotMetadata): GroupCheckpoint & { readonly replacesLog: true } {
+    const state = this.#options.records.completeTransfer()
+    this.#applied = snapshot
+    this.#checkpointIndex = snapshot.index
+    this.#raft.applied(snapshot.index)
+    this.#replicasChanged()
+    return { snapshot, state, replacesLog: true }
+  }
+
+  #roleChanged(role: Role, leaderId: MemberId): void {
+    if (leaderId !== noMember) this.#campaigns.leaderKnown()
+    if (role !== 'leader') this.#appends.leaderChanged()
+    this.#leadership.conditions.check()
+    if (leaderId === this.#leaderId) return
+    this.#leaderId = leaderId
+    this.#options.onLeaderChange(leaderId, this.#raft.term)
+  }
+
+  #nextRecords(waitMs: number, signal: CancelSignal | undefined): Promise<void> {
+    const rejection = this.#reads.admissionError(0)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const deadlineMs = this.#options.clock.nowMs() + waitMs
+    return new Promise((resolve, reject) => {
+      this.#reads.add(new WaitingRead(this.#reads, 0, deadlineMs, signal, resolve, reject))
+    })
+  }
+
+  #deadlineMs({ timeoutMs = defaultTimeoutMs }: WaitOptions): number {
+    return this.#options.clock.nowMs() + timeoutMs
+  }
+
+  #rejectionOf(count: number, sizeBytes: number, { signal }: WaitOptions): Error | undefined {
+    if (count === 0) return new MetastoreError('no-records')
+    if (sizeBytes > maxAppendBytes) return new MetastoreError('request-too-large')
+    if (signal?.aborted) return new MetastoreError('request-canceled')
+    if (this.#retired !== undefined) return this.#retired
+    if (this.newBytes > maxNewBytes) return new MetastoreError('too-many-requests')
+    return this.#appends.admissionError(sizeBytes)
+  }
+
+  #errorOf(result: ProposeResult): MetastoreError | undefined {
+    if (result.outcome === 'accepted') return undefined
+    if (result.outcome === 'too-much-uncommitted') return new MetastoreError('too-many-requests')
+    const { leaderId } = this.#raft.status()
+    const group = toHexId(this.#options.groupId)
+    if (result.outcome === 'transferring') {
+      return new MetastoreError(
+        'not-leader',
+        `leadership transfer in progress for partition group ${group}`,
+      )
+    }
+    const leader = leaderId === noMember ? 'unknown' : `member ${toHexId(leaderId)}`
+    return new MetastoreError(
+      'not-leader',
+      `not the leader of partition group ${group} (leader: ${leader})`,
+    )
+  }
+}
+
+/** A long-poll read. Returns no records on timeout. */
+class WaitingRead extends PendingRequest<void> {
+  override expire(): void {
+    this.respond(undefined)
+  }
+}
+
+function isRaftMessage(message: PeerMessage): message is Message {
+  return !isNodeMessage(message) && message.type !== 'snapshot-request'
+}

@@ -1,0 +1,69 @@
+import { errorMapping, memberServices } from '../../../src/api/grpc/index.js'
+import { type Clock, systemClock } from '../../../src/base/clock.js'
+import { silentLogger } from '../../../src/base/logger.js'
+import type { Host } from '../../../src/net/rpc/host.js'
+import type { ReplaceableEngine } from '../../../src/store/engine/index.js'
+import type { OpenStoreOptions, ReplicatedStore, Store } from '../../../src/store/index.js'
+import { type HostKind, newHost } from '../../support/hosts.js'
+import { openMemberStore } from '../../support/member-store.js'
+import { RawClient } from '../../support/raw-client.js'
+
+/** A real store served on a socket, with a connected client. */
+export interface ServedStore extends AsyncDisposable {
+  readonly store: ReplicatedStore
+  readonly client: RawClient
+  readonly endpoint: string
+}
+
+export interface ServeStoreOptions {
+  readonly host: HostKind
+  /** Defaults to a volatile in-memory engine. */
+  readonly engine?: ReplaceableEngine
+  /** Defaults to the system clock. */
+  readonly clock?: Clock
+  /** Overrides for the default node, a single volatile leader. */
+  readonly node?: Partial<OpenStoreOptions['node']>
+}
+
+const electionTimeoutMs = 100
+
+export async function serveStore(options: ServeStoreOptions): Promise<ServedStore> {
+  const { engine, clock = systemClock } = options
+  const store = await openMemberStore(
+    {
+      ...(engine === undefined ? {} : { engine }),
+      clock,
+      electionTimeoutMs,
+      onBackgroundError: () => {},
+    },
+    options.node,
+  )
+  const host = makeHost(options.host, store)
+  const endpoint = `127.0.0.1:${await host.bind('127.0.0.1', 0)}`
+  const client = new RawClient(endpoint)
+  return {
+    store,
+    client,
+    endpoint,
+    async [Symbol.asyncDispose]() {
+      client.close()
+      await host.close({ graceMs: 0 })
+      await store.close()
+    },
+  }
+}
+
+function makeHost(kind: HostKind, store: Store): Host {
+  const options = {
+    ...memberServices({
+      store,
+      versions: { api: '3.7.1', storage: '3.7.0' },
+      clock: systemClock,
+      electionTimeoutMs,
+    }),
+    errorToStatus: errorMapping(silentLogger),
+    maxReceiveBytes: 2 * 1024 * 1024,
+    maxConcurrentStreams: 1000,
+  }
+  return newHost(kind, options, () => {})
+}

@@ -1,0 +1,58 @@
+import { PassThrough } from 'node:stream'
+import { expect, test } from 'vitest'
+import { JsonBody } from '../../../src/api/http/json-body.js'
+import { MetastoreError } from '../../../src/base/errors.js'
+import { BodyBudget } from '../../../src/net/rpc/body-budget.js'
+import { waitFor } from '../../support/wait-for.js'
+
+const start = `{"key":"${'a'.repeat(60_000)}`
+
+function openBody(budget: BodyBudget, rejection?: MetastoreError) {
+  const socket = new PassThrough()
+  const body = new JsonBody(socket, {
+    maxBytes: 1_000_000,
+    timeoutMs: 600_000,
+    sender: { metadata: () => undefined, peer: { address: '', certificate: undefined } },
+    limits: {
+      budget,
+      anonymousBytes: 4096,
+      maxElements: 10,
+      tooManyElements: () => new MetastoreError('request-too-large'),
+      rejection: () => rejection,
+      finalRejection: async () => rejection,
+      isAuthenticated: () => rejection === undefined,
+    },
+  })
+  socket.write(start)
+  return { socket, text: body.next() }
+}
+
+test('a stalled body is evicted in favour of a new one', async () => {
+  const budget = new BodyBudget(100_000)
+  const stalled = openBody(budget)
+  await waitFor('the body is held', () => budget.usedBytes > 0)
+  const fresh = openBody(budget)
+  fresh.socket.end('"}')
+  expect(await fresh.text).toBe(`${start}"}`)
+  expect(budget.usedBytes).toBe(0)
+  stalled.socket.end('"}')
+  await expect(stalled.text).rejects.toThrow(/too many incomplete requests/)
+})
+
+test('a lost connection returns its bytes to the budget', async () => {
+  const budget = new BodyBudget(100_000)
+  const { socket, text } = openBody(budget)
+  await waitFor('the body is held', () => budget.usedBytes > 0)
+  socket.destroy()
+  await expect(text).rejects.toThrow(/client disconnected/)
+  expect(budget.usedBytes).toBe(0)
+})
+
+test('the body of a rejected sender is discarded as it arrives', async () => {
+  const budget = new BodyBudget(100_000)
+  const { socket, text } = openBody(budget, new MetastoreError('invalid-auth-token'))
+  await waitFor('the body is read', () => socket.readableLength === 0)
+  expect(budget.usedBytes).toBe(0)
+  socket.end('"}')
+  await expect(text).rejects.toThrow(/invalid auth token/)
+})

@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest'
+import {
+  configurationOf,
+  type Entry,
+  type Message,
+  Raft,
+} from '../../../src/consensus/raft/index.js'
+import { raftOptions } from '../../support/single-raft-member.js'
+
+function entry(index: number, term: number, kind: Entry['kind'] = 'normal'): Entry {
+  return { index, term, kind, data: Buffer.from('x') }
+}
+
+/** One of three members, in term 5, with entries 1 to 4. Two of them are committed. */
+function follower(): Raft {
+  const entries = [entry(1, 1), entry(2, 3), entry(3, 3), entry(4, 3)]
+  return new Raft(
+    raftOptions({
+      configuration: configurationOf([1n, 2n, 3n]),
+      hardState: { term: 5, vote: 0n, commit: 2 },
+      log: { previous: { index: 0, term: 0 }, entries },
+    }),
+  )
+}
+
+function leader(): Raft {
+  const raft = follower()
+  raft.campaign()
+  for (const message of raft.ready().messagesAfterPersist) {
+    if (message.to === 1n) raft.step(message)
+  }
+  raft.step({ type: 'vote-response', from: 2n, to: 1n, term: 6, reject: false })
+  expect(raft.status().role).toBe('leader')
+  return raft
+}
+
+const address = { from: 2n, to: 1n, term: 5 }
+const append: Message = {
+  ...address,
+  type: 'append-request',
+  previousIndex: 2,
+  previousTerm: 3,
+  entries: [entry(3, 4), entry(4, 5)],
+  commit: 4,
+}
+const heartbeat: Message = { ...address, type: 'heartbeat-request', commit: 4, readRound: 1 }
+const voteRequest: Message = {
+  ...address,
+  type: 'vote-request',
+  lastIndex: 1,
+  lastTerm: 1,
+  transfer: false,
+}
+const snapshot = { index: 9, term: 5, configuration: configurationOf([2n]) }
+const snapshotRequest: Message = { ...address, type: 'snapshot-request', snapshot }
+
+describe('a valid message', () => {
+  const fine: Message[] = [
+    append,
+    heartbeat,
+    voteRequest,
+    snapshotRequest,
+    { ...append, from: 9n },
+    { ...append, term: 4, previousIndex: 1, previousTerm: 1, entries: [entry(2, 1), entry(3, 1)] },
+    { ...address, type: 'heartbeat-response', readRound: 77 },
+    { ...address, type: 'timeout-now' },
+  ]
+  for (const message of fine) {
+    it(`is accepted: ${message.type} from ${message.from}`, () => {
+      const raft = follower()
+      expect(raft.validate(message)).toBeUndefined()
+      raft.step(message)
+    })
+  }
+})
+
+describe('an invalid message is rejected', () => {
+  const nonsense: Record<string, Message> = {
+    'addressed to another member': { ...append, to: 3n },
+    'sender and recipient are the same member': { ...append, from: 1n },
+    'missing sender': { ...append, from: 0n },
+    'term out of range': { ...append, term: Number.NaN },
+    'term is too far ahead': { ...voteRequest, term: 2 ** 51 },
+    'field out of range': { ...voteRequest, lastIndex: -1 },
+    'entry indexes are not contiguous': { ...append, entries: [entry(4, 4)] },
+    'entry terms decrease': { ...append, entries: [entry(3, 4), entry(4, 3)] },
+    'entry term exceeds the message term': { ...append, entries: [entry(3, 6)] },
+    'malformed configuration change': { ...append, entries: [entry(3, 5, 'configuration')] },
+    'entry term is below the last committed term': {
+      ...{ ...append, previousIndex: 1, previousTerm: 1 },
+      entries: [entry(2, 1), entry(3, 1)],
+    },
+    'commit index is beyond the end of the local log': { ...heartbeat, commit: 5 },
+    'snapshot term exceeds the message term': {
+      ...snapshotRequest,
+      snapshot: { ...snapshot, term: 6 },
+    },
+    'snapshot has no voters': {
+      ...snapshotRequest,
+      snapshot: { ...snapshot, configuration: configurationOf([]) },
+    },
+    'sender is not a member': {
+      ...{ ...address, from: 9n, type: 'vote-response', reject: false },
+    },
+    'unknown message type': { ...address, type: 'gibberish' } as never,
+  }
+  for (const [problem, message] of Object.entries(nonsense)) {
+    it(`because ${problem}`, () => expect(follower().validate(message)).toBe(problem))
+  }
+
+  it('when it responds to a request that was never sent', () => {
+    const raft = leader()
+    const to = { ...address, term: 6 }
+    const answer: Message = {
+      ...to,
+      type: 'append-response',
+      index: 5,
+      reject: false,
+      hintIndex: 0,
+      hintTerm: 0,
+    }
+    expect(raft.validate(answer)).toBeUndefined()
+    expect(raft.validate({ ...answer, index: 6 })).toBe('response to a request that was never sent')
+    const confirmation: Message = { ...to, type: 'heartbeat-response', readRound: 1 }
+    expect(raft.validate(confirmation)).toBe('response to a request that was never sent')
+  })
+
+  it('when it comes from a second leader in the same term', () => {
+    const second = { ...heartbeat, term: 6 }
+    expect(leader().validate(second)).toBe('another member is the leader of this term')
+    const raft = follower()
+    raft.step(heartbeat)
+    expect(raft.validate({ ...append, from: 3n })).toBe('another member is the leader of this term')
+  })
+})

@@ -1,0 +1,21 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { flagsPage, flagsPagePath } from '../../../scripts/generate/flags-page.js'
+import { helpText } from '../../../src/member/configuration/invocation.js'
+import { projectRoot } from '../../tidy/source-tree.js'
+
+test('docs/flags.md is up to date (run `npm run generate` if not)', () => {
+  expect(readFileSync(join(projectRoot, flagsPagePath), 'utf8')).toBe(flagsPage())
+})
+
+test('the flag reference lists the same flags as --help', () => {
+  const [supported = ''] = flagsPage().split('## Ignored etcd flags')
+  expect(flagsIn(supported, /^\| `(?:-h, )?--([a-z-]+)/gm)).toEqual(
+    flagsIn(helpText(), /^ {2}(?:-h, )?--([a-z-]+)/gm),
+  )
+})
+
+function flagsIn(text: string, pattern: RegExp): string[] {
+  return [...text.matchAll(pattern)].flatMap(([, flag]) => flag ?? []).sort()
+}

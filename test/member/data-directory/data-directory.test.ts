@@ -1,0 +1,320 @@
+import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { metastoreVersion } from '../../../src/base/version.js'
+import {
+  DataDirectory,
+  type MemberIdentity,
+} from '../../../src/member/data-directory/data-directory.js'
+import { StartedProcess } from '../../support/started-process.js'
+import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
+
+const founders = [{ id: 2n, name: 'one', peerUrls: ['http://one:1', 'http://one:2'] }]
+const ids = { clusterId: 1n, memberId: 2n }
+const identity: MemberIdentity = { ...ids, engine: 'memory', name: 'one', founders }
+const holder = fileURLToPath(new URL('hold-directory.ts', import.meta.url))
+
+let folder: TemporaryFolder
+let root: string
+let path: string
+let walPath: string
+const opened: DataDirectory[] = []
+
+beforeEach(async () => {
+  folder = await temporaryFolder('directory')
+  root = folder.path
+  path = join(root, 'deep', 'data')
+  walPath = join(root, 'wal')
+})
+
+afterEach(async () => {
+  await Promise.all(opened.splice(0).map((directory) => directory.close()))
+  await folder.remove()
+})
+
+interface Choice {
+  readonly walDirectory?: string
+  readonly identity?: Partial<MemberIdentity>
+  /** Whether {@link identity} is only a default. */
+  readonly byDefault?: boolean
+  readonly unprivileged?: boolean
+}
+
+async function open(choice: Choice = {}): Promise<DataDirectory> {
+  const directory = await DataDirectory.open({
+    dataDirectory: path,
+    walDirectory: choice.walDirectory,
+    configured: {
+      identity: { ...identity, ...choice.identity },
+      source: choice.byDefault ? undefined : 'the flags make',
+    },
+  })
+  opened.push(directory)
+  return directory
+}
+
+async function make(choice: Choice = {}): Promise<void> {
+  await (await open(choice)).close()
+}
+
+/** Returns the error message, after checking that the failed open changed nothing. */
+async function rejection(choice: Choice = {}): Promise<string> {
+  const reject = () =>
+    open(choice).then(
+      () => undefined,
+      (reason: unknown) => reason,
+    )
+  const before = await pictureOf(root)
+  const error = await (choice.unprivileged ? withoutPrivileges(reject) : reject())
+  expect(error).toMatchObject({ name: 'MetastoreError', code: 'data-directory-unusable' })
+  expect(await pictureOf(root)).toEqual(before)
+  const { message } = error as Error
+  expect(message).not.toContain('\n')
+  return message
+}
+
+/** Lists every file with its size and timestamp. */
+async function pictureOf(directory: string): Promise<string[]> {
+  const names = await readdir(directory, { recursive: true })
+  const lines = names.map(async (name) => {
+    const { size, mtimeMs, mode } = await stat(join(directory, name))
+    return `${name} ${size} ${mtimeMs} ${mode}`
+  })
+  return (await Promise.all(lines)).sort()
+}
+
+function holdInAnotherProcess(): Promise<StartedProcess> {
+  const args = ['--import', 'tsx', holder, path]
+  return StartedProcess.start({ command: process.execPath, args, readyText: 'held' })
+}
+
+describe("a member's data directory", () => {
+  test('is created with its parents, its folders and its record', async () => {
+    const directory = await open()
+    expect(directory.storage.directory).toBe(path)
+    expect((await readdir(path)).sort()).toEqual(['lock', 'log', 'member.json', 'snapshots'])
+    expect(JSON.parse(await readFile(join(path, 'member.json'), 'utf8'))).toEqual({
+      formatVersion: 1,
+      holds: 'everything',
+      engine: 'memory',
+      clusterId: '0000000000000001',
+      memberId: '0000000000000002',
+      name: 'one',
+      founders: [
+        { id: '0000000000000002', name: 'one', peerUrls: ['http://one:1', 'http://one:2'] },
+      ],
+    })
+  })
+
+  test('keeps the member identity and initial members regardless of later flags', async () => {
+    const others = [...founders, { id: 3n, name: 'two', peerUrls: ['http://two:1'] }]
+    const whole = { ...identity, founders: others }
+    await make({ identity: whole })
+    const byDefault = await open({ identity: { memberId: 9n, clusterId: 8n }, byDefault: true })
+    expect(byDefault.identity).toEqual(whole)
+    await byDefault.close()
+    const saidWithoutTheOthers = await open({ identity: { clusterId: 7n } })
+    expect(saidWithoutTheOthers.identity).toEqual(whole)
+  })
+
+  test('belongs to a single-member cluster if its record lists no initial members', async () => {
+    await make()
+    const file = join(path, 'member.json')
+    const { founders: _, ...record } = JSON.parse(await readFile(file, 'utf8'))
+    await writeFile(file, JSON.stringify(record))
+    expect((await open()).identity.founders).toEqual([{ id: 2n, name: 'one', peerUrls: [] }])
+  })
+
+  test('has a folder for LevelDB with that engine', async () => {
+    const directory = await open({ identity: { engine: 'level' } })
+    expect(directory.levelFolder).toBe(join(path, 'level'))
+    expect(await readdir(path)).toContain('level')
+  })
+
+  test('can be reopened, even under another member name', async () => {
+    await make()
+    await writeFile(join(path, 'log', 'something'), 'x')
+    await make({ identity: { name: 'two' } })
+    expect(await readdir(join(path, 'log'))).toEqual(['something'])
+  })
+
+  test('can be an existing empty directory or the root of a volume', async () => {
+    await mkdir(join(path, 'lost+found'), { recursive: true })
+    await make()
+    expect(await readdir(path)).toContain('member.json')
+  })
+
+  test('is re-created after an interrupted first start', async () => {
+    await make()
+    await rm(join(path, 'member.json'))
+    await writeFile(join(path, 'member.json.new'), '{"formatVer')
+    await make()
+    expect((await readdir(path)).sort()).toEqual(['lock', 'log', 'member.json', 'snapshots'])
+  })
+
+  test('can be closed twice', async () => {
+    const directory = await open()
+    await Promise.all([directory.close(), directory.close()])
+    await directory.close()
+    await make()
+  })
+})
+
+describe('a separate log directory', () => {
+  test('holds the log, while the data directory holds the rest', async () => {
+    const directory = await open({ walDirectory: walPath, identity: { engine: 'level' } })
+    expect(directory.storage.directory).toBe(walPath)
+    expect((await readdir(walPath)).sort()).toEqual(['lock', 'log', 'member.json', 'snapshots'])
+    expect((await readdir(path)).sort()).toEqual(['level', 'lock', 'member.json'])
+    await directory.close()
+    await make({ walDirectory: walPath, identity: { engine: 'level' } })
+  })
+
+  test('is required on every start, cannot be added later, and cannot be used as a data directory', async () => {
+    await make({ walDirectory: walPath })
+    expect(await rejection()).toBe(
+      `data directory ${path}: was created with a separate log directory; specify it with --wal-dir`,
+    )
+    const other = join(root, 'other')
+    expect(await rejection({ walDirectory: other })).toBe(
+      `log directory ${other}: does not contain this member's write-ahead log`,
+    )
+    expect(await rejection({ walDirectory: join(path, 'wal') })).toBe(
+      `log directory ${join(path, 'wal')}: must not contain or be inside the data directory`,
+    )
+    path = walPath
+    expect(await rejection()).toBe(
+      `data directory ${walPath}: contains only a member's write-ahead log (--wal-dir), not its data`,
+    )
+    path = other
+    await make()
+    expect(await rejection({ walDirectory: walPath })).toBe(
+      `data directory ${other}: contains its own write-ahead log; --wal-dir cannot be added later`,
+    )
+  })
+
+  test('is locked too', async () => {
+    await open({ walDirectory: walPath })
+    path = join(root, 'second')
+    await expect(open({ walDirectory: walPath })).rejects.toThrow(
+      `log directory ${walPath}: is in use by another process`,
+    )
+  })
+})
+
+describe('rejects in one line and leaves unchanged', () => {
+  test('a foreign directory', async () => {
+    await mkdir(join(path, 'log'), { recursive: true })
+    await writeFile(join(path, 'log', '1'), 'somebody else wrote this')
+    expect(await rejection()).toBe(
+      `data directory ${path}: is not empty and has no member.json, so it is not a metastore directory`,
+    )
+  })
+
+  test('a file in place of the directory', async () => {
+    await writeFile(join(root, 'deep'), '')
+    expect(await rejection()).toBe(
+      `data directory ${path}: a component of the path is not a directory`,
+    )
+    path = join(root, 'deep')
+    expect(await rejection()).toBe(
+      `data directory ${path}: a component of the path is not a directory`,
+    )
+  })
+
+  test('data of another engine', async () => {
+    await make()
+    expect(await rejection({ identity: { engine: 'level' } })).toBe(
+      `data directory ${path}: was created with engine "memory", not "level" (--engine)`,
+    )
+  })
+
+  test('data of another member', async () => {
+    await make()
+    expect(await rejection({ identity: { memberId: 3n } })).toBe(
+      `data directory ${path}: belongs to member 0000000000000002 of cluster 0000000000000001; ` +
+        'the flags make member 0000000000000003 of cluster 0000000000000001',
+    )
+  })
+
+  test('the log of another member', async () => {
+    await make({ walDirectory: walPath })
+    await rm(path, { recursive: true })
+    const other = join(root, 'other')
+    await make({ walDirectory: other, identity: { memberId: 3n } })
+    expect(await rejection({ walDirectory: walPath, byDefault: true })).toBe(
+      `data directory ${path}: belongs to a different member than the log directory`,
+    )
+  })
+
+  test('data in a newer format, regardless of the rest of its record', async () => {
+    await make()
+    await writeFile(join(path, 'member.json'), '{"formatVersion": 2, "shape": "new"}')
+    expect(await rejection()).toBe(
+      `data directory ${path}: needs a release of metastore newer than ${metastoreVersion}: member.json has member record format 2, and this release reads up to 1`,
+    )
+  })
+
+  test.each(['', '{"formatVersion": 1}', '[]'])('a damaged record: %j', async (text) => {
+    await make()
+    await writeFile(join(path, 'member.json'), text)
+    expect(await rejection()).toBe(`data directory ${path}: member.json is corrupt`)
+  })
+
+  test('a member whose log is missing', async () => {
+    await make()
+    await rm(join(path, 'log'), { recursive: true })
+    expect(await rejection()).toBe(`data directory ${path}: subdirectory "log" is missing`)
+  })
+
+  test('a second owner in the same process', async () => {
+    await open()
+    await expect(open()).rejects.toThrow(`data directory ${path}: is in use by another process`)
+  })
+
+  test('a second process, until kill -9 releases the lock', async () => {
+    await using holding = await holdInAnotherProcess()
+    await expect(open()).rejects.toThrow(`data directory ${path}: is in use by another process`)
+    await holding.kill()
+    await make()
+  })
+
+  test('a read-only directory', async () => {
+    await make()
+    for (const name of [root, join(root, 'deep'), path]) await chmod(name, 0o555)
+    await chmod(join(path, 'member.json'), 0o444)
+    const reason = 'permission denied: it must be readable and writable'
+    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
+    path = join(root, 'deep', 'another')
+    expect(await rejection({ unprivileged: true })).toBe(`data directory ${path}: ${reason}`)
+    for (const name of [root, join(root, 'deep')]) await chmod(name, 0o755)
+  })
+})
+
+test("discards a member's data for a new identity, even if interrupted by a crash", async () => {
+  await make()
+  await writeFile(join(path, 'index-7'), 'of the old data')
+  await writeFile(join(path, 'log', '1'), 'of the old data')
+  const options = { dataDirectory: path, walDirectory: undefined }
+  await writeFile(join(path, 'discarded'), '')
+  const other = { identity: { ...identity, memberId: 3n }, source: undefined }
+  const directory = await DataDirectory.open({ ...options, configured: other })
+  expect(directory.identity.memberId).toBe(3n)
+  await directory.close()
+  expect(await readdir(path)).not.toContain('index-7')
+  expect(await readdir(join(path, 'log'))).toEqual([])
+  await DataDirectory.discard({ ...options, configured: other })
+  expect(await readdir(path)).toEqual(['lock'])
+})
+
+/** Runs as an unprivileged user, because root bypasses file permissions. */
+async function withoutPrivileges<T>(work: () => Promise<T>): Promise<T> {
+  const isRoot = process.geteuid?.() === 0
+  if (isRoot) process.seteuid?.(65_534)
+  try {
+    return await work()
+  } finally {
+    if (isRoot) process.seteuid?.(0)
+  }
+}

@@ -1,0 +1,17 @@
+import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
+
+/** Opens the given data directory, reports that it has, and keeps running. */
+const [dataDirectory = ''] = process.argv.slice(2)
+await DataDirectory.open({
+  dataDirectory,
+  walDirectory: undefined,
+  configured: {
+    identity: {
+      ...{ engine: 'memory', clusterId: 1n, memberId: 2n, name: 'one' },
+      founders: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
+    },
+    source: undefined,
+  },
+})
+process.stdout.write('held\n')
+setInterval(() => {}, 60_000)

@@ -1,0 +1,86 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { MetastoreError } from '../../../src/base/errors.js'
+import { MemoryEngine } from '../../../src/store/engine/index.js'
+import type { Store } from '../../../src/store/index.js'
+import { openMemberStore } from '../../support/member-store.js'
+import { bytes, rejection } from '../../support/requests.js'
+import { waitFor } from '../../support/wait-for.js'
+
+let engine: MemoryEngine
+let store: Store
+let troubles: unknown[]
+/** Blocks the sweep until it resolves. */
+let pause: Promise<void>
+let goOn: () => void
+
+beforeEach(async () => {
+  troubles = []
+  pause = new Promise((resolve) => {
+    goOn = resolve
+  })
+  engine = new MemoryEngine()
+  store = await openMemberStore(
+    { engine, nextTurn: () => pause, onBackgroundError: (_what, error) => troubles.push(error) },
+    { onFatal: (error) => troubles.push(error) },
+  )
+  for (const value of ['1', '2', '3']) await store.put({ key: bytes('a'), value: bytes(value) })
+})
+
+afterEach(async () => {
+  goOn()
+  await store.close()
+  expect(troubles).toEqual([])
+})
+
+async function isCompacted(): Promise<boolean> {
+  return (await rejection(store.range({ key: bytes('a'), revision: 2 }))) === 'compacted'
+}
+
+test('only a physical compaction waits for the sweep', async () => {
+  await store.compact({ revision: 3 })
+  let answered = false
+  const physical = store.compact({ revision: 4, physical: true }).then(() => {
+    answered = true
+  })
+  await waitFor('the compaction is applied', async () => {
+    return (await rejection(store.compact({ revision: 4 }))) === 'compacted'
+  })
+  expect(answered).toBe(false)
+  goOn()
+  await physical
+})
+
+test('canceling a physical compaction rejects immediately and the sweep continues', async () => {
+  const signal = new CancelSource()
+  const physical = store.compact({ revision: 3, physical: true }, { signal })
+  await waitFor('the compaction is applied', isCompacted)
+  signal.abort(undefined)
+  expect(await rejection(physical)).toBe('request-canceled')
+  goOn()
+  await store.compact({ revision: 4, physical: true })
+})
+
+test('a physical compaction interrupted by shutdown fails', async () => {
+  const physical = rejection(store.compact({ revision: 3, physical: true }))
+  await waitFor('the compaction is applied', isCompacted)
+  const closing = store.close()
+  goOn()
+  expect(await physical).toBe('server-stopped')
+  await closing
+})
+
+test('a physical compaction returns before space pinned by a long read is reclaimed', async () => {
+  const reclaim = vi.spyOn(engine, 'reclaim')
+  reclaim.mockRejectedValueOnce(new MetastoreError('request-timed-out'))
+  const put = { key: bytes('a'), value: Buffer.alloc(1024 * 1024) }
+  for (let time = 0; time < 10; time++) await store.put(put)
+  goOn()
+  await store.compact({ revision: store.header().revision, physical: true })
+  await waitFor('a second try', () => reclaim.mock.calls.length === 2)
+})
+
+test('concurrent defragment requests all complete', async () => {
+  await Promise.all([store.defragment(), store.defragment()])
+  await store.defragment()
+})

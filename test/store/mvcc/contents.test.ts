@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest'
+import { MemoryEngine } from '../../../src/store/engine/index.js'
+import {
+  KeyValueState,
+  restoreContents,
+  type StateContents,
+} from '../../../src/store/mvcc/index.js'
+import { RangeRequest } from '../../../src/wire/index.js'
+import { applyAll } from './apply-commands.js'
+import { operation } from './state-harness.js'
+
+const noPause = () => Promise.resolve()
+
+async function restoredKeys(contents: StateContents): Promise<string[]> {
+  const engine = new MemoryEngine()
+  await restoreContents(engine, contents, { index: 1, term: 1 })
+  const state = await KeyValueState.open(engine)
+  const everything = RangeRequest.create({ key: Buffer.of(0), rangeEnd: Buffer.of(0) })
+  return (await state.range(everything)).keyValues.map(({ key }) => `${key}`)
+}
+
+test('deleted keys stay deleted in a backup, regardless of sweep progress', async () => {
+  const state = await KeyValueState.open(new MemoryEngine())
+  await applyAll(state, operation.put('a', 'v', 0n), operation.put('b', 'v', 0n))
+  await applyAll(state, operation.deleteRange('a', 'c'), operation.put('x', 'v', 0n))
+  await applyAll(state, operation.compact(state.revision))
+  for (let removed = 0; removed <= 4; removed++) {
+    expect(await restoredKeys(state.capture(noPause))).toEqual(['x'])
+    state.sweep(1)
+  }
+  expect(state.canSweep).toBe(false)
+})
+
+test('a backup counts a lease until its revocation is committed', async () => {
+  const state = await KeyValueState.open(new MemoryEngine())
+  await applyAll(state, operation.grant(7n))
+  await state.apply(2, 1, operation.revoke(7n))
+  expect(state.capture(noPause).leaseCount).toBe(1)
+  state.commit()
+  expect(state.capture(noPause).leaseCount).toBe(0)
+})
+
+test('a backup that is compacted beyond its last change can be read', async () => {
+  const state = await KeyValueState.open(new MemoryEngine())
+  await applyAll(state, operation.put('x', 'v', 0n))
+  expect(await restoredKeys({ ...state.capture(noPause), compactedRevision: 4 })).toEqual(['x'])
+})

@@ -1,0 +1,177 @@
+import { describe, expect, test } from 'vitest'
+import { KeyValueState, Sweeper } from '../../../src/store/mvcc/index.js'
+import type { Command } from '../../../src/wire/index.js'
+import { places } from '../../support/effort.js'
+import { RecordingEngine } from './recording-engine.js'
+import { operation } from './state-harness.js'
+
+const noPause = () => Promise.resolve()
+
+/** A state over an engine that is driven without a log. */
+class Driven {
+  index = 0
+  private constructor(
+    readonly engine: RecordingEngine,
+    readonly state: KeyValueState,
+  ) {}
+
+  static async on(engine: RecordingEngine): Promise<Driven> {
+    return new Driven(engine, await KeyValueState.open(engine))
+  }
+
+  async apply(...commands: readonly Command[]): Promise<void> {
+    for (const command of commands) {
+      await this.state.apply(++this.index, 1, command)
+      this.state.commit()
+    }
+    this.engine.unflushed = 0
+    this.engine.mostUnflushed = 0
+  }
+
+  sweeper(nextTurn = noPause): Sweeper {
+    return new Sweeper(this.engine, this.state, nextTurn)
+  }
+}
+
+/**
+ * A history with frequent overwrites, deletions, a revision larger than a chunk, and a compaction.
+ */
+async function busyHistory(): Promise<Driven> {
+  const driven = await Driven.on(new RecordingEngine())
+  for (let count = 0; count < 4300; count++) {
+    const key = `key-${count % 7}`
+    await driven.apply(
+      count % 50 === 9 ? operation.deleteRange(key, '') : operation.put(key, `${count}`, 0n),
+    )
+  }
+  for (let count = 0; count < 4200; count++) {
+    await driven.apply(operation.put(`other-${count}`, 'x', 0n))
+  }
+  await driven.apply(operation.deleteRange('other-', 'other.'))
+  const compacted = driven.state.revision
+  await driven.apply(operation.put('key-1', 'last', 0n), operation.compact(compacted))
+  return driven
+}
+
+describe('sweeping', () => {
+  test('resumes after a crash at any step with the same result', async () => {
+    const whole = await busyHistory()
+    const before = whole.engine.commits.length
+    await whole.sweeper().sweep()
+    const expected = await whole.engine.allRows()
+    const steps = whole.engine.commits.length - before
+    expect(steps).toBeGreaterThan(30)
+    for (const step of places(steps + 1)) {
+      const left = RecordingEngine.after(whole.engine.commits.slice(0, before + step))
+      const again = await Driven.on(left)
+      await again.sweeper().sweep()
+      expect(await left.allRows(), `after step ${step}`).toEqual(expected)
+    }
+  }, 60_000)
+
+  test("leaves only readable rows: each key's last compacted change and all later ones", async () => {
+    const { engine, state, sweeper } = await Driven.on(new RecordingEngine()).then((driven) =>
+      driven
+        .apply(
+          operation.put('a', '1', 0n),
+          operation.put('a', '2', 0n),
+          operation.put('b', '1', 0n),
+          operation.deleteRange('b', ''),
+          operation.deleteRange('a', ''),
+          operation.put('c', '1', 0n),
+          operation.compact(6),
+        )
+        .then(() => ({ engine: driven.engine, state: driven.state, sweeper: driven.sweeper() })),
+    )
+    await sweeper.sweep()
+    const names = (await engine.allRows()).map((row) => row[0])
+    // The tombstone at the compacted revision itself stays readable; c is current.
+    expect(names.filter((name) => name === 'h').length).toBe(2)
+    expect(state.canSweep).toBe(false)
+  })
+
+  test('flushes regularly, regardless of how much is swept', async () => {
+    const driven = await busyHistory()
+    await driven.sweeper().sweep()
+    expect(driven.engine.mostUnflushed).toBeLessThan(20)
+  })
+
+  test('yields after every chunk', async () => {
+    const driven = await busyHistory()
+    let turns = 0
+    await driven
+      .sweeper(async () => {
+        turns++
+      })
+      .sweep()
+    expect(turns).toBeGreaterThan(8500 / 256)
+  })
+
+  test('handles a request made while space is being reclaimed', async () => {
+    const driven = await Driven.on(new RecordingEngine())
+    const put = operation.put('a', 'x', 0n)
+    await driven.apply(put, put, put, operation.compact(3))
+    const sweeper = driven.sweeper()
+    const first = sweeper.sweep()
+    let release = () => {}
+    driven.engine.hold = new Promise((resolve) => {
+      release = resolve
+    })
+    await driven.apply(operation.compact(4))
+    const second = sweeper.sweep()
+    release()
+    await Promise.all([first, second])
+    expect(driven.state.canSweep).toBe(false)
+  })
+
+  test('rejects waiting callers when closed', async () => {
+    const driven = await busyHistory()
+    const sweeper = driven.sweeper()
+    const swept = sweeper.sweep()
+    const closed = sweeper.close()
+    await expect(swept).rejects.toMatchObject({ code: 'server-stopped' })
+    await closed
+    expect(driven.state.canSweep).toBe(true)
+  })
+})
+
+describe('reclaiming space', () => {
+  const mebibyte = 2 ** 20
+  const put = operation.put('a', 'x'.repeat(mebibyte), 0n)
+
+  /** Removes three 1 MiB changes per round and returns the reclaim counts. */
+  async function givenBack(rounds: number, totalBytes: number): Promise<number[]> {
+    const driven = await Driven.on(new RecordingEngine())
+    const sweeper = driven.sweeper()
+    driven.engine.totalBytes = totalBytes
+    await driven.apply(put)
+    const counts: number[] = []
+    for (let round = 0; round < rounds; round++) {
+      await driven.apply(put, put, put, operation.compact(driven.state.revision + 3))
+      await sweeper.sweep()
+      counts.push(driven.engine.reclaims)
+    }
+    return counts
+  }
+
+  test('starts once a quarter of the rows are removed', async () => {
+    const counts = await givenBack(6, 60 * mebibyte)
+    expect([counts[2], counts[5]]).toEqual([0, 1])
+  })
+
+  test.each([
+    [40, 1],
+    [21, 0],
+  ])('at startup with 20 MiB of rows in %i MiB runs %i times', async (totalMib, times) => {
+    const driven = await Driven.on(new RecordingEngine())
+    await driven.apply(...Array.from({ length: 20 }, () => put))
+    driven.engine.totalBytes = totalMib * mebibyte
+    await driven.sweeper().sweep()
+    expect(driven.engine.reclaims).toBe(times)
+  })
+
+  test('waits for the minimum amount of waste', async () => {
+    const counts = await givenBack(3, 1)
+    expect([counts[1], counts[2]]).toEqual([0, 1])
+  })
+})
