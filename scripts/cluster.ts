@@ -28,7 +28,10 @@ async function run(options: ScriptOptions): Promise<number> {
   const shutdown = new Shutdown()
   let isReady = false
   const cluster: Cluster = new Cluster({
-    ...{ specs, folder, guard, flags: options.memberFlags },
+    specs,
+    folder,
+    guard,
+    flags: options.memberFlags,
     onLine: (member, line) => announcer.showLine(cluster, member, line),
     onEnd: (member, end) => {
       announcer.showEnd(cluster, member, end)

@@ -76,7 +76,10 @@ export class Cluster {
     const { onLine, onEnd, ...options } = this.#options
     const urls = specs.map(({ name, peer }) => `${name}=http://${endpointOf(peer)}`)
     const member: LocalMember = new LocalMember({
-      ...{ ...options, spec, isAdded, initialCluster: urls.join(',') },
+      ...options,
+      spec,
+      isAdded,
+      initialCluster: urls.join(','),
       onLine: (line) => onLine(member, line),
       onEnd: (end) => {
         onEnd(member, end)

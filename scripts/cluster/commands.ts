@@ -194,8 +194,14 @@ function printState({ cluster, print }: CommandContext): void {
     if (status === undefined) return [name, 'unreachable', endpoint, `${pid}`]
     const { raftTerm, raftAppliedIndex, header, dbSize } = status
     return [
-      ...[name, roleOf(member), endpoint, `${pid}`, `${raftTerm}`, `${raftAppliedIndex}`],
-      ...[`${header?.revision}`, `${Math.ceil(dbSize / 1024)} KiB`],
+      name,
+      roleOf(member),
+      endpoint,
+      `${pid}`,
+      `${raftTerm}`,
+      `${raftAppliedIndex}`,
+      `${header?.revision}`,
+      `${Math.ceil(dbSize / 1024)} KiB`,
     ]
   })
   const heads = ['member', 'state', 'endpoint', 'pid', 'term', 'index', 'revision', 'data']

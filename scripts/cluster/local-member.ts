@@ -174,10 +174,24 @@ export class LocalMember {
     const clientUrl = `http://${this.endpoint}`
     const peerUrl = `http://${endpointOf(spec.peer)}`
     return [
-      ...['--name', spec.name, '--data-dir', join(folder, spec.name), '--log-format', 'json'],
-      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
-      ...['--initial-cluster', initialCluster, '--auto-promote', ...this.#joining],
+      '--name',
+      spec.name,
+      '--data-dir',
+      join(folder, spec.name),
+      '--log-format',
+      'json',
+      '--listen-client-urls',
+      clientUrl,
+      '--advertise-client-urls',
+      clientUrl,
+      '--listen-peer-urls',
+      peerUrl,
+      '--initial-advertise-peer-urls',
+      peerUrl,
+      '--initial-cluster',
+      initialCluster,
+      '--auto-promote',
+      ...this.#joining,
       ...flags,
     ]
   }

@@ -93,7 +93,10 @@ export function remoteStoreOptions(
   }
   const login = user === undefined || password === undefined ? undefined : { user, password }
   return {
-    ...{ addresses, login, clock: systemClock, timeoutMs },
+    addresses,
+    login,
+    clock: systemClock,
+    timeoutMs,
     firstContactTimeoutMs: options.timeoutMs ?? defaultFirstContactTimeoutMs,
   }
 }

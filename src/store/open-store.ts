@@ -213,11 +213,23 @@ function connect(
   const cluster = openCluster(options, { state, node, proposer, headers, leases })
   const { members } = cluster
   const publisher = new SelfPublisher({
-    ...{ engine, state, node, proposer, versions, release, clock, onBackgroundError },
+    engine,
+    state,
+    node,
+    proposer,
+    versions,
+    release,
+    clock,
+    onBackgroundError,
     quota: quotaOf(limits),
   })
   const auth = new AuthService({
-    ...{ state, node, headers, proposer, clock, random: options.random },
+    state,
+    node,
+    headers,
+    proposer,
+    clock,
+    random: options.random,
     passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
     tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
@@ -225,15 +237,23 @@ function connect(
   })
   return new ReplicatedStore({
     auth,
-    ...{ engine, state, node, hub, headers, proposer, leases },
+    engine,
+    state,
+    node,
+    hub,
+    headers,
+    proposer,
+    leases,
     ...housekeeping,
-    ...{ cluster, operations, members, versions, publisher },
-    ...{
-      maxTxnOperations,
-      nextTurn,
-      clock,
-      reads: new ReadBudget(clock, nextTurn, limits.maxReadBytes),
-    },
+    cluster,
+    operations,
+    members,
+    versions,
+    publisher,
+    maxTxnOperations,
+    nextTurn,
+    clock,
+    reads: new ReadBudget(clock, nextTurn, limits.maxReadBytes),
   })
 }
 

@@ -351,8 +351,13 @@ export class ReplicatedStore implements Store {
     const { quota, alarms, leases } = this.#parts.state.keyValues
     const downgradeTarget = this.#downgrades.target
     return {
-      ...{ totalBytes, inUseBytes, quotaBytes: quota.bytes, quotaUsedBytes: quota.usedBytes },
-      ...{ leases: leases.size, alarms: alarms.concerningAll, downgradeTarget },
+      totalBytes,
+      inUseBytes,
+      quotaBytes: quota.bytes,
+      quotaUsedBytes: quota.usedBytes,
+      leases: leases.size,
+      alarms: alarms.concerningAll,
+      downgradeTarget,
     }
   }
 

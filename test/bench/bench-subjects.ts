@@ -56,7 +56,9 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
     start: (directory, options = {}) =>
       ready(
         startMember({
-          ...{ ...common, ...options, dataDirectory: join(directory, 'data') },
+          ...common,
+          ...options,
+          dataDirectory: join(directory, 'data'),
           flags: [...flags, ...(options.flags ?? [])],
         }),
         options,
@@ -92,7 +94,9 @@ export function etcdSubject(): BenchSubject {
     start: (directory, options = {}) =>
       ready(
         startEtcd({
-          ...{ ...common, ...options, dataDirectory: join(directory, 'data') },
+          ...common,
+          ...options,
+          dataDirectory: join(directory, 'data'),
           flags: [...common.flags, ...(options.flags ?? [])],
         }),
         options,

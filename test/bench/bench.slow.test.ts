@@ -220,8 +220,16 @@ describe('the benchmark', () => {
     await using bench = await StartedProcess.start({
       command: process.execPath,
       args: [
-        ...['--import', 'tsx', program, '--no-etcd', '--keys', '0'],
-        ...['--rows', 'three members: put, distinct keys', '--seconds', '60'],
+        '--import',
+        'tsx',
+        program,
+        '--no-etcd',
+        '--keys',
+        '0',
+        '--rows',
+        'three members: put, distinct keys',
+        '--seconds',
+        '60',
       ],
       env: { TMPDIR: folder.path },
       readyText: 'Load:',

@@ -37,8 +37,13 @@ async function run(...words: string[]): Promise<End> {
   }
   const stream = { write } as NodeJS.WriteStream & { fd: 1 & 2 }
   const code = await runCommand({
-    ...{ argv: ['node', 'metastore', ...words], env: {}, stdout: stream, stderr: stream },
-    ...{ stdin: process.stdin, on: () => process, exit: process.exit },
+    argv: ['node', 'metastore', ...words],
+    env: {},
+    stdout: stream,
+    stderr: stream,
+    stdin: process.stdin,
+    on: () => process,
+    exit: process.exit,
   })
   return { code, output }
 }
@@ -46,7 +51,9 @@ async function run(...words: string[]): Promise<End> {
 /** Runs the command as a process in an empty directory, using its shebang interpreter. */
 async function runProgram(...words: string[]): Promise<End> {
   const { code, output } = await StartedProcess.run({
-    ...{ command: program, args: words, cwd: folder.path },
+    command: program,
+    args: words,
+    cwd: folder.path,
   })
   return { code, output }
 }

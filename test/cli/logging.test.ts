@@ -128,7 +128,9 @@ test('an unread FIFO does not block, and the gap is reported to its reader', asy
   logger.fatal('last')
   const dropped = logCounts.droppedLines - droppedBefore
   await using reader = await StartedProcess.start({
-    ...{ command: 'grep', args: ['--line-buffered', '-v', 'xxx', path], readyText: '"last"}\n' },
+    command: 'grep',
+    args: ['--line-buffered', '-v', 'xxx', path],
+    readyText: '"last"}\n',
   })
   const lines = reader.output.trimEnd().split('\n')
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([

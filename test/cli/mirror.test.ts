@@ -133,8 +133,16 @@ test('copies a prefix over TLS with credentials, and overwrites only with --over
   })
   await using destination = await createMetastore({ seed: { 'app/old': '0', mine: '3' } })
   const flags = [
-    ...['--from', source.endpoints.join(), '--from-cacert', root.cert, '--from-user', 'root:a:b'],
-    ...['--to', destination.endpoints.join(), '--prefix', 'app/'],
+    '--from',
+    source.endpoints.join(),
+    '--from-cacert',
+    root.cert,
+    '--from-user',
+    'root:a:b',
+    '--to',
+    destination.endpoints.join(),
+    '--prefix',
+    'app/',
   ]
   const refused = new StartedMirror(...flags)
   expect(await refused.ended).toBe(2)

@@ -39,7 +39,10 @@ test('a signal cancels the save and leaves no file', async () => {
   await using server = await createMetastore()
   const [code, printed] = await interruptedSnapshotCommand(
     (name, listener) => name === 'SIGTERM' && listener(),
-    ...['save', `${folder.path}/saved.db`, '--endpoints', server.endpoints.join()],
+    'save',
+    `${folder.path}/saved.db`,
+    '--endpoints',
+    server.endpoints.join(),
   )
   expect([code, printed]).toEqual([1, 'metastore: interrupted by SIGTERM\n'])
   expect(await readdir(folder.path)).toEqual([])

@@ -17,8 +17,14 @@ afterEach(() => server.close())
 
 const anything = fc.oneof(
   fc.anything({
-    ...{ withBigInt: true, withBoxedValues: true, withDate: true, withMap: true },
-    ...{ withNullPrototype: true, withSparseArray: true, withTypedArray: true, maxDepth: 2 },
+    withBigInt: true,
+    withBoxedValues: true,
+    withDate: true,
+    withMap: true,
+    withNullPrototype: true,
+    withSparseArray: true,
+    withTypedArray: true,
+    maxDepth: 2,
   }),
   fc.constantFrom(null, Number.NaN, -1, 0.5, 2 ** 53, '\ud800', Symbol('s'), () => 'a'),
 )

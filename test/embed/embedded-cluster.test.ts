@@ -81,7 +81,9 @@ test('every member logs the leader and each leader change', async () => {
   await waitFor('all know the leader', () => agreed(names))
   const first = lastElected('a')
   expect(first).toMatchObject({
-    ...{ level: 'info', msg: 'elected leader', caller: 'member/member.ts' },
+    level: 'info',
+    msg: 'elected leader',
+    caller: 'member/member.ts',
     leaderId: expect.stringMatching(/^[0-9a-f]{16}$/),
   })
   await servers[names.indexOf(first.leaderName)]?.close()

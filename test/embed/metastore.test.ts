@@ -110,8 +110,11 @@ describe('an embedded server', () => {
     const urls = server.endpoints.map((endpoint) => `http://${endpoint}`)
     expect(await server.store.members()).toEqual([
       {
-        ...{ id: server.store.getRaftStatus().nodeId, name: 'one', clientUrls: urls },
-        ...{ peerUrls: ['http://localhost:2380'], isLearner: false },
+        id: server.store.getRaftStatus().nodeId,
+        name: 'one',
+        clientUrls: urls,
+        peerUrls: ['http://localhost:2380'],
+        isLearner: false,
       },
     ])
   })
@@ -219,7 +222,11 @@ describe('an embedded server', () => {
     const messages: string[] = []
     const note = (message: string) => void messages.push(message)
     const logger = {
-      ...{ debug: note, info: note, warn: note, error: note, fatal: note },
+      debug: note,
+      info: note,
+      warn: note,
+      error: note,
+      fatal: note,
       with: () => logger,
     }
     await create({ logger })

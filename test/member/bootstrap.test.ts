@@ -21,7 +21,9 @@ function checkOf(network: InMemoryNetwork, id: bigint, given: Given = {}): Boots
   return new BootstrapCheck({
     transport: given.transport ?? network.transport(id),
     isConnected: () => isConnected,
-    ...{ hasData, timeoutMs, clock: systemClock },
+    hasData,
+    timeoutMs,
+    clock: systemClock,
   })
 }
 

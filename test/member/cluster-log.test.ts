@@ -8,8 +8,10 @@ import { serveMember } from '../support/served-member.js'
 
 test('logs added, updated and removed members', async () => {
   await using served = await serveMember(
-    ...['--listen-client-urls', 'http://127.0.0.1:0'],
-    ...['--listen-peer-urls', `http://127.0.0.1:${await freePort()}`],
+    '--listen-client-urls',
+    'http://127.0.0.1:0',
+    '--listen-peer-urls',
+    `http://127.0.0.1:${await freePort()}`,
   )
   const { cluster } = served.member.store
   const [first, second] = [['http://127.0.0.1:1'], ['http://127.0.0.1:2']]

@@ -39,10 +39,18 @@ test.each(hostKinds)('TLS connections count from accept to close (%s)', async (k
   const identity = selfSigned()
   const files = writeIdentity(folder.path, 'server', identity)
   await using served = await serveMember(
-    ...['--grpc-server', kind, '--max-client-connections', '2'],
-    ...['--listen-client-urls', 'https://127.0.0.1:0'],
-    ...['--listen-metrics-urls', 'http://127.0.0.1:0'],
-    ...['--cert-file', files.cert, '--key-file', files.key],
+    '--grpc-server',
+    kind,
+    '--max-client-connections',
+    '2',
+    '--listen-client-urls',
+    'https://127.0.0.1:0',
+    '--listen-metrics-urls',
+    'http://127.0.0.1:0',
+    '--cert-file',
+    files.cert,
+    '--key-file',
+    files.key,
   )
   const [metricsUrl = ''] = served.member.metricsUrls
   const read = (name: string) => metric(metricsUrl, name, 'client')
@@ -74,10 +82,19 @@ test('idle connections on all ports leave descriptors for storage', async () => 
   const [port = 0, peerPort = 0, metricsPort = 0] = await freePorts(3)
   const [peerUrl, metricsUrl] = [`http://127.0.0.1:${peerPort}`, `http://127.0.0.1:${metricsPort}`]
   await using member = await startMember({
-    ...{ engine: 'level', dataDirectory: `${folder.path}/data`, port, descriptorLimit: 200 },
+    engine: 'level',
+    dataDirectory: `${folder.path}/data`,
+    port,
+    descriptorLimit: 200,
     flags: [
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
-      ...['--listen-metrics-urls', metricsUrl, '--max-client-connections', '1000'],
+      '--listen-peer-urls',
+      peerUrl,
+      '--initial-advertise-peer-urls',
+      peerUrl,
+      '--listen-metrics-urls',
+      metricsUrl,
+      '--max-client-connections',
+      '1000',
     ],
   })
   const client = new RawClient(member.endpoint)

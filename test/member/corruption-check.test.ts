@@ -44,7 +44,10 @@ async function startChecked(everythingMs = 3_600_000) {
   await cluster.settled()
   const checkOf = (store: Store) =>
     new CorruptionCheck({
-      ...{ store, memberId: idOf(store), clock: cluster.clock, logger: silentLogger },
+      store,
+      memberId: idOf(store),
+      clock: cluster.clock,
+      logger: silentLogger,
       configuration: { beforeServing: false, compactionMs, everythingMs },
       peerIds: () => cluster.others(store),
       hashOf: (id, revision, bypassCache) => {
@@ -54,7 +57,12 @@ async function startChecked(everythingMs = 3_600_000) {
     })
   const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]
   return {
-    ...{ cluster, leader, follower, followerCheck, stopped, askedRevisions },
+    cluster,
+    leader,
+    follower,
+    followerCheck,
+    stopped,
+    askedRevisions,
     async [Symbol.asyncDispose]() {
       await cluster.wait(Promise.all([leaderCheck.close(), followerCheck.close()]))
       await cluster[Symbol.asyncDispose]()

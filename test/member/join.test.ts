@@ -9,15 +9,29 @@ test("a member cannot join with another member's name", async () => {
   const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`)
   const [firstUrl = '', ownUrl = '', downUrl = ''] = urls
   await using first = await serveMember(
-    ...['--name', 'a', '--listen-client-urls', 'http://127.0.0.1:0'],
-    ...['--listen-peer-urls', firstUrl, '--initial-advertise-peer-urls', firstUrl],
+    '--name',
+    'a',
+    '--listen-client-urls',
+    'http://127.0.0.1:0',
+    '--listen-peer-urls',
+    firstUrl,
+    '--initial-advertise-peer-urls',
+    firstUrl,
   )
   const added = await first.member.store.cluster.addMember({ peerUrls: [ownUrl], isLearner: true })
   const joinAs = (name: string, ...flags: readonly string[]) => {
     const words = [
-      ...['--name', name, '--initial-cluster-state', 'existing', ...flags],
-      ...['--listen-peer-urls', ownUrl, '--initial-advertise-peer-urls', ownUrl],
-      ...['--initial-cluster', `first=${firstUrl},${name}=${ownUrl},last=${downUrl}`],
+      '--name',
+      name,
+      '--initial-cluster-state',
+      'existing',
+      ...flags,
+      '--listen-peer-urls',
+      ownUrl,
+      '--initial-advertise-peer-urls',
+      ownUrl,
+      '--initial-cluster',
+      `first=${firstUrl},${name}=${ownUrl},last=${downUrl}`,
     ]
     const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
     if (invocation.kind !== 'serve') throw new Error('nothing to serve')

@@ -33,9 +33,16 @@ test('three members restored from one snapshot form a new cluster with its data'
   )
   for (const name of names) {
     const [code, printed] = await snapshotCommand(
-      ...['restore', file, '--data-dir', `${folder.path}/${name}`, '--name', name],
-      ...['--initial-advertise-peer-urls', String(initialCluster[name])],
-      ...['--initial-cluster', names.map((each) => `${each}=${initialCluster[each]}`).join()],
+      'restore',
+      file,
+      '--data-dir',
+      `${folder.path}/${name}`,
+      '--name',
+      name,
+      '--initial-advertise-peer-urls',
+      String(initialCluster[name]),
+      '--initial-cluster',
+      names.map((each) => `${each}=${initialCluster[each]}`).join(),
     )
     expect([code, printed]).toEqual([0, expect.stringContaining('revision 1000000302')])
     expect(printed).toContain('\rrestoring: 301 changes')

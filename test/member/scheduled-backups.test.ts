@@ -68,15 +68,13 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
       },
     }
     const backups = new ScheduledBackups({
-      ...{
-        configuration,
-        store,
-        files,
-        clock,
-        work,
-        clusterStatus,
-        logger: recordingLogger(lines),
-      },
+      configuration,
+      store,
+      files,
+      clock,
+      work,
+      clusterStatus,
+      logger: recordingLogger(lines),
       dateMs: () => clock.nowMs(),
     })
     return { backups, work }
@@ -110,7 +108,8 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   member.isBroken = true
   await passMinute()
   expect(lines.at(-1)).toMatchObject({
-    ...{ level: 'error', message: 'backup failed' },
+    level: 'error',
+    message: 'backup failed',
     fields: { lastBackup: '1970-01-01T00:02:00.000Z' },
   })
   expect(second.work.isBackupFailing).toBe(true)

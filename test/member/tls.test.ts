@@ -54,7 +54,8 @@ async function serve(...flags: readonly string[]): Promise<Served> {
   const member = await serveMember('--listen-client-urls', 'https://127.0.0.1:0', ...flags)
   const port = Number(new URL(member.url).port)
   return {
-    ...{ ...member, port },
+    ...member,
+    port,
     connect: (identity) => connectTls(port, { ca: authority.identity.cert, ...identity }),
   }
 }

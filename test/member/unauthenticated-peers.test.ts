@@ -57,8 +57,14 @@ test.each([
 test('a plaintext peer port logs a warning, and rejects replacements at a new URL and requests from non-members', async () => {
   const [url = '', ownUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
   await using served = await serveMember(
-    ...['--name', 'a', '--listen-client-urls', 'http://127.0.0.1:0'],
-    ...['--listen-peer-urls', url, '--initial-advertise-peer-urls', url],
+    '--name',
+    'a',
+    '--listen-client-urls',
+    'http://127.0.0.1:0',
+    '--listen-peer-urls',
+    url,
+    '--initial-advertise-peer-urls',
+    url,
   )
   const warnings = served.lines.filter(({ level }) => level === 'warn')
   expect(warnings.map(({ message }) => message).join()).toContain('peer port is unauthenticated')

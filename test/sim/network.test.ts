@@ -8,7 +8,10 @@ import { SimulatedNetwork } from './world/network.js'
 import { SimulatedProcess } from './world/process.js'
 
 const request: SnapshotRequest = {
-  ...{ type: 'snapshot-request', from: 1n, to: 2n, term: 1 },
+  type: 'snapshot-request',
+  from: 1n,
+  to: 2n,
+  term: 1,
   snapshot: { index: 1, term: 1, configuration: configurationOf([1n, 2n]) },
 }
 

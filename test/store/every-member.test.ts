@@ -158,8 +158,13 @@ describe('a member without a quorum', () => {
         rejection(store.moveLeader(1n)),
       ])
       expect(await cluster.wait(refused)).toEqual([
-        ...['no-leader', 'no-leader', 'request-timed-out'],
-        ...['no-leader', 'no-leader', 'no-leader', 'not-leader'],
+        'no-leader',
+        'no-leader',
+        'request-timed-out',
+        'no-leader',
+        'no-leader',
+        'no-leader',
+        'not-leader',
       ])
       expect(cluster.clock.nowMs() - startMs).toBeLessThanOrEqual(requestTimeoutMs + 200)
     }

@@ -81,7 +81,10 @@ export class ClusterProcesses implements StartedCluster {
     if (engine === undefined) throw new Error(`${spec.name} has no engine`)
     const port = Number(spec.endpoint.split(':')[1])
     const member = await startMember({
-      ...{ engine, port, name: spec.name, dataDirectory: spec.dataDirectory },
+      engine,
+      port,
+      name: spec.name,
+      dataDirectory: spec.dataDirectory,
       flags: [...clusterFlags(spec, this.specs), ...flags],
       ...(readyTimeoutMs === undefined ? {} : { readyTimeoutMs }),
       ...change,
@@ -152,8 +155,12 @@ export async function allocateMemberSpecs(folder: string): Promise<readonly Memb
 /** Returns the etcd-compatible flags that make `spec` a member of `specs`. */
 export function clusterFlags(spec: MemberSpec, specs: readonly MemberSpec[]): readonly string[] {
   return [
-    ...['--listen-peer-urls', spec.peerUrl, '--initial-advertise-peer-urls', spec.peerUrl],
-    ...['--initial-cluster', initialClusterOf(specs)],
+    '--listen-peer-urls',
+    spec.peerUrl,
+    '--initial-advertise-peer-urls',
+    spec.peerUrl,
+    '--initial-cluster',
+    initialClusterOf(specs),
   ]
 }
 

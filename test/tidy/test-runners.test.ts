@@ -16,8 +16,14 @@ test('built-in types are checked with base/realm.ts, which works in the Jest san
 test('timers come from base/timers.ts, which fake timers do not affect', () => {
   const timersPath = 'src/base/timers.ts'
   const fakedGlobals = [
-    ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'performance'],
-    ...['clearTimeout', 'clearInterval', 'clearImmediate'],
+    'setTimeout',
+    'setInterval',
+    'setImmediate',
+    'queueMicrotask',
+    'performance',
+    'clearTimeout',
+    'clearInterval',
+    'clearImmediate',
   ]
   const fakedElsewhere = /'node:timers(?:\/promises)?'|\bprocess\.(?:nextTick|hrtime)\b/g
   const violations = sources

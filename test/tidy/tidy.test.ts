@@ -137,8 +137,13 @@ describe('the source tree', () => {
 
   test('optional packages are not loaded at startup', () => {
     const rare = [
-      ...['@grpc/grpc-js', '@grpc/proto-loader', 'yaml', 'pino-pretty'],
-      ...['@bufbuild/protobuf', 'prom-client', 'node:http'],
+      '@grpc/grpc-js',
+      '@grpc/proto-loader',
+      'yaml',
+      'pino-pretty',
+      '@bufbuild/protobuf',
+      'prom-client',
+      'node:http',
     ]
     const loaded = packagesLoadedBy('src/cli/serve.ts')
     expect(loaded).toContain('pino')
@@ -201,7 +206,11 @@ describe('the project', () => {
       ...listFiles('test', () => true),
       ...listFiles('scripts', () => true),
       ...listFiles('docs', () => true),
-      ...['README.md', 'CHANGELOG.md', 'package.json', 'package-lock.json', '.ci/run'],
+      'README.md',
+      'CHANGELOG.md',
+      'package.json',
+      'package-lock.json',
+      '.ci/run',
     ]
     const guilty = files.filter((path) => {
       if (path === 'test/tidy/tidy.test.ts') return false

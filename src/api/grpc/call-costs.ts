@@ -81,9 +81,14 @@ function workMsOf(stages: readonly Stage[]): number {
 function fieldsOf({ path, context, status, startedMs, endedMs, stages, keys }: CallCost) {
   const times = stages.map(({ name, fromMs, toMs }) => [`${name}Ms`, Math.round(toMs - fromMs)])
   return {
-    ...{ method: path, code: status.code, client: context.peer.address },
-    ...{ durationMs: Math.round(endedMs - startedMs), ...Object.fromEntries(times) },
-    ...{ keys, requestBytes: context.receivedBytes, responseBytes: context.sentBytes },
+    method: path,
+    code: status.code,
+    client: context.peer.address,
+    durationMs: Math.round(endedMs - startedMs),
+    ...Object.fromEntries(times),
+    keys,
+    requestBytes: context.receivedBytes,
+    responseBytes: context.sentBytes,
   }
 }
 

@@ -59,7 +59,9 @@ export function describeCluster(
     const connection = new ClientConnection({
       ...address,
       tls: address.isSecure ? tls() : undefined,
-      ...{ clock, maxReceiveBytes, pingIntervalMs: timeoutMs },
+      clock,
+      maxReceiveBytes,
+      pingIntervalMs: timeoutMs,
       onLost: fail,
       onInternalError: (error) => fail(messageOf(error)),
     })

@@ -70,7 +70,9 @@ export class MetastoreCluster implements AsyncDisposable {
     this.#slots = urls.map((url, at) => ({
       name: names.charAt(at),
       id: initialMemberId([url], token),
-      ...{ port: ports[at] ?? 0, disk: new MemoryDisk(), member: undefined },
+      port: ports[at] ?? 0,
+      disk: new MemoryDisk(),
+      member: undefined,
     }))
     this.#initialCluster = Object.fromEntries(urls.map((url, at) => [names.charAt(at), url]))
     this.endpoints = this.#slots.map(({ port }) => `${host}:${port}`)
@@ -218,7 +220,11 @@ export class MetastoreCluster implements AsyncDisposable {
   #startMember({ name, id, port, disk }: MemberSlot, canHaveLeader: boolean): Promise<Metastore> {
     const options: MetastoreOptions = {
       ...this.#options,
-      ...{ host, port, name, initialCluster: this.#initialCluster, initialClusterToken: token },
+      host,
+      port,
+      name,
+      initialCluster: this.#initialCluster,
+      initialClusterToken: token,
       ...(canHaveLeader ? {} : { waitClusterReadyTimeoutMs: 1 }),
     }
     return Metastore.start(options, {

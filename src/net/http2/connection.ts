@@ -66,7 +66,10 @@ export class Http2Connection {
     const writeBuffer = new WriteBuffer(socket, options.flushScheduler, () => this.#onDrain())
     const writer = new FrameWriter(writeBuffer)
     const streams = new Streams({
-      ...{ writeBuffer, writer, peerSettings, settings },
+      writeBuffer,
+      writer,
+      peerSettings,
+      settings,
       onIdle: () => this.#closeIfDone(),
       onInternalError: options.onInternalError,
     })
@@ -75,7 +78,9 @@ export class Http2Connection {
     this.#streams = streams
     writer.settings(encodeSettings(settings))
     const handler = new FrameHandler({
-      ...{ streams, writer, peerSettings },
+      streams,
+      writer,
+      peerSettings,
       maxHeaderListBytes: settings.maxHeaderListBytes,
       onStream: options.onStream,
       onGoAway: () => this.#onGoAway(),

@@ -105,7 +105,11 @@ function interceptUnknownPaths(server: Server): void {
   if (retrieveHandler === undefined) return
   lookup._retrieveHandler = (path) =>
     retrieveHandler.call(server, path) ?? {
-      ...{ path, type: 'unary', func: ignore, serialize: sameBytes, deserialize: sameBytes },
+      path,
+      type: 'unary',
+      func: ignore,
+      serialize: sameBytes,
+      deserialize: sameBytes,
     }
 }
 

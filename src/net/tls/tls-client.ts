@@ -11,7 +11,9 @@ import type { Credentials } from './credentials.js'
 export function connectTls({ host, port }: Address, options: ConnectionOptions): TLSSocket {
   const socket = connect({
     ...options,
-    ...{ host, port, ALPNProtocols: ['h2'] },
+    host,
+    port,
+    ALPNProtocols: ['h2'],
     // SNI does not allow IP addresses (RFC 6066).
     ...(isIP(host) === 0 && { servername: host }),
   })

@@ -269,7 +269,15 @@ export function startLeases(options: LeasesOptions): LeaseService {
   })
   const leaderLeases = new LeaderLeases({ node, state, lessor })
   return new LeaseService({
-    ...{ lessor, leaderLeases, node, state, clock, random, proposer, headers, release },
+    lessor,
+    leaderLeases,
+    node,
+    state,
+    clock,
+    random,
+    proposer,
+    headers,
+    release,
     minTtlSeconds: Math.ceil((1.5 * electionTimeoutMs) / 1000),
     timeoutMs: options.requestTimeoutMs,
   })

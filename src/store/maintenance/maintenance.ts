@@ -311,7 +311,10 @@ export class Snapshots {
     try {
       const { appliedIndex, appliedTerm } = contents
       const { sizeBytes, pieces } = encodeSnapshot(contents, {
-        ...{ appliedIndex, appliedTerm, members: members.list(), clusterVersion: versions.cluster },
+        appliedIndex,
+        appliedTerm,
+        members: members.list(),
+        clusterVersion: versions.cluster,
         storageVersion: etcdStorageVersion,
       })
       yield* responses(sizeBytes, pieces)

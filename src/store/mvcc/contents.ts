@@ -91,7 +91,10 @@ export function captureContents(
   // resurrected.
   const deletionsFrom = index.past.canSweep(compactedRevision) ? 0 : compactedRevision
   return {
-    ...{ appliedIndex, appliedTerm, revision, compactedRevision },
+    appliedIndex,
+    appliedTerm,
+    revision,
+    compactedRevision,
     known: index.known,
     leaseCount,
     alarms,

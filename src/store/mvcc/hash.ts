@@ -54,7 +54,9 @@ export async function hashAt(
   const isOfRest = !isAnyLive && compactedRevision > 0
   return {
     hash: isOfRest ? (await scan.run(compactedRevision)).hash : hash,
-    ...{ hashRevision, revision, compactedRevision },
+    hashRevision,
+    revision,
+    compactedRevision,
   }
 }
 

@@ -173,7 +173,10 @@ export class KeyValueState implements History, SweepTarget {
   install({ index, progress, requiredVersion, leases, alarms, auth }: ReceivedState): void {
     this.#index = index
     this.#savedIndex = new SavedIndex({
-      ...{ engine: this.#engine, index, reads: this.#reads, folder: this.#indexFolder },
+      engine: this.#engine,
+      index,
+      reads: this.#reads,
+      folder: this.#indexFolder,
       committed: () => this.#committed,
     })
     this.#reservation = new PrefixReservation(this.#stage, index)

@@ -180,7 +180,10 @@ export class Catalog {
 
 function summaryOf({ name, id: topicId, replicationFactor, partitions, config }: TopicMetadata) {
   return {
-    ...{ name, topicId, replicationFactor, partitionCount: partitions.length },
+    name,
+    topicId,
+    replicationFactor,
+    partitionCount: partitions.length,
     config: [...config].map(([key, value]) => TopicConfig.create({ name: key, value: `${value}` })),
   }
 }

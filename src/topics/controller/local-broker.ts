@@ -116,8 +116,17 @@ export class LocalBroker {
         return FollowerStatus.create({ brokerId, matchIndex, lag })
       })
       return ReplicaStatus.create({
-        ...{ partition: partitionOf(id), brokerId: this.memberId, state: role },
-        ...{ leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes, followers },
+        partition: partitionOf(id),
+        brokerId: this.memberId,
+        state: role,
+        leaderId,
+        term,
+        commit,
+        applied,
+        endOffset,
+        firstOffset,
+        sizeBytes,
+        followers,
       })
     })
     return DescribeQuorumResponse.create({ replicas })

@@ -147,7 +147,8 @@ export function encodeTopic({
   const byPartition = (brokers: TopicMetadata['moves']) =>
     Object.fromEntries([...brokers].map(([partition, ids]) => [partition, hex(ids)]))
   const stored: StoredTopic = {
-    ...{ replicationFactor, partitions: partitions.map(hex) },
+    replicationFactor,
+    partitions: partitions.map(hex),
     ...(moves.size > 0 && { moves: byPartition(moves) }),
     ...(leaving.size > 0 && { leaving: byPartition(leaving) }),
     ...(config.size > 0 && { config: Object.fromEntries(config) }),
@@ -162,7 +163,10 @@ export function decodeTopic({ key, value, createRevision, modRevision }: KeyValu
   const byPartition = (brokers: typeof moves) =>
     new Map(Object.entries(brokers).map(([partition, hex]) => [Number(partition), ids(hex)]))
   return {
-    ...{ name: nameIn(key), id: createRevision, modRevision, replicationFactor },
+    name: nameIn(key),
+    id: createRevision,
+    modRevision,
+    replicationFactor,
     partitions: partitions.map(ids),
     moves: byPartition(moves),
     leaving: byPartition(leaving),

@@ -53,8 +53,10 @@ export function modifiedAt(key: Buffer, modRevision: number): Compare {
 /** Checks that no key with `prefix` was modified after `revision`. */
 export function allModifiedUpTo(prefix: string, revision: number): Compare {
   return Compare.create({
-    ...{ ...prefixRange(prefix), target: CompareTarget.MOD },
-    ...{ modRevision: revision + 1, result: CompareResult.LESS },
+    ...prefixRange(prefix),
+    target: CompareTarget.MOD,
+    modRevision: revision + 1,
+    result: CompareResult.LESS,
   })
 }
 

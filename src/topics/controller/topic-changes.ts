@@ -385,7 +385,10 @@ export class TopicChanges {
     const isStopped = (_: unknown, partition: number) =>
       !hostsOf(stored, partition).some((id) => failures.has(id))
     return DeleteTopicResponse.create({
-      ...{ header, name, topicId, partitionsDeleted: partitions.length },
+      header,
+      name,
+      topicId,
+      partitionsDeleted: partitions.length,
       raftGroupsStopped: partitions.filter(isStopped).length,
       failures: [...failures].map(([id, error]) => {
         const broker = `broker ${excerpt(names.get(id) ?? '')} (${toHexId(id)})`

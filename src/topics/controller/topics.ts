@@ -169,7 +169,12 @@ export class Topics {
   async #open(): Promise<Work> {
     const { store, network, clock, counts, brokerTimeoutSeconds, openGroups } = this.#options
     const broker = new LocalBroker({
-      ...{ store, network, clock, counts, brokerTimeoutSeconds, groups: await openGroups() },
+      store,
+      network,
+      clock,
+      counts,
+      brokerTimeoutSeconds,
+      groups: await openGroups(),
       logger: this.#options.logger,
       memberId: store.getRaftStatus().nodeId,
       onError: (what, error) => this.#warn(what, error),

@@ -48,7 +48,10 @@ export function Users() {
       </div>
       {opened !== undefined && (
         <OpenedDialog
-          {...{ opened, access: value, onOpen: setOpened, onChanged: reload }}
+          opened={opened}
+          access={value}
+          onOpen={setOpened}
+          onChanged={reload}
           onClose={() => setOpened(undefined)}
         />
       )}
@@ -76,10 +79,12 @@ function OpenedDialog({ opened, access, onOpen, onChanged, onClose }: OpenedDial
   if (kind === 'user') {
     const user = access.users.find((each) => each.name === name) ?? { name, roles: [] }
     const roles = [...new Set(['root', ...access.roles.map((role) => role.name)])]
-    return <UserDialog key={name} {...{ user, roles, onChanged, onClose }} />
+    return (
+      <UserDialog key={name} user={user} roles={roles} onChanged={onChanged} onClose={onClose} />
+    )
   }
   const role = access.roles.find((each) => each.name === name) ?? { name, permissions: [] }
-  return <RoleDialog key={name} {...{ role, onChanged, onClose }} />
+  return <RoleDialog key={name} role={role} onChanged={onChanged} onClose={onClose} />
 }
 
 interface LogInRuleProps {

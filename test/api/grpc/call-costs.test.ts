@@ -40,7 +40,10 @@ async function serve(slowCallMs: number, slowApplyMs: number): Promise<MeasuredM
   const clock = systemClock
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const { routes, interceptors = [] } = memberServices({
-    ...{ store, versions, clock, electionTimeoutMs: 100 },
+    store,
+    versions,
+    clock,
+    electionTimeoutMs: 100,
   })
   const tracing = await loadTracing(clock)
   const logger = recordingLogger(lines)
@@ -117,7 +120,10 @@ describe('OpenTelemetry tracing', () => {
       await member.client.unary(KvService.put, PutRequest.create())
       const spans = exporter.getFinishedSpans()
       expect(spans.map(({ name }) => name)).toEqual([
-        ...['log', 'apply', 'respond', 'etcdserverpb.KV/Put'],
+        'log',
+        'apply',
+        'respond',
+        'etcdserverpb.KV/Put',
         'etcdserverpb.KV/Put',
       ])
       const [log, , respond, whole, refused] = spans as [ReadableSpan, ...ReadableSpan[]]

@@ -29,7 +29,10 @@ async function list(request: Partial<Record<'prefix' | 'after' | 'delimiter', st
   const response = await client.call(
     KeysService.list,
     ListKeysRequest.create({
-      ...{ prefix: bytes(prefix), after: bytes(after), delimiter: bytes(delimiter), limit },
+      prefix: bytes(prefix),
+      after: bytes(after),
+      delimiter: bytes(delimiter),
+      limit,
     }),
   )
   const entries = response.entries.map(({ name, count, kv }) => {

@@ -144,12 +144,13 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
   const versions = { api: '3.7.1', storage: '3.7.0' }
   const shared = { store, versions, maxReceiveBytes: 1024 * 1024 }
   const site = {
-    ...{ ...shared, work: new WorkCounts(), logger: silentLogger, pages: 'all' as const },
-    ...{
-      access: { origins: new Set(['*']), hosts: new Set(['*']) },
-      hasGateway: true,
-      hasWebUi: false,
-    },
+    ...shared,
+    work: new WorkCounts(),
+    logger: silentLogger,
+    pages: 'all' as const,
+    access: { origins: new Set(['*']), hosts: new Set(['*']) },
+    hasGateway: true,
+    hasWebUi: false,
   }
   const options = {
     ...shared,
@@ -172,8 +173,14 @@ async function serveStuckPuts(kind: HostKind, wait: Wait, port = 0) {
 
 function putOverGrpc(port: number, metadata: Record<string, string> = {}): Promise<CallEnd> {
   const connection = new ClientConnection({
-    ...{ host: '127.0.0.1', port, tls: undefined, clock: systemClock },
-    ...{ pingIntervalMs: 60_000, maxReceiveBytes: 1024, onClosing() {}, onLost() {} },
+    host: '127.0.0.1',
+    port,
+    tls: undefined,
+    clock: systemClock,
+    pingIntervalMs: 60_000,
+    maxReceiveBytes: 1024,
+    onClosing() {},
+    onLost() {},
   })
   return new Promise<CallEnd>((onEnd) => {
     const call = connection.call(putPath, metadata, { onMessage() {}, onDrain() {}, onEnd })

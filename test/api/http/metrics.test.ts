@@ -55,14 +55,25 @@ let ofTwo: HttpMember
 beforeAll(async () => {
   folder = await temporaryFolder('metrics')
   alone = await serveHttp(
-    ...['--data-dir', join(folder.path, 'data'), '--engine', 'level'],
-    ...['--backup-directory', join(folder.path, 'backups')],
+    '--data-dir',
+    join(folder.path, 'data'),
+    '--engine',
+    'level',
+    '--backup-directory',
+    join(folder.path, 'backups'),
   )
   const [own, other] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
   ofTwo = await serveHttp(
-    ...['--initial-cluster', `default=${own},other=${other}`, '--metrics', 'extensive'],
-    ...['--initial-advertise-peer-urls', `${own}`, '--listen-peer-urls', `${own}`],
-    ...['--wait-cluster-ready-timeout', '1ms'],
+    '--initial-cluster',
+    `default=${own},other=${other}`,
+    '--metrics',
+    'extensive',
+    '--initial-advertise-peer-urls',
+    `${own}`,
+    '--listen-peer-urls',
+    `${own}`,
+    '--wait-cluster-ready-timeout',
+    '1ms',
   )
 })
 
@@ -233,8 +244,14 @@ test('counts peer traffic per member', async () => {
   const members = await Promise.all(
     urls.map((url, at) =>
       serveHttp(
-        ...['--name', `m${at}`, '--initial-cluster', `m0=${urls[0]},m1=${urls[1]}`],
-        ...['--initial-advertise-peer-urls', url, '--listen-peer-urls', url],
+        '--name',
+        `m${at}`,
+        '--initial-cluster',
+        `m0=${urls[0]},m1=${urls[1]}`,
+        '--initial-advertise-peer-urls',
+        url,
+        '--listen-peer-urls',
+        url,
       ),
     ),
   )

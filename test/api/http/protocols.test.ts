@@ -24,8 +24,15 @@ beforeAll(async () => {
   const root = writeIdentity(folder.path, 'root', authority.identity)
   plain = await serveHttp()
   secure = await serveHttp(
-    ...['--listen-client-urls', 'https://127.0.0.1:0', '--client-cert-auth'],
-    ...['--cert-file', server.cert, '--key-file', server.key, '--trusted-ca-file', root.cert],
+    '--listen-client-urls',
+    'https://127.0.0.1:0',
+    '--client-cert-auth',
+    '--cert-file',
+    server.cert,
+    '--key-file',
+    server.key,
+    '--trusted-ca-file',
+    root.cert,
   )
 })
 

@@ -14,7 +14,10 @@ test('an error after the response has started is logged and aborts only that exc
   } as unknown as SiteOptions
   let aborted = 0
   const exchange = {
-    ...{ method: 'GET', target: '/nowhere', peer: { isSecure: false }, header: () => undefined },
+    method: 'GET',
+    target: '/nowhere',
+    peer: { isSecure: false },
+    header: () => undefined,
     respondText: () => {
       throw new Error('broken')
     },

@@ -34,7 +34,10 @@ export async function h2load(options: H2loadOptions): Promise<Measurement> {
   length.writeUInt32BE(options.message.length, 1)
   const body = Buffer.concat([length, options.message])
   const flags = [
-    ...['-H', 'content-type: application/grpc', '-H', 'te: trailers'],
+    '-H',
+    'content-type: application/grpc',
+    '-H',
+    'te: trailers',
     ...(options.token === undefined ? [] : ['-H', `token: ${options.token}`]),
   ]
   return drive(options, body, flags, await oneResponseBytes(options))
@@ -59,9 +62,17 @@ async function drive(
   const log = join(folder.path, 'log')
   await writeFile(bodyFile, body)
   const { stdout } = await run('h2load', [
-    ...['-c', `${options.connections}`, '-m', `${options.streams}`],
-    ...['-D', `${options.measureSeconds}`, `--warm-up-time=${options.warmUpSeconds}`],
-    ...['-d', bodyFile, ...flags, `--log-file=${log}`],
+    '-c',
+    `${options.connections}`,
+    '-m',
+    `${options.streams}`,
+    '-D',
+    `${options.measureSeconds}`,
+    `--warm-up-time=${options.warmUpSeconds}`,
+    '-d',
+    bodyFile,
+    ...flags,
+    `--log-file=${log}`,
     `${options.tls ? 'https' : 'http'}://127.0.0.1:${options.port}${options.path}`,
   ])
   const figure = readReport(stdout, responseBytes)

@@ -84,9 +84,17 @@ async function restoreEtcd(file: string): Promise<ServerProcess> {
     peerUrl: `http://127.0.0.1:${await freePort()}`,
   }
   run(hasEtcdutl() ? 'etcdutl' : 'etcdctl', [
-    ...['snapshot', 'restore', file, '--data-dir', dataDirectory, '--name', spec.name],
-    ...['--initial-cluster', `${spec.name}=${spec.peerUrl}`],
-    ...['--initial-advertise-peer-urls', spec.peerUrl],
+    'snapshot',
+    'restore',
+    file,
+    '--data-dir',
+    dataDirectory,
+    '--name',
+    spec.name,
+    '--initial-cluster',
+    `${spec.name}=${spec.peerUrl}`,
+    '--initial-advertise-peer-urls',
+    spec.peerUrl,
   ])
   return startEtcd({ dataDirectory, spec })
 }

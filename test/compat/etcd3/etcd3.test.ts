@@ -236,10 +236,17 @@ test('etcd3 connects over TLS and authenticates with a password', async () => {
   const authority = new Authority()
   const { cert, key } = writeIdentity(folder.path, 'server', authority.issue())
   await using member = await startMember({
-    ...{ engine: 'memory', dataDirectory: `${folder.path}/data` },
+    engine: 'memory',
+    dataDirectory: `${folder.path}/data`,
     flags: [
-      ...['--listen-client-urls', 'https://127.0.0.1:0', '--advertise-client-urls', ''],
-      ...['--cert-file', cert, '--key-file', key],
+      '--listen-client-urls',
+      'https://127.0.0.1:0',
+      '--advertise-client-urls',
+      '',
+      '--cert-file',
+      cert,
+      '--key-file',
+      key,
     ],
   })
   const [hosts = ''] = /https:\/\/127\.0\.0\.1:\d+/.exec(member.process.output) ?? []

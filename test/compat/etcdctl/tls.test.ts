@@ -12,11 +12,20 @@ test('etcdctl connects over TLS as the user named in its certificate', async () 
   const server = write('server')
   const root = writeIdentity(folder.path, 'authority', authority.identity)
   await using member = await startMember({
-    ...{ engine: 'memory', dataDirectory: `${folder.path}/data` },
+    engine: 'memory',
+    dataDirectory: `${folder.path}/data`,
     flags: [
-      ...['--listen-client-urls', 'https://127.0.0.1:0', '--advertise-client-urls', ''],
-      ...['--cert-file', server.cert, '--key-file', server.key],
-      ...['--client-cert-auth', '--trusted-ca-file', root.cert],
+      '--listen-client-urls',
+      'https://127.0.0.1:0',
+      '--advertise-client-urls',
+      '',
+      '--cert-file',
+      server.cert,
+      '--key-file',
+      server.key,
+      '--client-cert-auth',
+      '--trusted-ca-file',
+      root.cert,
     ],
   })
   const [url = ''] = /https:\/\/127\.0\.0\.1:\d+/.exec(member.process.output) ?? []

@@ -81,8 +81,14 @@ async function startRecorded(
   }
   const anyPort = 'http://127.0.0.1:0'
   const words = [
-    ...['--name', 'm1', '--engine', 'memory'],
-    ...['--listen-client-urls', anyPort, '--listen-peer-urls', anyPort],
+    '--name',
+    'm1',
+    '--engine',
+    'memory',
+    '--listen-client-urls',
+    anyPort,
+    '--listen-peer-urls',
+    anyPort,
   ]
   const invocation = readInvocation({
     // Disable the web UI, which serves paths that etcd does not.

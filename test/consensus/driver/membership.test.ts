@@ -30,8 +30,13 @@ async function startFollower() {
   const append = (...entries: Entry[]) => {
     const previousIndex = (entries[0]?.index ?? 1) - 1
     transport.deliver({
-      ...{ type: 'append-request', from: 8n, to: 7n, term: 2 },
-      ...{ previousIndex, previousTerm: previousIndex === 0 ? 0 : 2, entries },
+      type: 'append-request',
+      from: 8n,
+      to: 7n,
+      term: 2,
+      previousIndex,
+      previousTerm: previousIndex === 0 ? 0 : 2,
+      entries,
       commit: previousIndex + entries.length,
     })
   }

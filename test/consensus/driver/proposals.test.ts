@@ -287,16 +287,22 @@ test('an aborted proposal has an unknown outcome, and an aborted read reports th
     return Promise.all([...codes, ...calls()])
   }
   expect(await outcomes(new MetastoreError('deadline-exceeded'))).toEqual([
-    ...['request-timed-out', 'deadline-exceeded'],
-    ...['request-timed-out', 'deadline-exceeded'],
+    'request-timed-out',
+    'deadline-exceeded',
+    'request-timed-out',
+    'deadline-exceeded',
   ])
   expect(await outcomes(new MetastoreError('context-canceled'))).toEqual([
-    ...['request-canceled', 'context-canceled'],
-    ...['request-canceled', 'context-canceled'],
+    'request-canceled',
+    'context-canceled',
+    'request-canceled',
+    'context-canceled',
   ])
   expect(await outcomes(new Error('anything'))).toEqual([
-    ...['request-canceled', 'context-canceled'],
-    ...['request-canceled', 'context-canceled'],
+    'request-canceled',
+    'context-canceled',
+    'request-canceled',
+    'context-canceled',
   ])
   expect(await stuck).toBe('request-timed-out')
 })

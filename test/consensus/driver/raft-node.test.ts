@@ -146,8 +146,12 @@ test('each member reports its own status before, during and after leadership', a
   for (const { id, node } of group.members.values()) {
     const state = id === leader.id ? 'leader' : 'follower'
     expect(node.status()).toEqual({
-      ...{ nodeId: id, leaderId: leader.id, state },
-      ...{ term: leader.node.status().term, applied: 2, commit: 2 },
+      nodeId: id,
+      leaderId: leader.id,
+      state,
+      term: leader.node.status().term,
+      applied: 2,
+      commit: 2,
     })
   }
   const [isolated] = group.followers()
@@ -267,7 +271,10 @@ test('invalid messages are dropped and reported without stopping the member', as
     { type: 'heartbeat-response', from, to: id, term, readRound: 1_000_000 },
     { type: 'vote-response', from: 99n, to: id, term, reject: false },
     {
-      ...{ type: 'snapshot-request', from: id, to, term },
+      type: 'snapshot-request',
+      from: id,
+      to,
+      term,
       snapshot: { index: 9, term, configuration: configurationOf([1n]) },
     },
   ])

@@ -176,7 +176,11 @@ describe('a follower', () => {
     const take = (later: number) => {
       const term = present + later
       const request: SnapshotRequest = {
-        ...{ type: 'snapshot-request', from: leader.id, to, term, snapshot },
+        type: 'snapshot-request',
+        from: leader.id,
+        to,
+        term,
+        snapshot,
       }
       const { chunks, seen } = stuckChunks()
       const outcome = (receivers.get(to) as PeerReceiver).receiveSnapshot(request, chunks).then(

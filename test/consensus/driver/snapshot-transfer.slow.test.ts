@@ -130,7 +130,10 @@ describe.each(kinds)('a follower whose state machine is %s', (persistence) => {
     const to = await group.follower()
     const rows = [...group.member(to).machine.rows]
     const request: SnapshotRequest = {
-      ...{ type: 'snapshot-request', from: leader.id, to, term: leader.node.status().term },
+      type: 'snapshot-request',
+      from: leader.id,
+      to,
+      term: leader.node.status().term,
       snapshot: { index: 5, term: 1, configuration: leader.node.configuration },
     }
     async function* nothing(): AsyncGenerator<Buffer> {}

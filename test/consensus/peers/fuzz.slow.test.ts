@@ -76,7 +76,10 @@ function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
 test('corrupt and nonsensical peer RPCs terminate without affecting the leader or its data', async () => {
   const endpoint = `127.0.0.1:${await freePort()}`
   await using served = await serveMember(
-    ...['--listen-client-urls', 'http://127.0.0.1:0', '--listen-peer-urls', `http://${endpoint}`],
+    '--listen-client-urls',
+    'http://127.0.0.1:0',
+    '--listen-peer-urls',
+    `http://${endpoint}`,
   )
   const { store } = served.member
   const peerUrls = ['http://127.0.0.1:1']

@@ -87,7 +87,9 @@ describe('an invalid message is rejected', () => {
     'entry term exceeds the message term': { ...append, entries: [entry(3, 6)] },
     'malformed configuration change': { ...append, entries: [entry(3, 5, 'configuration')] },
     'entry term is below the last committed term': {
-      ...{ ...append, previousIndex: 1, previousTerm: 1 },
+      ...append,
+      previousIndex: 1,
+      previousTerm: 1,
       entries: [entry(2, 1), entry(3, 1)],
     },
     'commit index is beyond the end of the local log': { ...heartbeat, commit: 5 },
@@ -100,7 +102,10 @@ describe('an invalid message is rejected', () => {
       snapshot: { ...snapshot, configuration: configurationOf([]) },
     },
     'sender is not a member': {
-      ...{ ...address, from: 9n, type: 'vote-response', reject: false },
+      ...address,
+      from: 9n,
+      type: 'vote-response',
+      reject: false,
     },
     'unknown message type': { ...address, type: 'gibberish' } as never,
   }

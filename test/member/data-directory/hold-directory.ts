@@ -7,7 +7,10 @@ await DataDirectory.open({
   walDirectory: undefined,
   configured: {
     identity: {
-      ...{ engine: 'memory', clusterId: 1n, memberId: 2n, name: 'one' },
+      engine: 'memory',
+      clusterId: 1n,
+      memberId: 2n,
+      name: 'one',
       founders: [{ id: 2n, name: 'one', peerUrls: ['http://one:1'] }],
     },
     source: undefined,

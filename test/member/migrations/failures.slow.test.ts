@@ -12,8 +12,17 @@ import { digestsOf, migrateMember } from './old-member.js'
 type Failure = 'full disk' | 'kill'
 
 const changingSteps = [
-  ...['makeDirectory', 'open', 'rename', 'remove', 'syncDirectory', 'write', 'sync'],
-  ...['replacement', 'add', 'finish', 'replaceBy'],
+  'makeDirectory',
+  'open',
+  'rename',
+  'remove',
+  'syncDirectory',
+  'write',
+  'sync',
+  'replacement',
+  'add',
+  'finish',
+  'replaceBy',
 ]
 
 /** Runs a migration with a failure injected at one file system or engine step. */

@@ -47,8 +47,12 @@ describe.each(hostKinds)('on the %s host', (kind) => {
     const errors: unknown[] = []
     const reason = await new Promise((onLost) => {
       const connection = new ClientConnection({
-        ...{ host: '127.0.0.1', port: host.port, clock: systemClock, onLost },
-        ...{ pingIntervalMs: 60_000, maxReceiveBytes: 1000 },
+        host: '127.0.0.1',
+        port: host.port,
+        clock: systemClock,
+        onLost,
+        pingIntervalMs: 60_000,
+        maxReceiveBytes: 1000,
         onInternalError: (error) => errors.push(error),
       })
       const call = connection.call(

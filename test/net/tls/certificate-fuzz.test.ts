@@ -58,8 +58,10 @@ afterEach(() => folder[Symbol.asyncDispose]())
 function openCredentials(): Promise<Credentials> {
   const file = (path: string) => ({ setting: '--file', path })
   const named = {
-    ...{ certificate: file(files.cert), key: file(files.key) },
-    ...{ authorities: file(files.ca), revocationList: file(files.crl) },
+    certificate: file(files.cert),
+    key: file(files.key),
+    authorities: file(files.ca),
+    revocationList: file(files.crl),
   }
   return Credentials.open(named, defaultProtocol, silentLogger)
 }
@@ -69,8 +71,10 @@ function range(url: string, identity: Identity): Promise<string> {
   return new Promise((resolve) => {
     const session = connectHttp2(url, { ...identity, ca }).on('error', () => {})
     const stream = session.request({
-      ...{ ':method': 'POST', ':path': '/etcdserverpb.KV/Range' },
-      ...{ 'content-type': 'application/grpc', te: 'trailers' },
+      ':method': 'POST',
+      ':path': '/etcdserverpb.KV/Range',
+      'content-type': 'application/grpc',
+      te: 'trailers',
     })
     let status = 'closed'
     const read = (headers: Record<string, unknown>) => {
@@ -105,14 +109,36 @@ test.each(hostKinds)(
   async (kind) => {
     const peerUrl = `https://127.0.0.1:${await freePort()}`
     await using served = await serveMember(
-      ...['--grpc-server', kind, '--listen-client-urls', 'https://127.0.0.1:0'],
-      ...['--listen-metrics-urls', 'https://127.0.0.1:0'],
-      ...['--cert-file', files.cert, '--key-file', files.key, '--client-cert-auth'],
-      ...['--trusted-ca-file', files.ca, '--client-crl-file', files.crl],
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
-      ...['--peer-cert-file', files.cert, '--peer-key-file', files.key, '--peer-client-cert-auth'],
-      ...['--peer-trusted-ca-file', files.ca, '--peer-crl-file', files.crl],
-      ...['--peer-cert-allowed-cn', 'test'],
+      '--grpc-server',
+      kind,
+      '--listen-client-urls',
+      'https://127.0.0.1:0',
+      '--listen-metrics-urls',
+      'https://127.0.0.1:0',
+      '--cert-file',
+      files.cert,
+      '--key-file',
+      files.key,
+      '--client-cert-auth',
+      '--trusted-ca-file',
+      files.ca,
+      '--client-crl-file',
+      files.crl,
+      '--listen-peer-urls',
+      peerUrl,
+      '--initial-advertise-peer-urls',
+      peerUrl,
+      '--peer-cert-file',
+      files.cert,
+      '--peer-key-file',
+      files.key,
+      '--peer-client-cert-auth',
+      '--peer-trusted-ca-file',
+      files.ca,
+      '--peer-crl-file',
+      files.crl,
+      '--peer-cert-allowed-cn',
+      'test',
     )
     const [metricsUrl = ''] = served.member.metricsUrls
     const [clientOutcomes, peerOutcomes] = [new Set<string>(), new Set<string>()]

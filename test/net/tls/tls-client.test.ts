@@ -44,7 +44,10 @@ async function failure(listening: Server): Promise<string> {
   const { port } = listening.address() as AddressInfo
   return new Promise((resolve, reject) => {
     const connection = new ClientConnection({
-      ...{ host: '127.0.0.1', port, clock: systemClock, pingIntervalMs: 1000 },
+      host: '127.0.0.1',
+      port,
+      clock: systemClock,
+      pingIntervalMs: 1000,
       maxReceiveBytes: 1024,
       tls: connectionOptions(credentials, { allowedCommonNames: ['test'] }),
       onConnected: () => {

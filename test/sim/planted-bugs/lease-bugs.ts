@@ -5,8 +5,15 @@ import { reliableNetwork } from '../world/network.js'
 import type { PlantedBug } from './planted-bug.js'
 
 const weights = {
-  ...{ put: 5, delete: 0, txn: 0, read: 1, 'read-all': 0, serializable: 0, 'read-past': 0 },
-  ...{ compact: 0, lease: 10 },
+  put: 5,
+  delete: 0,
+  txn: 0,
+  read: 1,
+  'read-all': 0,
+  serializable: 0,
+  'read-past': 0,
+  compact: 0,
+  lease: 10,
 }
 const manyLeases = { weights, conditions: reliableNetwork, requestTimeoutMs: 6500 }
 

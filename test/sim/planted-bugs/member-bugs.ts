@@ -84,14 +84,13 @@ export const memberBugs: readonly PlantedBug[] = [
     // All members must be upgraded before one is rolled back, and that one must find the new
     // entries in its log.
     scenario: {
-      ...{
-        mixedVersions: true,
-        checksCorruption: true,
-        faults: ['crash'],
-        faultIntervalMs: 1200,
-        faultPhaseMs: 30_000,
-      },
-      ...{ engines: ['memory', 'memory', 'memory'], snapshotThresholdBytes: 1024 ** 3 },
+      mixedVersions: true,
+      checksCorruption: true,
+      faults: ['crash'],
+      faultIntervalMs: 1200,
+      faultPhaseMs: 30_000,
+      engines: ['memory', 'memory', 'memory'],
+      snapshotThresholdBytes: 1024 ** 3,
     },
     inject: () =>
       patch<Apply>(KeyValueState.prototype, 'apply', (apply) => {

@@ -109,7 +109,10 @@ export const raftBugs: readonly PlantedBug[] = [
     effect: 'any heartbeat response confirms all reads',
     members: 3,
     scenario: {
-      ...{ faults: ['isolate-except-in-flight'], faultIntervalMs: 2500, clients: 8, thinkMs: 30 },
+      faults: ['isolate-except-in-flight'],
+      faultIntervalMs: 2500,
+      clients: 8,
+      thinkMs: 30,
       conditions: { ...late, slowPerThousand: 300, slowMs: 5000 },
     },
     inject: () =>

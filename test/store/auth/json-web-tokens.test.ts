@@ -15,7 +15,12 @@ interface KeyPair {
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const ed25519 = generateKeyPairSync('ed25519')
 const keyPairs: Readonly<Record<string, KeyPair>> = {
-  ...{ RS256: rsa, RS384: rsa, RS512: rsa, PS256: rsa, PS384: rsa, PS512: rsa },
+  RS256: rsa,
+  RS384: rsa,
+  RS512: rsa,
+  PS256: rsa,
+  PS384: rsa,
+  PS512: rsa,
   ES256: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
   ES384: generateKeyPairSync('ec', { namedCurve: 'P-384' }),
   ES512: generateKeyPairSync('ec', { namedCurve: 'P-521' }),
@@ -33,7 +38,8 @@ function pemOf(key: KeyObject): Buffer {
 function tokensFor(signMethod: string, keys: Partial<KeyPair>): JsonWebTokens {
   const { publicKey, privateKey } = keys
   return new JsonWebTokens({
-    ...{ signMethod, ttlMs },
+    signMethod,
+    ttlMs,
     publicKey: publicKey && pemOf(publicKey),
     privateKey: privateKey && pemOf(privateKey),
   })

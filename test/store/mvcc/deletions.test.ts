@@ -55,7 +55,11 @@ describe.each(['memory', 'level'] as const)('a deletion of many keys (%s)', (kin
     )
     const revision = outcome?.revision ?? 0
     const expected = keys.slice(from, to).map((key, at) => ({
-      ...{ type: 'delete', key, value: '', previous: textOf(from + at), revision },
+      type: 'delete',
+      key,
+      value: '',
+      previous: textOf(from + at),
+      revision,
     }))
     expect(outcome?.response).toMatchObject({ deleted: to - from, prevKvs: [] })
     expect(told(outcome)).toEqual(expected)

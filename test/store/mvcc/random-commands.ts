@@ -81,7 +81,9 @@ export class Commands {
     const end = keys[Math.min(from + size, keyCount - 1)] ?? ''
     const rangeEnd = bytes(size === 0 ? '' : end)
     return DeleteRangeRequest.create({
-      ...{ key: bytes(keys[from] ?? ''), rangeEnd, prevKv: random.below(8) === 0 },
+      key: bytes(keys[from] ?? ''),
+      rangeEnd,
+      prevKv: random.below(8) === 0,
     })
   }
 

@@ -38,7 +38,8 @@ describe('a synced watch', () => {
     const changes = Array.from({ length: 10_001 }, (_, at) => ({ put: `a${at}`, value: '' }))
     const { revision = 0 } = setup.history.change(...changes) ?? {}
     setup.hub.publish({
-      ...{ revision, eventCount: changes.length },
+      revision,
+      eventCount: changes.length,
       get events(): Event[] {
         throw new Error('the events are made at once')
       },

@@ -161,7 +161,11 @@ export class SimulatedBrokers {
     }
     const openGroups = async (): Promise<PartitionGroups> => {
       const groups = await openPartitionGroups({
-        ...{ memberId: id, network, clock: process, random: this.random, defer: process.defer },
+        memberId: id,
+        network,
+        clock: process,
+        random: this.random,
+        defer: process.defer,
         dateMs: () => process.nowMs(),
         storage: { ...storage, directory: '/partitions' },
         onFatal: (error) => this.#failed(process, error),
@@ -172,8 +176,13 @@ export class SimulatedBrokers {
     const { openBackup } = this
     const counts = new TopicCounts()
     const topics = new Topics({
-      ...{ store, network, openGroups, clock: process, logger: silentLogger },
-      ...{ counts, brokerTimeoutSeconds: 5 },
+      store,
+      network,
+      openGroups,
+      clock: process,
+      logger: silentLogger,
+      counts,
+      brokerTimeoutSeconds: 5,
       openBackup: openBackup && (() => openBackup(id)),
     })
     const broker: RunningBroker = { id, process, store, topics, counts, groups: undefined }

@@ -90,7 +90,10 @@ export class TopicsRun {
         if (!isKnown) {
           const replicas = topic?.partitions[0]?.replicas ?? []
           this.#known.set(name, {
-            ...{ id, partitions, replicas, acknowledged: new Map() },
+            id,
+            partitions,
+            replicas,
+            acknowledged: new Map(),
             appended: Array.from({ length: partitions }, () => 0),
           })
         }

@@ -83,8 +83,11 @@ test('a deleted topic is removed from all members, and starts empty when re-crea
   const first = await cluster.at('a').create('again', 3, 3)
   await cluster.at('a').append('again', 1, 'old')
   expect(await cluster.at('b').delete('again')).toMatchObject({
-    ...{ name: 'again', topicId: first.topic?.topicId },
-    ...{ partitionsDeleted: 3, raftGroupsStopped: 3, failures: [] },
+    name: 'again',
+    topicId: first.topic?.topicId,
+    partitionsDeleted: 3,
+    raftGroupsStopped: 3,
+    failures: [],
   })
   const c = cluster.at('c')
   expect(await c.failure(c.append('again', 1, 'late'))).toBe(

@@ -51,7 +51,9 @@ export class PartitionMembers {
       memberId,
       network: { transport: (groupId) => this.#transport(groupId, memberId, process) },
       storage: this.#storage && {
-        ...{ fileSystem: this.disk(memberId), directory: '/partitions', ...this.#storage },
+        fileSystem: this.disk(memberId),
+        directory: '/partitions',
+        ...this.#storage,
       },
       clock: process,
       dateMs: () => process.nowMs(),

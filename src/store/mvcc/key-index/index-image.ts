@@ -89,8 +89,12 @@ function copyAsOf(revision: number, index: KeyIndex, record: number, copies: Key
   const valueBytes = index.pastBytes(version) - records.keyBytes(record)
   copies.setPast(copy, past.previous(version))
   copies.change(copy, {
-    ...{ main, sub: past.sub(version), createRevision: main, version: 1 },
-    ...{ lease: 0n, valueBytes },
+    main,
+    sub: past.sub(version),
+    createRevision: main,
+    version: 1,
+    lease: 0n,
+    valueBytes,
   })
 }
 

@@ -20,7 +20,13 @@ const numbers = fc.oneof(
   {
     weight: 2,
     arbitrary: fc.constantFrom(
-      ...[-1n, -(2n ** 31n), -(2n ** 63n), 2n ** 31n, 2n ** 32n, 2n ** 53n, 2n ** 63n - 1n],
+      -1n,
+      -(2n ** 31n),
+      -(2n ** 63n),
+      2n ** 31n,
+      2n ** 32n,
+      2n ** 53n,
+      2n ** 63n - 1n,
     ),
   },
 )

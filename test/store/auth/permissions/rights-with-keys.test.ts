@@ -49,10 +49,14 @@ test('a user granted access to a key does not see its earlier value', async () =
   }
   const state = await ReplicatedState.open(new MemoryEngine(), { pause })
   const prepared = [
-    ...[newUser('root'), newUser('ann'), change({ userGrantRole: { user: 'root', role: 'root' } })],
-    ...[change({ roleAdd: { name: 'reader' } })],
-    ...[change({ userGrantRole: { user: 'ann', role: 'reader' } }), change({ enable: {} })],
-    ...[put('secret'), ...Array.from({ length: 2000 }, (_, at) => put(`many ${at}`))],
+    newUser('root'),
+    newUser('ann'),
+    change({ userGrantRole: { user: 'root', role: 'root' } }),
+    change({ roleAdd: { name: 'reader' } }),
+    change({ userGrantRole: { user: 'ann', role: 'reader' } }),
+    change({ enable: {} }),
+    put('secret'),
+    ...Array.from({ length: 2000 }, (_, at) => put(`many ${at}`)),
   ]
   await state.apply(prepared.map((command, at) => entry(at + 1, command)))
 
