@@ -1,0 +1,147 @@
+import type { ConnectionOptions } from 'node:tls'
+import type { MemberStatuses } from '../api/grpc/index.js'
+import type { WorkCounts } from '../api/http/index.js'
+import type { Clock } from '../base/clock.js'
+import type { MetastoreError } from '../base/errors.js'
+import type { FileSystem } from '../base/file-system.js'
+import type { Logger } from '../base/logger.js'
+import type { Random } from '../base/random.js'
+import type { NodeStorage } from '../consensus/driver/index.js'
+import type { PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
+import type { TlsServerOptions } from '../net/tls/index.js'
+import type { ReplaceableEngine } from '../store/engine/index.js'
+import type { ReplicatedStore } from '../store/index.js'
+import type { Release } from '../store/mvcc/index.js'
+import type { BackupDatabase, Topics } from '../topics/controller/index.js'
+import type { PartitionGroups } from '../topics/partitions/index.js'
+import type { PeerCluster, PeerClusterRequest } from '../wire/index.js'
+import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
+
+/** Everything outside a member that it uses. The simulator supplies its own. */
+export interface MemberEnvironment {
+  readonly clock: MemberClock
+  /** Clock for lease expiry. Default: {@link clock}. */
+  readonly leaseClock?: Clock | undefined
+  readonly disk: MemberDisk
+  readonly network: MemberNetwork
+  readonly random: Random
+  readonly logger: Logger
+  readonly tuning?: MemberTuning | undefined
+  /** Runs before clients are served. If it throws, startup fails. */
+  readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
+  /** Aborts startup and closes everything opened so far. */
+  readonly signal?: AbortSignal | undefined
+  /** Called once if a running member hits a fatal error, such as a disk failure. */
+  readonly onFatal: (error: Error) => void
+}
+
+/** Time and the event loop. The function properties are called without `this`. */
+export interface MemberClock extends Clock {
+  /** Wall time, in milliseconds since the Unix epoch. */
+  readonly dateMs: () => number
+  /** Calls `callback` at the end of the current event loop turn. */
+  readonly defer: (callback: () => void) => void
+  /** Resolves after pending I/O callbacks have run. */
+  readonly nextTurn: () => Promise<void>
+}
+
+export interface MemberDisk {
+  readonly fileSystem: FileSystem
+  /** Holds the log and snapshots instead of the data directory. */
+  readonly logStorage?: NodeStorage | undefined
+  /** Rejects with a system error if files cannot be created in the directory. */
+  checkWritable(directory: string): Promise<void>
+  /** Returns undefined if the directory is already locked. */
+  lock(directory: string): Promise<DiskLock | undefined>
+  /** Opens the persistent engine. The memory engine does not use the disk. */
+  openEngine(options: EngineOptions): Promise<ReplaceableEngine>
+  openTopicsBackup(folder: string): Promise<BackupDatabase>
+}
+
+/** An exclusive lock on a directory, which a crash releases. */
+export interface DiskLock {
+  /** Whether the lock is lost when the process closes any descriptor of the lock file. */
+  readonly isFragile: boolean
+  /** Also locks a file, if it exists. Returns false if it is already locked. */
+  extendTo(path: string): Promise<boolean>
+  /** Idempotent. */
+  close(): Promise<void>
+}
+
+export interface EngineOptions {
+  readonly folder: string
+  readonly onBatchWritten: (durationMs: number) => void
+  /** Called if a background write fails. */
+  readonly onFailure: (error: MetastoreError) => void
+}
+
+/** The network, above the level of sockets. */
+export interface MemberNetwork {
+  /** @throws MetastoreError `address-unusable` unless all addresses can be bound */
+  checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void>
+  /** Starts connecting to peers, but does not listen yet. */
+  openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections
+  /**
+   * Calls `describeCluster` of the member that listens at `url`.
+   * @throws MetastoreError `no-leader` if it does not respond or rejects the request
+   */
+  describeCluster(
+    url: string,
+    request: PeerClusterRequest,
+    tls: () => ConnectionOptions,
+  ): Promise<PeerCluster>
+  /** @throws MetastoreError `address-unusable` */
+  listenForClients(options: ClientListenerOptions): Promise<ClientListener>
+}
+
+export interface ListenerOptions {
+  readonly configuration: MemberConfiguration
+  /** Used for https URLs. */
+  readonly tls: TlsServerOptions | undefined
+  readonly work: WorkCounts
+  readonly logger: Logger
+}
+
+/** Connections to and from peers. Closing them also stops listening. */
+export interface PeerConnections
+  extends Pick<
+    PeerNetwork,
+    'transport' | 'setPeers' | 'isConnected' | 'isLate' | 'isIncompatible' | 'close'
+  > {
+  /**
+   * Accepts connections at one more address, and returns the bound port.
+   * @throws MetastoreError `address-unusable`
+   */
+  listen(url: Pick<HostUrl, 'host' | 'port' | 'isSecure'>): Promise<number>
+}
+
+export interface ClientListenerOptions extends ListenerOptions {
+  readonly store: ReplicatedStore
+  readonly topics: Topics
+  readonly statuses: MemberStatuses
+}
+
+export interface ClientListener {
+  /** Bound URLs, in configuration order. */
+  readonly urls: readonly string[]
+  readonly advertisedUrls: readonly string[]
+  /** URLs that serve only metrics and health. */
+  readonly metricsUrls: readonly string[]
+  /** Stops accepting connections and gives in-flight requests `graceMs` to finish. Idempotent. */
+  close(graceMs: number): Promise<void>
+  /** Drops all connections immediately. */
+  destroy(): Promise<void>
+}
+
+/** Settings without a flag, which simulations change to reach rare states quickly. */
+export interface MemberTuning {
+  /** The release to behave as, for mixed-version clusters. */
+  readonly release?: Release | undefined
+  readonly storage?: Pick<NodeStorage, 'segmentBytes' | 'snapshotThresholdBytes'> | undefined
+  readonly indexSaving?: { readonly intervalMs: number; readonly leastChanges: number } | undefined
+  /** Number of keys that a request processes before yielding. */
+  readonly keysPerTurn?: number | undefined
+  readonly requestTimeoutMs?: number | undefined
+  /** Observes or alters the partitions when they are opened. */
+  readonly wrapPartitions?: ((groups: PartitionGroups) => PartitionGroups) | undefined
+}
