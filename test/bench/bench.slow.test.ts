@@ -161,7 +161,7 @@ describe('the benchmark', () => {
   )
 
   test('measures the startup of an empty server', async () => {
-    const { markdown } = await smallBench('memory', 'empty server: start', 0)
+    const { markdown } = await smallBench('memory', 'empty server: start to ready', 0)
     expect(figures(markdown)).toEqual([expect.stringMatching(/^[\d,.]+$/)])
   })
 
@@ -183,7 +183,7 @@ describe('the benchmark', () => {
 
   test('a server that does not start fails its rows without stopping the run', async () => {
     const { markdown, failures } = await runBench({
-      ...smallOptions('empty server: start', 0),
+      ...smallOptions('empty server: start to ready', 0),
       subjects: [member('broken', ['--no-such-flag']), member('metastore', [])],
     })
     expect(failures).toEqual([expect.stringMatching(/^broken: failed: .*unknown flag/s)])
