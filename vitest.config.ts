@@ -17,8 +17,7 @@ export default defineConfig({
     pool: 'forks',
     // Reloading Vitest and the sources for each file takes longer than running most files.
     isolate: false,
-    // Tests wait for disks and elections, so one extra worker keeps the CPUs busy.
-    maxWorkers: availableParallelism() + 1,
+    maxWorkers: availableParallelism(),
     testTimeout: 120_000 * Math.max(1, effort),
     // Hooks also start members, which can be slow on a busy machine.
     hookTimeout: 60_000,

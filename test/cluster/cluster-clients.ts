@@ -11,6 +11,7 @@ import {
   StatusRequest,
 } from '../../src/wire/index.js'
 import type { MemberSpec } from '../support/cluster-processes.js'
+import { converged, type Wait } from '../support/convergence.js'
 import { RawClient, type UnaryResult } from '../support/raw-client.js'
 import { waitFor } from '../support/wait-for.js'
 
@@ -68,10 +69,17 @@ export class ClusterClients implements Disposable {
     return status.header?.memberId ?? 0n
   }
 
-  /**
-   * Waits until exactly one of `specs` is the leader and all agree on the term and leader. Returns
-   * the leader.
-   */
+  /** Waits for the {@link converged} barrier and returns the leader. */
+  async converged(specs: readonly MemberSpec[]): Promise<MemberSpec> {
+    const members = specs.map((spec) => ({
+      status: () => this.of(spec).call(MaintenanceService.status, StatusRequest.create()),
+      hashKv: () => this.of(spec).call(MaintenanceService.hashKv, HashKVRequest.create()),
+    }))
+    const wait: Wait = (description, condition) => waitFor(description, condition, 60_000)
+    return specs[await converged(members, wait)] as MemberSpec
+  }
+
+  /** Like {@link converged}, but only for the leadership, so clients may keep writing. */
   async agreedLeader(specs: readonly MemberSpec[], timeoutMs?: number): Promise<MemberSpec> {
     let leader: MemberSpec | undefined
     await waitFor(
@@ -87,24 +95,6 @@ export class ClusterClients implements Disposable {
     )
     if (leader === undefined) throw new Error('no leader')
     return leader
-  }
-
-  /** Waits until all `specs` report the same HashKV at the same revision, and returns the hash. */
-  async agreedHash(specs: readonly MemberSpec[]): Promise<number> {
-    let hash = 0
-    let views: readonly string[] = []
-    const look = async () => {
-      const answers = await Promise.all(
-        specs.map((spec) => this.of(spec).call(MaintenanceService.hashKv, HashKVRequest.create())),
-      )
-      hash = answers[0]?.hash ?? 0
-      views = answers.map((answer) => `${answer.hash} at ${answer.header?.revision}`)
-      return new Set(views).size === 1
-    }
-    await waitFor('equal hashes', look).catch((error: unknown) => {
-      throw new Error(`the members differ: ${views.join('; ')}`, { cause: error })
-    })
-    return hash
   }
 
   [Symbol.dispose](): void {

@@ -14,7 +14,7 @@ test('a member of another cluster is rejected without disrupting the cluster', {
     flags: longElectionTimeoutFlags,
   })
   using clients = new ClusterClients(cluster.specs)
-  const leader = await clients.agreedLeader(cluster.specs)
+  const leader = await clients.converged(cluster.specs)
   const { term } = await clients.leadership(leader)
   const stranger = cluster.specs.find((spec) => spec !== leader)
   const others = cluster.specs.filter((spec) => spec !== stranger)
@@ -39,6 +39,6 @@ test('a member of another cluster is rejected without disrupting the cluster', {
   const [one] = others
   if (one === undefined) throw new Error('no member')
   expect(await clients.put(one, 'key', 'value')).toHaveProperty('response')
-  expect(await clients.agreedLeader(others)).toBe(leader)
+  expect(await clients.converged(others)).toBe(leader)
   expect((await clients.leadership(leader)).term).toBe(term)
 })

@@ -19,7 +19,7 @@ async function startWithStopped(folder: string, flags: readonly string[]) {
   const clients = new ClusterClients(cluster.specs)
   const leader = await clients.agreedLeader(cluster.specs)
   expect(await clients.put(leader, 'k', wanted)).toHaveProperty('response')
-  await clients.agreedHash(cluster.specs)
+  await clients.converged(cluster.specs)
   const [stopped] = cluster.specs.filter((spec) => spec !== leader)
   if (stopped === undefined) throw new Error('no follower')
   await cluster.stop(stopped)
@@ -118,7 +118,7 @@ test.each(corruptions)(
       const answer = await clients.of(stopped).unary(MaintenanceService.status, {})
       return 'response' in answer && !answer.response.isLearner
     })
-    await clients.agreedHash(cluster.specs)
+    await clients.converged(cluster.specs)
     expect(await clients.read(stopped, 'k')).toBe(wanted)
     expect(await membersInAlarm(clients, leader)).toEqual([])
   },

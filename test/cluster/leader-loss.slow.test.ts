@@ -46,7 +46,7 @@ describe.each(engineNames)('a cluster with engine %s', (engine) => {
       acknowledged.push(...load.acknowledged)
 
       await cluster.start(leader)
-      await clients.agreedHash(cluster.specs)
+      await clients.converged(cluster.specs)
     }
     for (const spec of cluster.specs) {
       expect(await missing(clients, spec, acknowledged)).toEqual([])

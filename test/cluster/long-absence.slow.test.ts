@@ -44,7 +44,7 @@ describe.each(engineNames)('a member with engine %s', (engine) => {
     const returnMs = performance.now() - startedMs
     expect(returnMs).toBeLessThan(longestReturnMs)
     expect(await snapshotsTakenIn(absent, engine)).toHaveLength(1)
-    await clients.agreedHash(cluster.specs)
+    await clients.converged(cluster.specs)
     process.stdout.write(
       `from the start to caught up after ${missedEntries} missed entries of ${valueBytes} bytes ` +
         `(${engine}): ${Math.round(returnMs)} ms\n`,

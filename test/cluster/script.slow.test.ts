@@ -29,7 +29,7 @@ test('one command starts three members, and a signal stops them and deletes thei
   await access(folder)
   const specs = endpoints.map(specAt)
   using clients = new ClusterClients(specs)
-  await clients.agreedLeader(specs)
+  await clients.converged(specs)
   const [first, , third] = specs
   if (first === undefined || third === undefined) throw new Error('no member')
   expect(await clients.put(first, 'key', 'value')).toHaveProperty('response')

@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
 export default defineConfig({
@@ -6,7 +7,7 @@ export default defineConfig({
     globalSetup: ['test/runner/global-setup.ts', 'test/compat/require-etcd.ts'],
     setupFiles: ['test/runner/process-setup.ts'],
     pool: 'forks',
-    maxWorkers: 2,
+    maxWorkers: Math.min(2, availableParallelism()),
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

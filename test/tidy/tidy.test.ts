@@ -192,7 +192,7 @@ describe('the tests', () => {
   test('only those excluded from `npm test` measure time', () => {
     const clocks = /\bperformance\.now\(|\bprocess\.(?:cpuUsage|hrtime)\b/
     const measuring = suites.filter(
-      ({ path, text }) => !/\.(?:slow|timing)\.test\.ts$/.test(path) && clocks.test(text),
+      ({ path, text }) => !/\.slow\.test\.ts$/.test(path) && clocks.test(text),
     )
     expect(measuring.map(({ path }) => path)).toEqual([])
   })

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { LockService } from '../../../src/api/grpc/generated/services.js'
 import { LockRequest } from '../../../src/wire/index.js'
 import { testHost } from '../../support/hosts.js'
@@ -52,7 +52,7 @@ test('releasing a lock wakes one of 10,000 waiters', async () => {
   await untilQueued(waiterCount + 1)
   expect(store.watchStatus()).toMatchObject({ streams: 1, watchers: 1 })
 
-  const before = process.cpuUsage()
+  const range = vi.spyOn(store, 'range')
   for (let released = 0; released < releases; released++) {
     const next = new Promise<void>((resolve) => {
       onOwner = resolve
@@ -61,10 +61,10 @@ test('releasing a lock wakes one of 10,000 waiters', async () => {
     await next
     expect(owners).toHaveLength(released + 2)
   }
-  const { user, system } = process.cpuUsage(before)
-  // A release takes about 0.5 ms. Scanning 10,000 keys for the predecessor would take 20 times as
-  // long.
-  expect((user + system) / 1000 / releases).toBeLessThan(5)
+  // Each new owner reads its own key. Looking up a predecessor would scan the whole queue.
+  const responses = await Promise.all(range.mock.results.map(({ value }) => value))
+  range.mockRestore()
+  expect(responses.map(({ count }) => count)).toEqual(Array(releases).fill(1))
 
   for (const cancel of cancels) cancel()
   await untilQueued(1)

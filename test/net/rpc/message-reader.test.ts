@@ -1,9 +1,23 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MessageReader } from '../../../src/net/rpc/http2-call.js'
 import { framed } from '../../support/test-service.js'
 
 describe('MessageReader', () => {
+  test('reallocates only a few times for a 1 MB message that arrives one byte at a time', () => {
+    const reader = new MessageReader(2_000_000, undefined)
+    const body = framed('x'.repeat(1_000_000))
+    const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+    onTestFinished(() => allocate.mockRestore())
+    for (let at = 0; at < body.length; at++) {
+      reader.push(body, at, at + 1)
+      reader.releaseChunk()
+    }
+    expect(reader.next()?.length).toBe(1_000_000)
+    expect(allocate.mock.calls.length).toBeGreaterThan(0)
+    expect(allocate.mock.calls.length).toBeLessThan(Math.log2(body.length))
+  })
+
   test('does not keep a chunk after releaseChunk', () => {
     const reader = new MessageReader(100, undefined)
     const chunk = Buffer.concat([framed('whole'), framed('in part').subarray(0, 7)])

@@ -128,7 +128,7 @@ export class MixedCluster implements AsyncDisposable {
   /** @throws Error unless all members reach the same hash at the same revision */
   async requireEqualHashes(): Promise<void> {
     using clients = await this.#clients()
-    await clients.agreedHash(this.specs)
+    await clients.converged(this.specs)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
 export default defineConfig({
@@ -6,6 +7,6 @@ export default defineConfig({
     globalSetup: ['test/runner/global-setup.ts', 'test/upgrade/clusters/global-setup.ts'],
     setupFiles: ['test/runner/process-setup.ts'],
     testTimeout: 180_000,
-    maxWorkers: 2,
+    maxWorkers: Math.min(2, availableParallelism()),
   },
 })

@@ -24,14 +24,14 @@ describe('three members, with either engine', () => {
   })
 
   test('serve a write to one member from all members', async () => {
-    await clients.agreedLeader(cluster.specs)
+    await clients.converged(cluster.specs)
     for (const writer of cluster.specs) {
       expect(await clients.put(writer, writer.name, 'written')).toHaveProperty('response')
       for (const reader of cluster.specs) {
         expect(await clients.read(reader, writer.name)).toBe('written')
       }
     }
-    await clients.agreedHash(cluster.specs)
+    await clients.converged(cluster.specs)
   })
 
   test('get the same IDs as in etcd, and keep them when restarted without cluster flags', async () => {
