@@ -33,23 +33,25 @@ const readAheadBytes = 1024 * 1024
 
 /** Reads a file sequentially with read-ahead. Returned buffers stay valid. */
 export class BufferedFileReader {
-  private buffer: Buffer = Buffer.alloc(0)
-  private bufferStart = 0
+  #buffer: Buffer = Buffer.alloc(0)
+  #bufferStart = 0
+  readonly #handle: FileHandle
+  readonly #fileBytes: number
 
-  constructor(
-    private readonly handle: FileHandle,
-    private readonly fileBytes: number,
-  ) {}
+  constructor(handle: FileHandle, fileBytes: number) {
+    this.#handle = handle
+    this.#fileBytes = fileBytes
+  }
 
   /** Reads `length` bytes at `position`; fewer only at the end of the file. */
   async read(position: number, length: number): Promise<Buffer> {
-    const end = Math.min(position + length, this.fileBytes)
-    if (position < this.bufferStart || end > this.bufferStart + this.buffer.length) {
-      const wanted = Math.min(Math.max(end - position, readAheadBytes), this.fileBytes - position)
-      this.buffer = await this.handle.read(wanted, position)
-      this.bufferStart = position
+    const end = Math.min(position + length, this.#fileBytes)
+    if (position < this.#bufferStart || end > this.#bufferStart + this.#buffer.length) {
+      const wanted = Math.min(Math.max(end - position, readAheadBytes), this.#fileBytes - position)
+      this.#buffer = await this.#handle.read(wanted, position)
+      this.#bufferStart = position
     }
-    return this.buffer.subarray(position - this.bufferStart, end - this.bufferStart)
+    return this.#buffer.subarray(position - this.#bufferStart, end - this.#bufferStart)
   }
 }
 

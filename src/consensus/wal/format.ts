@@ -274,73 +274,73 @@ const largestKept = 16 * 1024 * 1024
 /** Writes little-endian values into a growable, reusable buffer. */
 export class ByteWriter {
   length = 0
-  private buffer = Buffer.allocUnsafeSlow(smallestCapacity)
-  private dataView = viewOf(this.buffer)
+  #buffer = Buffer.allocUnsafeSlow(smallestCapacity)
+  #dataView = viewOf(this.#buffer)
 
   /** Clears the writer, invalidating buffers returned by {@link view}. */
   reset(): void {
     this.length = 0
-    if (this.buffer.length > largestKept) this.replace(smallestCapacity)
+    if (this.#buffer.length > largestKept) this.#replace(smallestCapacity)
   }
 
   /** Returns a view of the written bytes, valid until the next write or {@link reset}. */
   view(): Buffer {
-    return this.buffer.subarray(0, this.length)
+    return this.#buffer.subarray(0, this.length)
   }
 
   uint8(value: number): void {
     this.reserve(1)
-    this.buffer[this.length++] = value
+    this.#buffer[this.length++] = value
   }
 
   uint32(value: number): void {
     this.reserve(4)
-    this.dataView.setUint32(this.length, value, true)
+    this.#dataView.setUint32(this.length, value, true)
     this.length += 4
   }
 
   /** Writes a safe integer (0 to 2^53 - 1) as eight bytes. */
   uint53(value: number): void {
     this.reserve(8)
-    this.dataView.setUint32(this.length, value >>> 0, true)
-    this.dataView.setUint32(this.length + 4, value / 0x1_0000_0000, true)
+    this.#dataView.setUint32(this.length, value >>> 0, true)
+    this.#dataView.setUint32(this.length + 4, value / 0x1_0000_0000, true)
     this.length += 8
   }
 
   uint64(value: bigint): void {
     this.reserve(8)
-    this.dataView.setBigUint64(this.length, value, true)
+    this.#dataView.setBigUint64(this.length, value, true)
     this.length += 8
   }
 
   bytes(bytes: Uint8Array): void {
     this.reserve(bytes.length)
-    this.buffer.set(bytes, this.length)
+    this.#buffer.set(bytes, this.length)
     this.length += bytes.length
   }
 
   zeros(count: number): void {
     this.reserve(count)
-    this.buffer.fill(0, this.length, this.length + count)
+    this.#buffer.fill(0, this.length, this.length + count)
     this.length += count
   }
 
   /** Overwrites four bytes that were written before. */
   uint32At(position: number, value: number): void {
-    this.dataView.setUint32(position, value, true)
+    this.#dataView.setUint32(position, value, true)
   }
 
   /** Reserves `count` bytes, so that many small writes grow the buffer only once. */
   reserve(count: number): void {
     const needed = this.length + count
-    if (needed > this.buffer.length) this.replace(Math.max(needed, this.buffer.length * 2))
+    if (needed > this.#buffer.length) this.#replace(Math.max(needed, this.#buffer.length * 2))
   }
 
-  private replace(capacity: number): void {
+  #replace(capacity: number): void {
     const larger = Buffer.allocUnsafeSlow(capacity)
-    this.buffer.copy(larger, 0, 0, this.length)
-    this.buffer = larger
-    this.dataView = viewOf(larger)
+    this.#buffer.copy(larger, 0, 0, this.length)
+    this.#buffer = larger
+    this.#dataView = viewOf(larger)
   }
 }
 
@@ -353,43 +353,46 @@ function viewOf(buffer: Buffer): DataView {
  * adds the location.
  */
 export class ByteReader {
-  private at = 0
+  #at = 0
+  readonly #source: Buffer
 
-  constructor(private readonly source: Buffer) {}
+  constructor(source: Buffer) {
+    this.#source = source
+  }
 
   get remaining(): number {
-    return this.source.length - this.at
+    return this.#source.length - this.#at
   }
 
   uint8(): number {
-    return this.source.readUInt8(this.take(1))
+    return this.#source.readUInt8(this.#take(1))
   }
 
   uint32(): number {
-    return this.source.readUInt32LE(this.take(4))
+    return this.#source.readUInt32LE(this.#take(4))
   }
 
   uint53(): number {
-    const at = this.take(8)
-    const value = this.source.readUInt32LE(at) + this.source.readUInt32LE(at + 4) * 0x1_0000_0000
+    const at = this.#take(8)
+    const value = this.#source.readUInt32LE(at) + this.#source.readUInt32LE(at + 4) * 0x1_0000_0000
     if (value > Number.MAX_SAFE_INTEGER) throw new MetastoreError('log-corrupt')
     return value
   }
 
   uint64(): bigint {
-    return this.source.readBigUInt64LE(this.take(8))
+    return this.#source.readBigUInt64LE(this.#take(8))
   }
 
   /** The next bytes, as a view and not a copy. */
   bytes(length: number): Buffer {
-    const at = this.take(length)
-    return this.source.subarray(at, at + length)
+    const at = this.#take(length)
+    return this.#source.subarray(at, at + length)
   }
 
-  private take(count: number): number {
-    const at = this.at
-    if (at + count > this.source.length) throw new MetastoreError('log-corrupt')
-    this.at = at + count
+  #take(count: number): number {
+    const at = this.#at
+    if (at + count > this.#source.length) throw new MetastoreError('log-corrupt')
+    this.#at = at + count
     return at
   }
 }

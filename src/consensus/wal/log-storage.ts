@@ -71,16 +71,16 @@ export interface LogStorage {
 
 /** The log of a member without a data directory: it stores nothing, and appends resolve immediately. */
 export class MemoryLogStorage implements LogStorage {
-  private appended = 0
-  private closed = false
+  #appended = 0
+  #closed = false
 
   get appendedBytes(): number {
-    return this.appended
+    return this.#appended
   }
 
   append({ entries }: LogWrite): Promise<void> {
-    for (const { data } of entries) this.appended += data.byteLength
-    return this.closed ? Promise.reject(new MetastoreError('server-stopped')) : Promise.resolve()
+    for (const { data } of entries) this.#appended += data.byteLength
+    return this.#closed ? Promise.reject(new MetastoreError('server-stopped')) : Promise.resolve()
   }
 
   compact(): Promise<void> {
@@ -88,7 +88,7 @@ export class MemoryLogStorage implements LogStorage {
   }
 
   close(): Promise<void> {
-    this.closed = true
+    this.#closed = true
     return Promise.resolve()
   }
 }

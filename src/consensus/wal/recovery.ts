@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import type { FileHandle, FileSystem } from '../../base/file-system.js'
 import type { Entry, HardState, LogPosition, SnapshotMetadata } from '../raft/index.js'
-import { BufferedFileReader } from './disk-io.js'
+import { BufferedFileReader, makeDurableDirectory } from './disk-io.js'
 import {
   ByteReader,
   classifyDamage,
@@ -17,13 +17,13 @@ import {
 import type { LoggedConfiguration, TornTail } from './log-storage.js'
 import {
   decodeSegmentHeader,
+  headerUnitBytes,
+  type LogOwner,
   type Segment,
   type SegmentHeader,
   segmentHeaderBytes,
   segmentSequence,
 } from './segment.js'
-
-const headerUnitBytes = 4096
 
 /** The result of replaying a log's segments. */
 export interface ReplayedSegments {
@@ -38,6 +38,24 @@ export interface ReplayedSegments {
 
 export interface ReplayedLog extends ReplayedSegments {
   readonly replay: Replay
+}
+
+/**
+ * Creates the directory if it is missing, and lists its segments.
+ * @throws MetastoreError `data-directory-unusable` if a segment has a different owner
+ */
+export async function openLogDirectory(
+  { fileSystem, directory }: { readonly fileSystem: FileSystem; readonly directory: string },
+  owner: LogOwner,
+  describeMismatch: (found: LogOwner) => string,
+): Promise<Segment[]> {
+  await makeDurableDirectory(fileSystem, directory)
+  const segments = await listSegments(fileSystem, directory)
+  for (const { path, header } of segments) {
+    if (header.groupId === owner.groupId && header.memberId === owner.memberId) continue
+    throw new MetastoreError('data-directory-unusable', `${path} ${describeMismatch(header)}`)
+  }
+  return segments
 }
 
 /** The segments of a directory with their headers, oldest first; empty if there is no log. */
@@ -133,62 +151,65 @@ async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<
 
 /** Reads the frames of one segment. */
 class SegmentReader {
-  private readonly file: BufferedFileReader
-  private position: number
-  private lastFrame: Buffer | undefined
+  readonly #file: BufferedFileReader
+  #position: number
+  #lastFrame: Buffer | undefined
+  readonly #segment: Segment
+  readonly #handle: FileHandle
+  readonly #readPayload: PayloadReader
 
-  constructor(
-    private readonly segment: Segment,
-    private readonly handle: FileHandle,
-    private readonly readPayload: PayloadReader,
-  ) {
-    this.file = new BufferedFileReader(handle, segment.header.segmentBytes)
-    this.position = segment.headerBytes
+  constructor(segment: Segment, handle: FileHandle, readPayload: PayloadReader) {
+    this.#segment = segment
+    this.#handle = handle
+    this.#readPayload = readPayload
+    this.#file = new BufferedFileReader(handle, segment.header.segmentBytes)
+    this.#position = segment.headerBytes
   }
 
   /** Reads a full segment. All its frames were on disk before the next segment was created. */
   async readTo(end: number): Promise<void> {
-    while (this.position < end && (await this.readFrame())) {}
-    if (this.position === end) return
-    throw this.corrupt(`invalid frame in data that was synced up to offset ${end}`)
+    while (this.#position < end && (await this.#readFrame())) {}
+    if (this.#position === end) return
+    throw this.#corrupt(`invalid frame in data that was synced up to offset ${end}`)
   }
 
   /** Reads the last segment, which may end with a torn write. */
   async readLast(): Promise<Pick<ReplayedSegments, 'end' | 'tornTail' | 'lastFrame'>> {
-    while (await this.readFrame()) {}
-    const { position: end, lastFrame } = this
-    const { path, header } = this.segment
-    const rest = await this.handle.read(header.segmentBytes - end, end)
+    while (await this.#readFrame()) {}
+    const end = this.#position
+    const lastFrame = this.#lastFrame
+    const { path, header } = this.#segment
+    const rest = await this.#handle.read(header.segmentBytes - end, end)
     if (isZero(rest)) return { end, tornTail: undefined, lastFrame }
     const damage = classifyDamage(rest, end, header.salt)
-    if (damage.kind === 'corrupt') throw this.corrupt(damage.reason)
+    if (damage.kind === 'corrupt') throw this.#corrupt(damage.reason)
     return { end, tornTail: { file: path, offset: end }, lastFrame }
   }
 
   /** Reads the frame at the position. Returns false if there is no valid one. */
-  private async readFrame(): Promise<boolean> {
-    const { salt } = this.segment.header
-    const start = await this.file.read(this.position, frameHeaderBytes)
+  async #readFrame(): Promise<boolean> {
+    const { salt } = this.#segment.header
+    const start = await this.#file.read(this.#position, frameHeaderBytes)
     const header = parseFrameHeader(start, salt)
-    if (header === undefined || header.position !== this.position) return false
+    if (header === undefined || header.position !== this.#position) return false
     const bytes = frameBytes(header.payloadBytes)
-    const frame = await this.file.read(this.position, bytes)
+    const frame = await this.#file.read(this.#position, bytes)
     const payload = framePayload(frame, header, salt)
     if (payload === undefined) return false
     let problem: string | undefined
     try {
-      problem = this.readPayload(payload)
+      problem = this.#readPayload(payload)
     } catch (error) {
-      throw withLocation(error, this.segment.path, this.position, 'malformed record')
+      throw withLocation(error, this.#segment.path, this.#position, 'malformed record')
     }
-    if (problem !== undefined) throw this.corrupt(problem)
-    this.position += bytes
-    this.lastFrame = frame
+    if (problem !== undefined) throw this.#corrupt(problem)
+    this.#position += bytes
+    this.#lastFrame = frame
     return true
   }
 
-  private corrupt(reason: string): MetastoreError {
-    return corruptAt(this.segment.path, this.position, reason)
+  #corrupt(reason: string): MetastoreError {
+    return corruptAt(this.#segment.path, this.#position, reason)
   }
 }
 
@@ -207,56 +228,54 @@ export class Replay implements RecordVisitor {
   /** Set if entry indexes are not consecutive. */
   gap: { readonly expected: number; readonly found: number } | undefined
   /** The index before the first entry that the log contains. */
-  private firstIndex: number
-  private lastTerm: number
-  private appliedTerm: number | undefined
-  private readonly replayed: ReplayedEntries
+  #firstIndex: number
+  #lastTerm: number
+  #appliedTerm: number | undefined
+  readonly #replayed: ReplayedEntries
+  readonly #applied: number
 
-  constructor(
-    first: SegmentHeader,
-    private readonly applied: number,
-    retain: RetentionLimits,
-  ) {
+  constructor(first: SegmentHeader, applied: number, retain: RetentionLimits) {
+    this.#applied = applied
     this.currentHardState = first.hardState
     this.currentConfiguration = first.configuration
-    this.firstIndex = first.previous.index
+    this.#firstIndex = first.previous.index
     this.lastIndex = first.previous.index
-    this.lastTerm = first.previous.term
-    this.appliedTerm = first.previous.index === applied ? first.previous.term : undefined
-    this.replayed = new ReplayedEntries(first.previous, applied, retain)
+    this.#lastTerm = first.previous.term
+    this.#appliedTerm = first.previous.index === applied ? first.previous.term : undefined
+    this.#replayed = new ReplayedEntries(first.previous, applied, retain)
   }
 
   /** The entry just before {@link entries}. */
   get previous(): LogPosition {
-    return this.replayed.previous
+    return this.#replayed.previous
   }
 
   /** The retained applied entries followed by all unapplied entries. */
   get entries(): Entry[] {
-    return this.replayed.toArray()
+    return this.#replayed.toArray()
   }
 
   /** Index and term of the last applied entry; undefined if the log does not contain it. */
   get appliedPosition(): LogPosition | undefined {
-    const reached = this.firstIndex <= this.applied && this.applied <= this.lastIndex
-    if (!reached || this.appliedTerm === undefined) return undefined
-    return { index: this.applied, term: this.appliedTerm }
+    const reached = this.#firstIndex <= this.#applied && this.#applied <= this.lastIndex
+    if (!reached || this.#appliedTerm === undefined) return undefined
+    return { index: this.#applied, term: this.#appliedTerm }
   }
 
   /** The last entry, or the snapshot if none follows it. */
   get lastPosition(): LogPosition {
-    return { index: this.lastIndex, term: this.lastTerm }
+    return { index: this.lastIndex, term: this.#lastTerm }
   }
 
   /** Whether the log lacks this position: it ends earlier or has a different term at that index. */
   lacks({ index, term }: LogPosition): boolean {
-    if (index !== this.applied) return false
-    return this.lastIndex < index || (this.appliedTerm !== undefined && this.appliedTerm !== term)
+    if (index !== this.#applied) return false
+    return this.lastIndex < index || (this.#appliedTerm !== undefined && this.#appliedTerm !== term)
   }
 
   /** The range of applied indexes that this log can resume from, for error messages. */
   get indexRange(): string {
-    return `${this.firstIndex} to ${this.lastIndex}`
+    return `${this.#firstIndex} to ${this.lastIndex}`
   }
 
   entry(entry: Entry): void {
@@ -265,11 +284,11 @@ export class Replay implements RecordVisitor {
       this.gap ??= { expected: this.lastIndex + 1, found: index }
       return
     }
-    if (index <= this.firstIndex) this.firstIndex = index - 1
-    if (index === this.applied) this.appliedTerm = entry.term
-    this.replayed.push(entry)
+    if (index <= this.#firstIndex) this.#firstIndex = index - 1
+    if (index === this.#applied) this.#appliedTerm = entry.term
+    this.#replayed.push(entry)
     this.lastIndex = index
-    this.lastTerm = entry.term
+    this.#lastTerm = entry.term
   }
 
   hardState(hardState: HardState): void {
@@ -277,11 +296,11 @@ export class Replay implements RecordVisitor {
   }
 
   snapshot(snapshot: SnapshotMetadata): void {
-    this.replayed.restart({ index: snapshot.index, term: snapshot.term })
-    this.firstIndex = snapshot.index
+    this.#replayed.restart({ index: snapshot.index, term: snapshot.term })
+    this.#firstIndex = snapshot.index
     this.lastIndex = snapshot.index
-    this.lastTerm = snapshot.term
-    this.appliedTerm = snapshot.index === this.applied ? snapshot.term : undefined
+    this.#lastTerm = snapshot.term
+    this.#appliedTerm = snapshot.index === this.#applied ? snapshot.term : undefined
     this.currentConfiguration = { ...snapshot.configuration, index: snapshot.index }
   }
 

@@ -7,6 +7,7 @@ import { type ByteWriter, endFrame, frameBytes, frameHeaderBytes, isZero } from 
 import type { ReplayedSegments } from './recovery.js'
 import {
   encodeSegmentHeader,
+  type LogOwner,
   type OpenSegment,
   type Segment,
   SegmentAllocator,
@@ -45,28 +46,37 @@ export class SegmentWriter {
    * mistaken for a torn write.
    */
   lastWriteUnconfirmed = false
-  private readonly allocator: SegmentAllocator
+  readonly #allocator: SegmentAllocator
+  readonly #options: SegmentWriterOptions
+  /** Full segments, oldest first. */
+  readonly #sealed: Segment[]
+  #current: OpenSegment
+  /** End offset of the current segment's frames, all of which are on disk. */
+  #position: number
 
   private constructor(
-    private readonly options: SegmentWriterOptions,
-    /** Full segments, oldest first. */
-    private readonly sealed: Segment[],
-    private current: OpenSegment,
-    /** End offset of the current segment's frames, all of which are on disk. */
-    private position: number,
+    options: SegmentWriterOptions,
+    sealed: Segment[],
+    current: OpenSegment,
+    position: number,
   ) {
-    this.allocator = newAllocator(options)
+    this.#options = options
+    this.#sealed = sealed
+    this.#current = current
+    this.#position = position
+    this.#allocator = newAllocator(options)
   }
 
   /** Creates the first segment of a new log. */
   static async create(
     options: SegmentWriterOptions,
-    owner: Pick<SegmentHeader, 'groupId' | 'memberId'>,
+    owner: LogOwner,
     start: LogStart,
   ): Promise<SegmentWriter> {
     const { segmentBytes = defaultSegmentBytes, random } = options
     const header = {
-      ...{ ...owner, ...start },
+      ...owner,
+      ...start,
       sequence: 1,
       segmentBytes: Math.min(segmentBytes, firstSegmentBytes),
       salt: random.below(0x1_0000_0000),
@@ -88,26 +98,26 @@ export class SegmentWriter {
 
   /** The file that is being written. */
   get path(): string {
-    return this.current.path
+    return this.#current.path
   }
 
   /** The number of the segment that holds the last frame. */
   get sequence(): number {
-    return this.current.header.sequence
+    return this.#current.header.sequence
   }
 
   /** Sequence number of the oldest full segment, if any. */
   get oldestSealed(): number | undefined {
-    return this.sealed[0]?.header.sequence
+    return this.#sealed[0]?.header.sequence
   }
 
   get sealedBytes(): number {
-    return this.sealed.reduce((sum, { header }) => sum + header.segmentBytes, 0)
+    return this.#sealed.reduce((sum, { header }) => sum + header.segmentBytes, 0)
   }
 
   /** Bytes remaining in the current segment. */
   get remainingBytes(): number {
-    return this.current.header.segmentBytes - this.position
+    return this.#current.header.segmentBytes - this.#position
   }
 
   /**
@@ -116,16 +126,16 @@ export class SegmentWriter {
    */
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
-    if (sizeBytes > this.remainingBytes) await this.startSegment(before, sizeBytes)
-    endFrame(frame, this.current.header.salt, this.position, this.position)
-    const { clock, onSynced } = this.options
+    if (sizeBytes > this.remainingBytes) await this.#startSegment(before, sizeBytes)
+    endFrame(frame, this.#current.header.salt, this.#position, this.#position)
+    const { clock, onSynced } = this.#options
     const startedMs = clock?.nowMs() ?? 0
-    await this.current.handle.writeSynced(frame.view(), this.position)
+    await this.#current.handle.writeSynced(frame.view(), this.#position)
     if (clock !== undefined) onSynced?.(clock.nowMs() - startedMs)
-    this.position += sizeBytes
+    this.#position += sizeBytes
     this.lastWriteUnconfirmed = true
-    const { segmentBytes } = this.current.header
-    if (this.position * 4 > segmentBytes) this.allocator.preallocate(this.nextSegmentBytes)
+    const { segmentBytes } = this.#current.header
+    if (this.#position * 4 > segmentBytes) this.#allocator.preallocate(this.#nextSegmentBytes)
     return sizeBytes
   }
 
@@ -134,9 +144,9 @@ export class SegmentWriter {
    * segment's header. Removal is sequential so that a crash leaves no gap.
    */
   async removeOldest(isUnneeded: (next: SegmentHeader) => boolean): Promise<void> {
-    const { fileSystem, directory } = this.options
+    const { fileSystem, directory } = this.#options
     for (;;) {
-      const [oldest, next = this.current] = this.sealed
+      const [oldest, next = this.#current] = this.#sealed
       if (oldest === undefined || !isUnneeded(next.header)) return
       try {
         await fileSystem.remove(oldest.path)
@@ -144,44 +154,44 @@ export class SegmentWriter {
       } catch (error) {
         throw asDiskError(`removing ${oldest.path}`, error)
       }
-      this.sealed.shift()
+      this.#sealed.shift()
     }
   }
 
   /** Call after the last write. `writeLast` may write a final frame. */
-  async close(writeLast: () => Promise<void>): Promise<void> {
-    await this.allocator.close()
+  async close(writeLast?: () => Promise<void>): Promise<void> {
+    await this.#allocator.close()
     try {
-      await writeLast()
+      await writeLast?.()
     } catch (error) {
       throw asDiskError(`writing ${this.path}`, error)
     } finally {
-      await this.current.handle.close()
+      await this.#current.handle.close()
     }
   }
 
   /**
    * Segments grow gradually to the full size, so that early writes do not wait long for allocation.
    */
-  private get nextSegmentBytes(): number {
-    const { segmentBytes = defaultSegmentBytes } = this.options
-    return Math.min(segmentBytes, this.current.header.segmentBytes * 4)
+  get #nextSegmentBytes(): number {
+    const { segmentBytes = defaultSegmentBytes } = this.#options
+    return Math.min(segmentBytes, this.#current.header.segmentBytes * 4)
   }
 
-  private async startSegment(before: LogStart, neededBytes: number): Promise<void> {
-    const full = this.current
+  async #startSegment(before: LogStart, neededBytes: number): Promise<void> {
+    const full = this.#current
     const header: SegmentHeader = {
       ...full.header,
       ...before,
       sequence: full.header.sequence + 1,
-      segmentBytes: this.nextSegmentBytes,
-      salt: this.options.random.below(0x1_0000_0000),
-      previousEnd: this.position,
+      segmentBytes: this.#nextSegmentBytes,
+      salt: this.#options.random.below(0x1_0000_0000),
+      previousEnd: this.#position,
     }
-    const next = await this.allocator.create(sizedFor(header, neededBytes))
-    this.current = next
-    this.position = next.headerBytes
-    this.sealed.push(full)
+    const next = await this.#allocator.create(sizedFor(header, neededBytes))
+    this.#current = next
+    this.#position = next.headerBytes
+    this.#sealed.push(full)
     await full.handle.close()
   }
 }

@@ -41,7 +41,7 @@ export function segmentSequence(name: string): number | undefined {
 const formatVersion = currentFormat('wal')
 const magic = Buffer.from('MSTRWAL\n', 'latin1')
 const fixedBytes = 20
-const headerUnitBytes = 4096
+export const headerUnitBytes = 4096
 
 /**
  * A segment header. Holds the state needed to recover from this segment once older ones are
@@ -63,6 +63,8 @@ export interface SegmentHeader {
   readonly hardState: HardState
   readonly configuration: LoggedConfiguration
 }
+
+export type LogOwner = Pick<SegmentHeader, 'groupId' | 'memberId'>
 
 /** Encodes a header in blocks of 4 KiB: magic, version, length, checksum, fields. */
 export function encodeSegmentHeader(header: SegmentHeader): Buffer {
@@ -151,21 +153,23 @@ interface ZeroedFile {
  * directory. Zero-filling can run ahead of time so that rollover does not block writes.
  */
 export class SegmentAllocator {
-  private preallocated: Promise<ZeroedFile> | undefined
-  private stopping = false
+  #preallocated: Promise<ZeroedFile> | undefined
+  #stopping = false
+  readonly #fileSystem: FileSystem
+  readonly #directory: string
+  readonly #isSparse: boolean
 
-  constructor(
-    private readonly fileSystem: FileSystem,
-    private readonly directory: string,
-    /** See `SegmentWriterOptions`. */
-    private readonly isSparse: boolean,
-  ) {}
+  constructor(fileSystem: FileSystem, directory: string, isSparse: boolean) {
+    this.#fileSystem = fileSystem
+    this.#directory = directory
+    this.#isSparse = isSparse
+  }
 
   /** Starts zero-filling the next file in the background, unless one already exists. */
   preallocate(sizeBytes: number): void {
-    if (this.preallocated !== undefined || this.stopping) return
-    this.preallocated = this.zeroedFile(sizeBytes)
-    this.preallocated.catch(() => {})
+    if (this.#preallocated !== undefined || this.#stopping) return
+    this.#preallocated = this.#zeroedFile(sizeBytes)
+    this.#preallocated.catch(() => {})
   }
 
   /**
@@ -173,77 +177,74 @@ export class SegmentAllocator {
    * @throws MetastoreError `no-space`: nothing was created; `disk-failed`
    */
   async create(header: SegmentHeader): Promise<OpenSegment> {
-    const path = segmentPath(this.directory, header.sequence)
+    const path = segmentPath(this.#directory, header.sequence)
     const headerBytes = encodeSegmentHeader(header)
-    const file = await this.take(header.segmentBytes)
+    const file = await this.#take(header.segmentBytes)
     try {
       await file.handle.write(headerBytes, 0)
       await file.handle.sync()
-      await this.fileSystem.rename(this.temporaryPath, path)
+      await this.#fileSystem.rename(this.#temporaryPath, path)
     } catch (error) {
-      await this.discard(file)
+      await this.#discard(file.handle)
       throw creationFailed(`creating ${path}`, error)
     }
     try {
-      await this.fileSystem.syncDirectory(this.directory)
+      await this.#fileSystem.syncDirectory(this.#directory)
     } catch (error) {
       await file.handle.close()
-      throw asDiskError(`syncing ${this.directory}`, error)
+      throw asDiskError(`syncing ${this.#directory}`, error)
     }
     return { path, header, headerBytes: headerBytes.length, handle: file.handle }
   }
 
   /** Removes the preallocated file. Idempotent. */
   async close(): Promise<void> {
-    this.stopping = true
-    const file = await this.preallocated?.catch(() => undefined)
-    this.preallocated = undefined
-    if (file !== undefined) await this.discard(file)
+    this.#stopping = true
+    const file = await this.#preallocated?.catch(() => undefined)
+    this.#preallocated = undefined
+    if (file !== undefined) await this.#discard(file.handle)
   }
 
-  private get temporaryPath(): string {
-    return join(this.directory, temporaryName)
+  get #temporaryPath(): string {
+    return join(this.#directory, temporaryName)
   }
 
   /** The preallocated file if it has the right size, or a new one. */
-  private async take(sizeBytes: number): Promise<ZeroedFile> {
-    const ahead = await this.preallocated?.catch(() => undefined)
-    this.preallocated = undefined
+  async #take(sizeBytes: number): Promise<ZeroedFile> {
+    const ahead = await this.#preallocated?.catch(() => undefined)
+    this.#preallocated = undefined
     if (ahead?.sizeBytes === sizeBytes) return ahead
-    if (ahead !== undefined) await this.discard(ahead)
-    return this.zeroedFile(sizeBytes)
+    if (ahead !== undefined) await this.#discard(ahead.handle)
+    return this.#zeroedFile(sizeBytes)
   }
 
-  private async zeroedFile(sizeBytes: number): Promise<ZeroedFile> {
+  async #zeroedFile(sizeBytes: number): Promise<ZeroedFile> {
     let handle: FileHandle | undefined
     try {
-      await this.fileSystem.remove(this.temporaryPath)
-      handle = await this.fileSystem.open(this.temporaryPath, 'create')
-      if (this.isSparse) {
+      await this.#fileSystem.remove(this.#temporaryPath)
+      handle = await this.#fileSystem.open(this.#temporaryPath, 'create')
+      if (this.#isSparse) {
         await handle.write(Buffer.alloc(1), sizeBytes - 1)
         await handle.sync()
         return { handle, sizeBytes }
       }
       const zeros = Buffer.alloc(Math.min(zeroingBytes, sizeBytes))
-      for (let at = 0; at < sizeBytes && !this.stopping; at += zeros.length) {
+      for (let at = 0; at < sizeBytes && !this.#stopping; at += zeros.length) {
         await handle.write(zeros.subarray(0, sizeBytes - at), at)
         if ((at + zeros.length) % syncedBytes === 0) await handle.sync()
       }
       await handle.sync()
       return { handle, sizeBytes }
     } catch (error) {
-      await this.discard({ handle, sizeBytes })
-      throw creationFailed(`creating ${this.temporaryPath}`, error)
+      await this.#discard(handle)
+      throw creationFailed(`creating ${this.#temporaryPath}`, error)
     }
   }
 
-  private async discard(file: {
-    handle: FileHandle | undefined
-    sizeBytes: number
-  }): Promise<void> {
+  async #discard(handle: FileHandle | undefined): Promise<void> {
     try {
-      await file.handle?.close()
-      await this.fileSystem.remove(this.temporaryPath)
+      await handle?.close()
+      await this.#fileSystem.remove(this.#temporaryPath)
     } catch {
       // Keep the original error. The file is removed before the next one is created.
     }

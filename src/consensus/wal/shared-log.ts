@@ -1,12 +1,13 @@
 import { invariant, MetastoreError } from '../../base/errors.js'
 import {
+  configurationOf,
   type Entry,
   type HardState,
   initialHardState,
   type MemberId,
   type SnapshotMetadata,
 } from '../raft/index.js'
-import { creationFailed, makeDurableDirectory } from './disk-io.js'
+import { creationFailed } from './disk-io.js'
 import {
   ByteReader,
   ByteWriter,
@@ -18,8 +19,9 @@ import {
   writeEntry,
   writeHardState,
 } from './format.js'
+import { type EncodedBatch, GroupCommit } from './group-commit.js'
 import type { TornTail } from './log-storage.js'
-import { corruptAt, listSegments, replaySegments } from './recovery.js'
+import { corruptAt, openLogDirectory, replaySegments } from './recovery.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
 /** Placeholder for the group ID in segment headers. */
@@ -30,10 +32,7 @@ const mebibyte = 1024 * 1024
 const emptyStart: LogStart = {
   previous: { index: 0, term: 0 },
   hardState: initialHardState,
-  configuration: {
-    ...{ voters: [], votersOutgoing: [], learners: [], learnersNext: [] },
-    ...{ autoLeave: false, index: 0 },
-  },
+  configuration: { ...configurationOf([]), index: 0 },
 }
 
 /** A frame is a list of sections, each with a group ID and a length. */
@@ -98,16 +97,14 @@ export class SharedLog {
   readonly #segments: SegmentWriter
   readonly #maxSealedBytes: number
   readonly #groups: Map<bigint, GroupState>
+  readonly #commit: GroupCommit<Batch>
   #next = new Batch(new ByteWriter())
   /** The second buffer; batches alternate between the two. */
   #spare = new ByteWriter()
-  #writing: Promise<void> | undefined
   /** Resolves once all appends so far are durable. */
   #lastWritten: Promise<void> = Promise.resolve()
   #reclaiming: Promise<void> | undefined
   #user: SharedLogUser | undefined
-  #failure: MetastoreError | undefined
-  #closing: Promise<void> | undefined
 
   private constructor(
     segments: SegmentWriter,
@@ -117,6 +114,12 @@ export class SharedLog {
     this.#segments = segments
     this.#maxSealedBytes = maxSealedBytes
     this.#groups = groups
+    this.#commit = new GroupCommit(segments, {
+      encode: () => this.#takeBatch(),
+      // On a full disk, a partial write is recovered as a torn tail.
+      toFailure: creationFailed,
+      defersStart: true,
+    })
   }
 
   /**
@@ -127,17 +130,11 @@ export class SharedLog {
   static async open(given: SharedLogOptions): Promise<OpenedSharedLog> {
     const options = { ...given, isSparse: true }
     const { fileSystem, directory, memberId, maxSealedBytes = 128 * mebibyte } = options
-    await makeDurableDirectory(fileSystem, directory)
-    const segments = await listSegments(fileSystem, directory)
-    const stranger = segments.find(({ header }) => {
-      return header.memberId !== memberId || header.groupId !== sharedGroupId
+    const owner = { groupId: sharedGroupId, memberId }
+    const segments = await openLogDirectory(options, owner, () => {
+      return 'belongs to another member or is not part of a shared log'
     })
-    if (stranger !== undefined) {
-      const message = `${stranger.path} belongs to another member or is not part of a shared log`
-      throw new MetastoreError('data-directory-unusable', message)
-    }
     if (segments.length === 0) {
-      const owner = { groupId: sharedGroupId, memberId }
       const writer = await SegmentWriter.create(options, owner, emptyStart)
       const log = new SharedLog(writer, maxSealedBytes, new Map())
       return { log, groups: new Map(), removed: new Set(), tornTail: undefined }
@@ -171,7 +168,7 @@ export class SharedLog {
    * written, or with `disk-failed`.
    */
   append(groupId: bigint, write: GroupWrite): Promise<void> {
-    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    const { rejection } = this.#commit
     if (rejection !== undefined) return Promise.reject(rejection)
     const known = this.#groups.get(groupId)
     invariant(
@@ -189,7 +186,7 @@ export class SharedLog {
 
   /** Removes a group and resolves once the removal is durable. */
   remove(groupId: bigint): Promise<void> {
-    const rejection = this.#failure ?? (this.#closing && new MetastoreError('server-stopped'))
+    const { rejection } = this.#commit
     if (rejection !== undefined) return Promise.reject(rejection)
     if (!this.#groups.delete(groupId)) return Promise.resolve()
     this.#next.addRemoval(groupId)
@@ -198,39 +195,35 @@ export class SharedLog {
 
   /** Waits for pending writes and closes the files. Idempotent. */
   close(): Promise<void> {
-    this.#closing ??= this.#close()
-    return this.#closing
+    return this.#commit.close(
+      () => this.#reclaiming,
+      () => this.#confirmLastWrite(),
+    )
   }
 
+  /** Submits the next batch on its first write. All its appends share one promise. */
   #written(): Promise<void> {
-    this.#writing ??= this.#writeAll()
-    this.#lastWritten = this.#next.written
+    if (!this.#next.isSubmitted) {
+      this.#next.isSubmitted = true
+      this.#lastWritten = this.#commit.add(this.#next)
+      this.#lastWritten.catch(() => {})
+    }
     return this.#lastWritten
   }
 
-  async #writeAll(): Promise<void> {
-    // Let other groups' appends from this event loop turn join the first batch.
-    await Promise.resolve()
-    while (!this.#next.isEmpty && this.#failure === undefined) {
-      const batch = this.#next
-      this.#next = new Batch(this.#spare)
-      this.#spare = batch.frame
-      try {
-        await this.#segments.write(batch.frame, emptyStart)
-        batch.finish(this.#segments.sequence)
-      } catch (error) {
-        // On a full disk, a partial write is recovered as a torn tail.
-        this.#failure = creationFailed(`writing ${this.#segments.path}`, error)
-        batch.fail(this.#failure)
-      }
+  #takeBatch(): EncodedBatch {
+    const batch = this.#next
+    this.#next = new Batch(this.#spare)
+    this.#spare = batch.frame
+    const onDurable = () => {
+      batch.finish(this.#segments.sequence)
       if (this.#segments.sealedBytes > this.#maxSealedBytes) this.#reclaim()
     }
-    this.#writing = undefined
-    if (this.#failure !== undefined) this.#next.fail(this.#failure)
+    return { count: 1, frame: batch.frame, before: emptyStart, onDurable }
   }
 
   #reclaim(): void {
-    if (this.#closing !== undefined || this.#failure !== undefined) return
+    if (this.#commit.rejection !== undefined) return
     this.#reclaiming ??= this.#removeOldest()
       // Write failures are reported through `append`.
       .catch(() => {})
@@ -246,7 +239,7 @@ export class SharedLog {
     if (oldest === undefined || user === undefined) return
     const needing = [...this.#groups].filter(([, group]) => group.needs(oldest))
     await user.makeCheckpoints(needing.map(([id]) => id))
-    if (this.#closing !== undefined) return
+    if (this.#commit.rejection !== undefined) return
     for (const [id, group] of this.#groups) {
       const { checkpoint, hardState } = group
       if (checkpoint === undefined) continue
@@ -259,19 +252,11 @@ export class SharedLog {
     await this.#segments.removeOldest(({ sequence }) => sequence <= oldest + 1)
   }
 
-  async #close(): Promise<void> {
-    await this.#writing
-    await this.#reclaiming
-    await this.#segments.close(async () => {
-      // An empty frame confirms that earlier frames are synced, so corruption is never mistaken for
-      // a torn write.
-      const { lastWriteUnconfirmed, remainingBytes } = this.#segments
-      const last = new Batch(this.#spare)
-      const isWanted = this.#failure === undefined && lastWriteUnconfirmed
-      if (isWanted && remainingBytes > 2 * frameHeaderBytes) {
-        await this.#segments.write(last.frame, emptyStart)
-      }
-    })
+  async #confirmLastWrite(): Promise<void> {
+    const { lastWriteUnconfirmed, remainingBytes } = this.#segments
+    if (!lastWriteUnconfirmed || remainingBytes <= 2 * frameHeaderBytes) return
+    beginFrame(this.#spare)
+    await this.#segments.write(this.#spare, emptyStart)
   }
 }
 
@@ -329,19 +314,12 @@ class GroupState {
 /** Writes that are flushed together as one frame. */
 class Batch {
   readonly frame: ByteWriter
-  readonly written: Promise<void>
-  #resolve: () => void = () => {}
-  #reject: (error: Error) => void = () => {}
+  isSubmitted = false
   readonly #entries: { group: GroupState; firstIndex: number; lastIndex: number }[] = []
 
   constructor(frame: ByteWriter) {
     this.frame = frame
     beginFrame(frame)
-    this.written = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
-    this.written.catch(() => {})
   }
 
   get isEmpty(): boolean {
@@ -376,11 +354,6 @@ class Batch {
     for (const { group, firstIndex, lastIndex } of this.#entries) {
       group.entriesWritten(firstIndex, lastIndex, segment)
     }
-    this.#resolve()
-  }
-
-  fail(error: Error): void {
-    this.#reject(error)
   }
 
   #section(groupId: bigint, kind: keyof typeof sectionKind, write: () => void): void {

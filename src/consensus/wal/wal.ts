@@ -2,13 +2,11 @@ import { invariant, MetastoreError } from '../../base/errors.js'
 import {
   type Configuration,
   type Entry,
-  type HardState,
   initialHardState,
-  type LogPosition,
   type MemberId,
   type SnapshotMetadata,
 } from '../raft/index.js'
-import { asDiskError, makeDurableDirectory } from './disk-io.js'
+import { asDiskError } from './disk-io.js'
 import {
   ByteWriter,
   beginFrame,
@@ -19,184 +17,106 @@ import {
   writeHardState,
   writeSnapshot,
 } from './format.js'
-import type { LoggedConfiguration, LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
+import { type EncodedBatch, GroupCommit, type Waiting } from './group-commit.js'
+import type { LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
 import {
   corruptAt,
-  listSegments,
+  openLogDirectory,
   type ReplayedLog,
   type RetentionLimits,
   replayLog,
 } from './recovery.js'
-import type { Segment } from './segment.js'
-import { SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
+import type { LogOwner, Segment } from './segment.js'
+import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
 /** Limits batch size to bound write latency. */
 const maxBatchBytes = 4 * 1024 * 1024
 /** Upper bound on the size of a frame that holds only the hard state. */
 const lastWriteBytes = 128
 
-interface Waiting {
-  readonly write: LogWrite
-  resolve(): void
-  reject(error: Error): void
-}
-
-/**
- * The segmented WAL. One batch is written and synced at a time; concurrent appends form the next
- * batch (group commit).
- */
+/** The segmented WAL of a single group. */
 export class WriteAheadLog implements LogStorage {
-  private readonly encoder = new FrameEncoder()
-  private waiting: Waiting[] = []
-  private busy = false
-  private writing: Promise<void> = Promise.resolve()
-  private compacting: Promise<void> = Promise.resolve()
-  private closing: Promise<void> | undefined
-  private failure: MetastoreError | undefined
+  readonly #segments: SegmentWriter
+  readonly #commit: GroupCommit<LogWrite>
+  readonly #unappliedBytes: number
+  readonly #frame = new ByteWriter()
+  /** The log state including all encoded writes. */
+  #state: LogStart
+  #compacting: Promise<void> = Promise.resolve()
   /** The hard state has changed since it was last written. */
-  private hardStateChanged = false
+  #hardStateChanged = false
 
-  constructor(
-    private readonly segments: SegmentWriter,
-    private readonly state: LogState,
-    private appended: number,
-  ) {}
+  constructor(segments: SegmentWriter, state: LogStart, unappliedBytes: number) {
+    this.#segments = segments
+    this.#state = state
+    this.#unappliedBytes = unappliedBytes
+    this.#commit = new GroupCommit(segments, {
+      encode: (waiting) => this.#encode(waiting),
+      toFailure: asDiskError,
+      defersStart: false,
+    })
+  }
 
   get appendedBytes(): number {
-    return this.appended
+    return this.#unappliedBytes + this.#commit.writtenBytes
   }
 
   append(write: LogWrite): Promise<void> {
-    const rejection = this.failure ?? (this.closing && new MetastoreError('server-stopped'))
-    if (rejection !== undefined) return Promise.reject(rejection)
-    return new Promise((resolve, reject) => {
-      this.waiting.push({ write, resolve, reject })
-      if (this.busy) return
-      this.busy = true
-      this.writing = this.writeWaiting()
-    })
+    return this.#commit.add(write)
   }
 
   compact(index: number): Promise<void> {
-    this.compacting = this.compacting.then(() =>
-      this.segments.removeOldest(({ previous }) => previous.index <= index),
+    this.#compacting = this.#compacting.then(() =>
+      this.#segments.removeOldest(({ previous }) => previous.index <= index),
     )
-    return this.compacting
+    return this.#compacting
   }
 
   close(): Promise<void> {
-    this.closing ??= this.finish()
-    return this.closing
+    return this.#commit.close(
+      () => this.#compacting.catch(() => {}),
+      () => this.#confirmLastWrite(),
+    )
   }
 
-  private async writeWaiting(): Promise<void> {
-    while (this.waiting.length > 0 && this.failure === undefined) {
-      const before = { ...this.state }
-      const batch = this.takeBatch()
-      try {
-        if (batch.some(({ write }) => write.mustSync)) await this.writeBatch(before)
-        for (const { resolve } of batch) resolve()
-      } catch (error) {
-        this.failure = asDiskError(`writing ${this.segments.path}`, error)
-        for (const { reject } of batch) reject(this.failure)
-      }
-    }
-    this.busy = false
-    const { failure } = this
-    if (failure === undefined) return
-    for (const { reject } of this.waiting.splice(0)) reject(failure)
-  }
-
-  private takeBatch(): Waiting[] {
-    const { encoder, state, waiting } = this
-    encoder.begin()
+  /** The hard state is written once, at the end of the batch. */
+  #encode(waiting: readonly Waiting<LogWrite>[]): EncodedBatch {
+    const frame = this.#frame
+    const before = this.#state
+    let { previous, hardState, configuration } = before
     let count = 0
-    while (count < waiting.length && (count === 0 || encoder.sizeBytes < maxBatchBytes)) {
-      const next = waiting[count] as Waiting
-      encoder.add(next.write, state)
-      if (next.write.hardState !== undefined) this.hardStateChanged = true
+    let mustSync = false
+    beginFrame(frame)
+    for (const { item: write } of waiting) {
+      const { snapshot, entries } = write
+      if (snapshot !== undefined) {
+        writeSnapshot(frame, snapshot)
+        configuration = { ...snapshot.configuration, index: snapshot.index }
+      }
+      for (const entry of entries) writeEntry(frame, entry)
+      const last = entries.at(-1) ?? snapshot
+      if (last !== undefined) previous = { index: last.index, term: last.term }
+      if (write.configuration !== undefined) writeConfiguration(frame, write.configuration)
+      configuration = write.configuration ?? configuration
+      hardState = write.hardState ?? hardState
+      this.#hardStateChanged ||= write.hardState !== undefined
+      mustSync ||= write.mustSync
       count++
+      if (frameBytes(frame.length - frameHeaderBytes) >= maxBatchBytes) break
     }
-    if (count < waiting.length) return waiting.splice(0, count)
-    this.waiting = []
-    return waiting
+    this.#state = { previous, hardState, configuration }
+    if (!mustSync) return { count, frame: undefined, before }
+    if (this.#hardStateChanged) writeHardState(frame, hardState)
+    this.#hardStateChanged = false
+    return { count, frame, before }
   }
 
-  /**
-   * Writes and syncs the encoded batch. `before` is the preceding log state, used if a new segment
-   * header is needed.
-   */
-  private async writeBatch({ last: previous, ...before }: LogState): Promise<void> {
-    const { encoder, segments } = this
-    if (this.hardStateChanged) encoder.addHardState(this.state.hardState)
-    this.appended += await segments.write(encoder.frame, { ...before, previous })
-    this.hardStateChanged = false
-  }
-
-  private async finish(): Promise<void> {
-    await this.writing
-    await this.compacting.catch(() => {})
-    await this.segments.close(async () => {
-      if (this.failure === undefined) await this.confirmLastWrite()
-    })
-  }
-
-  /**
-   * Writes a final frame confirming that all earlier ones are synced, so that corruption is never
-   * mistaken for a torn write.
-   */
-  private async confirmLastWrite(): Promise<void> {
-    if (!this.segments.lastWriteUnconfirmed && !this.hardStateChanged) return
-    this.encoder.begin()
-    this.hardStateChanged = true
-    if (this.segments.remainingBytes >= lastWriteBytes) await this.writeBatch(this.state)
-  }
-}
-
-/** The log state including all encoded writes. */
-export interface LogState {
-  last: LogPosition
-  hardState: HardState
-  configuration: LoggedConfiguration
-}
-
-/** Encodes a batch of writes as one frame, in a buffer that is reused. */
-class FrameEncoder {
-  /** The frame being built, for {@link SegmentWriter.write}. */
-  readonly frame = new ByteWriter()
-
-  begin(): void {
-    beginFrame(this.frame)
-  }
-
-  /** The current frame size. */
-  get sizeBytes(): number {
-    return frameBytes(this.frame.length - frameHeaderBytes)
-  }
-
-  /**
-   * Adds a write and updates `state`. The hard state is written once for the whole batch, by
-   * {@link addHardState}.
-   */
-  add(write: LogWrite, state: LogState): void {
-    const { snapshot, entries, hardState, configuration } = write
-    if (snapshot !== undefined) {
-      writeSnapshot(this.frame, snapshot)
-      state.last = { index: snapshot.index, term: snapshot.term }
-      state.configuration = { ...snapshot.configuration, index: snapshot.index }
-    }
-    for (const entry of entries) writeEntry(this.frame, entry)
-    const last = entries.at(-1)
-    if (last !== undefined) state.last = { index: last.index, term: last.term }
-    if (configuration !== undefined) {
-      writeConfiguration(this.frame, configuration)
-      state.configuration = configuration
-    }
-    if (hardState !== undefined) state.hardState = hardState
-  }
-
-  addHardState(hardState: HardState): void {
-    writeHardState(this.frame, hardState)
+  async #confirmLastWrite(): Promise<void> {
+    const { lastWriteUnconfirmed, remainingBytes } = this.#segments
+    if (!(lastWriteUnconfirmed || this.#hardStateChanged) || remainingBytes < lastWriteBytes) return
+    beginFrame(this.#frame)
+    writeHardState(this.#frame, this.#state.hardState)
+    this.#commit.writtenBytes += await this.#segments.write(this.#frame, this.#state)
   }
 }
 
@@ -226,22 +146,15 @@ export interface WriteAheadLogOptions extends SegmentWriterOptions {
 export async function openWriteAheadLog(
   options: WriteAheadLogOptions,
 ): Promise<{ log: LogStorage; recovered: RecoveredLog }> {
-  const { fileSystem, directory } = options
-  await makeDurableDirectory(fileSystem, directory)
-  const segments = await listSegments(fileSystem, directory)
-  for (const segment of segments) checkOwner(segment, options)
-  const read = await replayLog(fileSystem, segments, options.applied, options.retain)
+  const segments = await openLogDirectory(options, options, (header) => {
+    return `belongs to ${describeOwner(header)}, not to ${describeOwner(options)}`
+  })
+  const read = await replayLog(options.fileSystem, segments, options.applied, options.retain)
   return read === undefined ? createLog(options) : continueLog(options, read)
 }
 
-function checkOwner({ path, header }: Segment, { groupId, memberId }: WriteAheadLogOptions): void {
-  if (header.groupId === groupId && header.memberId === memberId) return
-  const owner = `member ${header.memberId.toString(16)} of group ${header.groupId.toString(16)}`
-  const asked = `member ${memberId.toString(16)} of group ${groupId.toString(16)}`
-  throw new MetastoreError(
-    'data-directory-unusable',
-    `${path} belongs to ${owner}, not to ${asked}`,
-  )
+function describeOwner({ groupId, memberId }: LogOwner): string {
+  return `member ${memberId.toString(16)} of group ${groupId.toString(16)}`
 }
 
 async function createLog(options: WriteAheadLogOptions) {
@@ -255,7 +168,7 @@ async function createLog(options: WriteAheadLogOptions) {
   const start = { previous, hardState: initialHardState, configuration }
   const owner = { groupId, memberId }
   const segments = await SegmentWriter.create(options, owner, start)
-  const log = new WriteAheadLog(segments, { ...start, last: previous }, 0)
+  const log = new WriteAheadLog(segments, start, 0)
   const recovered: RecoveredLog = {
     hardState: initialHardState,
     configuration,
@@ -278,16 +191,11 @@ async function continueLog(options: WriteAheadLogOptions, read: ReplayedLog) {
     throw corruptAt(last.path, position, reason)
   }
   const { entries, previous } = replay
-  const lastEntry = replay.lastPosition
-  const state = {
-    last: { index: lastEntry.index, term: lastEntry.term },
-    hardState: replay.currentHardState,
-    configuration: replay.currentConfiguration,
-  }
+  const { currentHardState: hardState, currentConfiguration: configuration } = replay
+  const state = { previous: replay.lastPosition, hardState, configuration }
   const writer = await SegmentWriter.continue(options, read)
   const log = new WriteAheadLog(writer, state, bytesAfter(options.applied, entries))
   const { tornTail } = read
-  const { currentHardState: hardState, currentConfiguration: configuration } = replay
   if (mustReplace || applied === undefined) {
     const recovered = { hardState, tornTail, ...(await replaceLog(log, installedSnapshot)) }
     return { log, recovered }

@@ -81,3 +81,24 @@ test('corruption is reported with file and offset', async () => {
     message: expect.stringContaining(`${segmentName(1)} at offset 4096`),
   })
 })
+
+test.each([
+  ['ENOSPC', 'no-space'],
+  ['EIO', 'disk-failed'],
+])('after %s, pending and later appends reject with %s', async (systemCode, code) => {
+  const files = new MemoryFiles()
+  const { log } = await open(files)
+  const first = write({ checkpoint: checkpoint(0, '') })
+  files.failure = () => Object.assign(new Error(systemCode), { code: systemCode })
+  const appends = [log.append(1n, first)]
+  // The first batch has started, so the next append waits in a second one.
+  await Promise.resolve()
+  appends.push(log.append(2n, first))
+  await Promise.allSettled(appends)
+  files.failure = () => undefined
+  appends.push(log.append(3n, first), log.remove(1n))
+  const rejected = { status: 'rejected', reason: { code } }
+  expect(await Promise.allSettled(appends)).toMatchObject(appends.map(() => rejected))
+  await log.close()
+  expect((await open(files)).groups.size).toBe(0)
+})
