@@ -111,23 +111,25 @@ function isNotFound(error: unknown): boolean {
 }
 
 class SystemFileHandle implements FileHandle {
-  private closing: Promise<void> | undefined
+  #closing: Promise<void> | undefined
   /** The same file opened with O_DSYNC, so that a write takes one system call instead of two. */
-  private opening: Promise<SyncedFile | undefined> | undefined
+  #opening: Promise<SyncedFile | undefined> | undefined
   /** The resolved value of {@link opening}. */
-  private synced: SyncedFile | undefined
+  #synced: SyncedFile | undefined
+  readonly #handle: files.FileHandle
+  readonly #platform: NodeJS.Platform
 
-  constructor(
-    private readonly handle: files.FileHandle,
-    private readonly platform: NodeJS.Platform,
-  ) {}
+  constructor(handle: files.FileHandle, platform: NodeJS.Platform) {
+    this.#handle = handle
+    this.#platform = platform
+  }
 
   write(bytes: Uint8Array, position: number): Promise<void> {
-    return writeAll(this.handle, bytes, position)
+    return writeAll(this.#handle, bytes, position)
   }
 
   writeSynced(bytes: Uint8Array, position: number): Promise<void> {
-    return this.synced?.write(bytes, position) ?? this.openAndWriteSynced(bytes, position)
+    return this.#synced?.write(bytes, position) ?? this.#openAndWriteSynced(bytes, position)
   }
 
   async read(length: number, position: number): Promise<Buffer> {
@@ -135,7 +137,7 @@ class SystemFileHandle implements FileHandle {
     let filled = 0
     while (filled < length) {
       const left = length - filled
-      const { bytesRead } = await this.handle.read(bytes, filled, left, position + filled)
+      const { bytesRead } = await this.#handle.read(bytes, filled, left, position + filled)
       if (bytesRead === 0) break
       filled += bytesRead
     }
@@ -143,27 +145,27 @@ class SystemFileHandle implements FileHandle {
   }
 
   async size(): Promise<number> {
-    return (await this.handle.stat()).size
+    return (await this.#handle.stat()).size
   }
 
   truncate(length: number): Promise<void> {
-    return this.handle.truncate(length)
+    return this.#handle.truncate(length)
   }
 
   sync(): Promise<void> {
-    return this.handle.datasync()
+    return this.#handle.datasync()
   }
 
   close(): Promise<void> {
-    this.closing ??= this.closeBoth()
-    return this.closing
+    this.#closing ??= this.#closeBoth()
+    return this.#closing
   }
 
-  private async openAndWriteSynced(bytes: Uint8Array, position: number): Promise<void> {
-    this.opening ??= this.openSynced()
-    this.synced = await this.opening
-    if (this.synced !== undefined) return this.synced.write(bytes, position)
-    await writeAll(this.handle, bytes, position)
+  async #openAndWriteSynced(bytes: Uint8Array, position: number): Promise<void> {
+    this.#opening ??= this.#openSynced()
+    this.#synced = await this.#opening
+    if (this.#synced !== undefined) return this.#synced.write(bytes, position)
+    await writeAll(this.#handle, bytes, position)
     await this.sync()
   }
 
@@ -172,14 +174,14 @@ class SystemFileHandle implements FileHandle {
    * that fails. Linux only: other systems have no /proc, and O_DSYNC on macOS does not flush the
    * drive's cache.
    */
-  private async openSynced(): Promise<SyncedFile | undefined> {
-    if (this.platform !== 'linux' || constants.O_DSYNC === undefined) return undefined
-    const openFile = `/proc/self/fd/${this.handle.fd}`
+  async #openSynced(): Promise<SyncedFile | undefined> {
+    if (this.#platform !== 'linux' || constants.O_DSYNC === undefined) return undefined
+    const openFile = `/proc/self/fd/${this.#handle.fd}`
     const flags = constants.O_RDWR | constants.O_DSYNC
     try {
       // In other runtimes, `fd` may be an internal resource ID that refers to an unrelated file
       // here.
-      const [own, found] = await Promise.all([this.handle.stat(), files.stat(openFile)])
+      const [own, found] = await Promise.all([this.#handle.stat(), files.stat(openFile)])
       if (own.dev !== found.dev || own.ino !== found.ino) return undefined
       return new SyncedFile(await files.open(openFile, flags))
     } catch {
@@ -187,10 +189,10 @@ class SystemFileHandle implements FileHandle {
     }
   }
 
-  private async closeBoth(): Promise<void> {
-    const synced = await this.opening
+  async #closeBoth(): Promise<void> {
+    const synced = await this.#opening
     await synced?.close()
-    await this.handle.close()
+    await this.#handle.close()
   }
 }
 

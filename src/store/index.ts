@@ -1,7 +1,7 @@
 export { BcryptPasswords } from './auth/passwords.js'
 export { maxTxnElements } from './kv/request-checks.js'
 export type { CompactionRetention } from './maintenance/compaction.js'
-export type { HashOptions } from './maintenance/maintenance.js'
+export type { HashOptions } from './maintenance/hashes.js'
 export { type MemberLimits, requireFreeName } from './membership/member-rules.js'
 export { type MemberInfo, wireMember } from './membership/members.js'
 export { type OpenStoreOptions, openStore, type StoreLimits } from './open-store.js'

@@ -43,7 +43,8 @@ import {
 import type { AuthService } from './auth/auth-service.js'
 import type { Engine } from './engine/index.js'
 import { Changes } from './kv/changes.js'
-import { RangeStreams, type ReadBudget } from './kv/reads.js'
+import { RangeStreams } from './kv/range-streams.js'
+import type { ReadBudget } from './kv/read-budget.js'
 import {
   checkDeleteRange,
   checkPut,
@@ -54,14 +55,11 @@ import {
 } from './kv/request-checks.js'
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
+import { Alarms } from './maintenance/alarms.js'
 import type { Compactions } from './maintenance/compaction.js'
-import {
-  Alarms,
-  Downgrades,
-  Hashes,
-  type HashOptions,
-  Snapshots,
-} from './maintenance/maintenance.js'
+import { Downgrades } from './maintenance/downgrades.js'
+import { Hashes, type HashOptions } from './maintenance/hashes.js'
+import { Snapshots } from './maintenance/snapshots.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './membership/members.js'
 import { requireRecordedUrls } from './membership/replacement-urls.js'

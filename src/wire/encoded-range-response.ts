@@ -22,7 +22,7 @@ export class EncodedKeyValues {
   readonly count: number
   /** The size of the encoded fields. */
   readonly sizeBytes: number
-  private decoded: readonly KeyValue[] | undefined
+  #decoded: readonly KeyValue[] | undefined
 
   /** `fields` must not be modified afterwards. `count` is the number of keys that they contain. */
   constructor(fields: readonly Buffer[], count: number) {
@@ -42,8 +42,8 @@ export class EncodedKeyValues {
 
   /** The decoded key-values. They are views of a private copy, so modifying them is safe. */
   get keyValues(): readonly KeyValue[] {
-    this.decoded ??= decodeFields(Buffer.concat(this.fields))
-    return this.decoded
+    this.#decoded ??= decodeFields(Buffer.concat(this.fields))
+    return this.#decoded
   }
 }
 

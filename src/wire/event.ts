@@ -6,6 +6,8 @@ import { eventWriter } from './writer.js'
 
 /** mvccpb.Event: a change to one key. It is encoded once for all watchers. */
 export class Event {
+  // Not `#private`: programs compare, clone and log events, which only sees ordinary properties.
+
   /** A value of `EventType`. */
   readonly type: number
   private previous: KeyValue | undefined

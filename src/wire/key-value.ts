@@ -22,6 +22,8 @@ export interface KeyValueFields {
  * corrupt.
  */
 export class KeyValue {
+  // Not `#private`: the getters must also work on a deep clone or through a proxy.
+
   readonly encoded: Buffer
   private parsed: Layout | undefined = undefined
   private keyText: ByteString | undefined = undefined

@@ -9,10 +9,10 @@ const largeBytes = 8 * 1024
 
 /** The part of a response that is the same for all watches with the same events. */
 export class SharedEvents {
-  private encodedHeader: Buffer | undefined
-  private encodedEvents: Buffer | undefined
-  private lastWatchId: bigint | undefined
-  private lastResponse: Buffer | undefined
+  #encodedHeader: Buffer | undefined
+  #encodedEvents: Buffer | undefined
+  #lastWatchId: bigint | undefined
+  #lastResponse: Buffer | undefined
 
   /** `events` must not be modified afterwards. */
   constructor(
@@ -24,25 +24,25 @@ export class SharedEvents {
   /** Encodes the response for one watch. Only the ID is re-encoded. */
   encode(watchId: bigint): Buffer {
     // Most streams have one watch, which always has the same id.
-    if (this.lastWatchId === watchId && this.lastResponse !== undefined) return this.lastResponse
-    const response = this.lastResponse === undefined ? this.whole(watchId) : this.joined(watchId)
-    this.lastWatchId = watchId
-    this.lastResponse = response
+    if (this.#lastWatchId === watchId && this.#lastResponse !== undefined) return this.#lastResponse
+    const response = this.#lastResponse === undefined ? this.#whole(watchId) : this.#joined(watchId)
+    this.#lastWatchId = watchId
+    this.#lastResponse = response
     return response
   }
 
   /** The first response may be the only one, so shared parts are not prepared yet. */
-  private whole(watchId: bigint): Buffer {
+  #whole(watchId: bigint): Buffer {
     const { header, events, fragment } = this
     return WatchResponse.encode(
       WatchResponse.create({ header, watchId, fragment, events: events as Event[] }),
     )
   }
 
-  private joined(watchId: bigint): Buffer {
-    this.encodedHeader ??= encodeHeader(this.header)
-    this.encodedEvents ??= encodeEvents(this.events, this.fragment)
-    return join(this.encodedHeader, watchId, this.encodedEvents)
+  #joined(watchId: bigint): Buffer {
+    this.#encodedHeader ??= encodeHeader(this.header)
+    this.#encodedEvents ??= encodeEvents(this.events, this.fragment)
+    return join(this.#encodedHeader, watchId, this.#encodedEvents)
   }
 }
 

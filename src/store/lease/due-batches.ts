@@ -38,114 +38,117 @@ export interface DueBatchesOptions<Item extends Expiring> {
  * batch, even if 100,000 leases expire at once.
  */
 export class DueBatches<Item extends Expiring> {
-  private readonly queue = new ExpiryQueue<Item>()
-  private timer: Timer | undefined
-  private timerDueMs = 0
-  private active = false
+  readonly #queue = new ExpiryQueue<Item>()
+  #timer: Timer | undefined
+  #timerDueMs = 0
+  #active = false
   /** Incremented on every start and stop, so that the result of a stale batch can be ignored. */
-  private generation = 0
+  #generation = 0
   /** Whether a batch or its following pause is in progress. */
-  private underWay = false
+  #underWay = false
+  readonly #options: DueBatchesOptions<Item>
 
-  constructor(private readonly options: DueBatchesOptions<Item>) {}
+  constructor(options: DueBatchesOptions<Item>) {
+    this.#options = options
+  }
 
   /** Replaces all items in linear time. Their `dueMs` must be set. */
   start(items: Iterable<Item>): void {
     this.stop()
-    this.active = true
-    this.queue.rebuild(items)
-    this.arm()
+    this.#active = true
+    this.#queue.rebuild(items)
+    this.#arm()
   }
 
   /** Removes all items, and ignores the result of the current batch. Idempotent. */
   stop(): void {
-    this.active = false
-    this.generation++
-    this.underWay = false
-    this.timer?.cancel()
-    this.timer = undefined
-    this.queue.clear()
+    this.#active = false
+    this.#generation++
+    this.#underWay = false
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#queue.clear()
   }
 
   /** `item` must not be queued. Does nothing before {@link start} and after {@link stop}. */
   add(item: Item, dueMs: number): void {
-    if (!this.active) return
-    this.queue.add(item, dueMs)
-    this.arm()
+    if (!this.#active) return
+    this.#queue.add(item, dueMs)
+    this.#arm()
   }
 
   /** No-op if the item is not queued. */
   remove(item: Item): void {
-    this.queue.remove(item)
+    this.#queue.remove(item)
   }
 
   /** Arms the timer for the earliest item. */
-  private arm(): void {
-    const first = this.queue.first()
-    if (first === undefined || this.underWay || !this.active) return
-    const { clock } = this.options
+  #arm(): void {
+    const first = this.#queue.first()
+    if (first === undefined || this.#underWay || !this.#active) return
+    const { clock } = this.#options
     const { dueMs } = first
-    if (this.timer !== undefined && this.timerDueMs <= dueMs) return
-    this.timer?.cancel()
-    this.timerDueMs = dueMs
+    if (this.#timer !== undefined && this.#timerDueMs <= dueMs) return
+    this.#timer?.cancel()
+    this.#timerDueMs = dueMs
     const delayMs = Math.min(longestTimerMs, Math.max(0, dueMs - clock.nowMs()))
-    this.timer = clock.schedule(delayMs, () => {
-      this.timer = undefined
-      void this.executeDue()
+    this.#timer = clock.schedule(delayMs, () => {
+      this.#timer = undefined
+      void this.#executeDue()
     })
   }
 
-  private async executeDue(): Promise<void> {
-    const { generation } = this
-    const batch = this.takeDue()
+  async #executeDue(): Promise<void> {
+    const generation = this.#generation
+    const batch = this.#takeDue()
     if (batch.length === 0) {
-      this.arm()
+      this.#arm()
       return
     }
-    this.underWay = true
-    const succeeded = await this.execute(batch)
-    if (this.generation !== generation) return
-    this.requeue(batch, succeeded)
-    const { paceClock, pace } = this.options
-    this.timer = paceClock.schedule(succeeded ? pace.pauseMs : pace.retryDelayMs, () => {
-      this.timer = undefined
-      this.underWay = false
-      this.arm()
+    this.#underWay = true
+    const succeeded = await this.#execute(batch)
+    if (this.#generation !== generation) return
+    this.#requeue(batch, succeeded)
+    const { paceClock, pace } = this.#options
+    this.#timer = paceClock.schedule(succeeded ? pace.pauseMs : pace.retryDelayMs, () => {
+      this.#timer = undefined
+      this.#underWay = false
+      this.#arm()
     })
   }
 
-  private async execute(batch: readonly Item[]): Promise<boolean> {
+  async #execute(batch: readonly Item[]): Promise<boolean> {
     try {
-      await this.options.execute(batch)
+      await this.#options.execute(batch)
       return true
     } catch (error) {
-      this.options.onError?.(error)
+      this.#options.onError?.(error)
       return false
     }
   }
 
-  private requeue(batch: readonly Item[], succeeded: boolean): void {
-    const { clock, mustRepeat } = this.options
+  #requeue(batch: readonly Item[], succeeded: boolean): void {
+    const { clock, mustRepeat } = this.#options
     for (const item of batch) {
-      if (item.place < 0 && mustRepeat(item, succeeded)) this.queue.add(item, clock.nowMs())
+      if (item.place < 0 && mustRepeat(item, succeeded)) this.#queue.add(item, clock.nowMs())
     }
   }
 
   /**
    * Dequeues up to one batch of due items. Postponed items are requeued with their new due time.
    */
-  private takeDue(): Item[] {
-    const { maxBatch } = this.options.pace
-    const nowMs = this.options.clock.nowMs()
+  #takeDue(): Item[] {
+    const { maxBatch } = this.#options.pace
+    const nowMs = this.#options.clock.nowMs()
     const batch: Item[] = []
     for (let checks = 0; batch.length < maxBatch && checks < maxBatch * checksPerItem; checks++) {
-      const item = this.queue.first()
+      const item = this.#queue.first()
       if (item === undefined || item.dueMs > nowMs) break
-      const dueMs = this.options.dueMs(item)
+      const dueMs = this.#options.dueMs(item)
       if (dueMs > nowMs) {
-        this.queue.postpone(item, dueMs)
+        this.#queue.postpone(item, dueMs)
       } else {
-        this.queue.remove(item)
+        this.#queue.remove(item)
         batch.push(item)
       }
     }
@@ -163,29 +166,29 @@ export interface Expiring {
 
 /** A binary min-heap ordered by due time that supports removing any item. */
 export class ExpiryQueue<Item extends Expiring> {
-  private heap: Item[] = []
+  #heap: Item[] = []
 
   get size(): number {
-    return this.heap.length
+    return this.#heap.length
   }
 
   /** Returns the earliest item, or undefined if the queue is empty. */
   first(): Item | undefined {
-    return this.heap[0]
+    return this.#heap[0]
   }
 
   /** `item` must not be queued. */
   add(item: Item, dueMs: number): void {
     item.dueMs = dueMs
-    item.place = this.heap.length
-    this.heap.push(item)
-    this.rise(item)
+    item.place = this.#heap.length
+    this.#heap.push(item)
+    this.#rise(item)
   }
 
   /** `item` must be queued, and `dueMs` must be later than its current due time. */
   postpone(item: Item, dueMs: number): void {
     item.dueMs = dueMs
-    this.sink(item)
+    this.#sink(item)
   }
 
   /** No-op if the item is not queued. */
@@ -193,63 +196,63 @@ export class ExpiryQueue<Item extends Expiring> {
     const { place } = item
     if (place < 0) return
     item.place = -1
-    const last = this.heap.pop()
+    const last = this.#heap.pop()
     if (last === undefined || last === item) return
-    this.put(last, place)
-    this.rise(last)
-    this.sink(last)
+    this.#put(last, place)
+    this.#rise(last)
+    this.#sink(last)
   }
 
   /** Replaces all items in linear time. Their `dueMs` must be set. */
   rebuild(items: Iterable<Item>): void {
     this.clear()
     for (const item of items) {
-      item.place = this.heap.length
-      this.heap.push(item)
+      item.place = this.#heap.length
+      this.#heap.push(item)
     }
-    for (let place = (this.heap.length >>> 1) - 1; place >= 0; place--) this.sink(this.at(place))
+    for (let place = (this.#heap.length >>> 1) - 1; place >= 0; place--) this.#sink(this.#at(place))
   }
 
   clear(): void {
-    for (const item of this.heap) item.place = -1
-    this.heap = []
+    for (const item of this.#heap) item.place = -1
+    this.#heap = []
   }
 
-  private rise(item: Item): void {
+  #rise(item: Item): void {
     let { place } = item
     while (place > 0) {
       const parentPlace = (place - 1) >>> 1
-      const parent = this.at(parentPlace)
+      const parent = this.#at(parentPlace)
       if (parent.dueMs <= item.dueMs) break
-      this.put(parent, place)
+      this.#put(parent, place)
       place = parentPlace
     }
-    this.put(item, place)
+    this.#put(item, place)
   }
 
-  private sink(item: Item): void {
+  #sink(item: Item): void {
     let { place } = item
     for (;;) {
       const leftPlace = 2 * place + 1
-      if (leftPlace >= this.heap.length) break
+      if (leftPlace >= this.#heap.length) break
       const rightPlace = leftPlace + 1
       const isRight =
-        rightPlace < this.heap.length && this.at(rightPlace).dueMs < this.at(leftPlace).dueMs
-      const child = this.at(isRight ? rightPlace : leftPlace)
+        rightPlace < this.#heap.length && this.#at(rightPlace).dueMs < this.#at(leftPlace).dueMs
+      const child = this.#at(isRight ? rightPlace : leftPlace)
       if (child.dueMs >= item.dueMs) break
       const childPlace = child.place
-      this.put(child, place)
+      this.#put(child, place)
       place = childPlace
     }
-    this.put(item, place)
+    this.#put(item, place)
   }
 
-  private put(item: Item, place: number): void {
-    this.heap[place] = item
+  #put(item: Item, place: number): void {
+    this.#heap[place] = item
     item.place = place
   }
 
-  private at(place: number): Item {
-    return this.heap[place] as Item
+  #at(place: number): Item {
+    return this.#heap[place] as Item
   }
 }

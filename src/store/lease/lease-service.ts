@@ -35,7 +35,8 @@ import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 import type { Pace } from './due-batches.js'
 import { expireLeases } from './expire-leases.js'
-import { type LeaseRemainder, Lessor } from './lessor.js'
+import type { LeaseRemainder } from './lease-checkpoints.js'
+import { Lessor } from './lessor.js'
 
 /** Maximum lease TTL, as in etcd. */
 const maxTtlSeconds = 9_000_000_000

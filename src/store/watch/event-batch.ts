@@ -32,36 +32,35 @@ interface PreparedResponse {
  * responses.
  */
 export class EventBatch {
-  private readonly revisions: RevisionEvents[]
+  readonly #revisions: RevisionEvents[]
   /** The batch is complete up to this revision, which may have no matching events. */
-  private lastRevision: number
+  #lastRevision: number
   /**
    * Index in `revisions` at which the cached responses start. They are keyed by watcher options.
    */
-  private preparedFrom = 0
-  private prepared: (readonly PreparedResponse[] | undefined)[] = []
+  #preparedFrom = 0
+  #prepared: (readonly PreparedResponse[] | undefined)[] = []
+  readonly #options: EventBatchOptions
 
-  constructor(
-    private readonly options: EventBatchOptions,
-    first: RevisionEvents,
-  ) {
-    this.revisions = [first]
-    this.lastRevision = first.revision
+  constructor(options: EventBatchOptions, first: RevisionEvents) {
+    this.#options = options
+    this.#revisions = [first]
+    this.#lastRevision = first.revision
   }
 
   get firstRevision(): number {
-    return (this.revisions[0] as RevisionEvents).revision
+    return (this.#revisions[0] as RevisionEvents).revision
   }
 
   /** Adds a later revision. Do not call it after {@link sendTo}. */
   add(events: RevisionEvents): void {
-    this.revisions.push(events)
-    this.lastRevision = events.revision
+    this.#revisions.push(events)
+    this.#lastRevision = events.revision
   }
 
   /** Marks the batch complete up to `revision`. Do not call after {@link sendTo}. */
   extendTo(revision: number): void {
-    this.lastRevision = revision
+    this.#lastRevision = revision
   }
 
   /**
@@ -73,7 +72,7 @@ export class EventBatch {
    */
   sendTo(watcher: Watcher, budget: TurnBudget): number | undefined {
     const { stream, id } = watcher
-    const responses = this.responsesFor(watcher)
+    const responses = this.#responsesFor(watcher)
     if (responses.length === 0 || stream.paused) budget.spend(0)
     for (const { firstRevision, sizeBytes, fragments } of responses) {
       // The client may have closed the stream during the previous send.
@@ -86,32 +85,32 @@ export class EventBatch {
     return undefined
   }
 
-  private responsesFor(watcher: Watcher): readonly PreparedResponse[] {
-    if (watcher.nextRevision > this.lastRevision) return []
-    const from = this.indexOf(watcher.nextRevision)
-    if (from !== this.preparedFrom) {
-      this.preparedFrom = from
-      this.prepared = []
+  #responsesFor(watcher: Watcher): readonly PreparedResponse[] {
+    if (watcher.nextRevision > this.#lastRevision) return []
+    const from = this.#indexOf(watcher.nextRevision)
+    if (from !== this.#preparedFrom) {
+      this.#preparedFrom = from
+      this.#prepared = []
     }
     const options = watcher.filter * 2 + (watcher.fragment ? 1 : 0)
-    const known = this.prepared[options]
+    const known = this.#prepared[options]
     if (known !== undefined) return known
-    const responses = this.prepare(from, watcher)
-    this.prepared[options] = responses
+    const responses = this.#prepare(from, watcher)
+    this.#prepared[options] = responses
     return responses
   }
 
-  private indexOf(revision: number): number {
+  #indexOf(revision: number): number {
     if (revision <= this.firstRevision) return 0
-    const index = this.revisions.findIndex((each) => each.revision >= revision)
-    return index < 0 ? this.revisions.length : index
+    const index = this.#revisions.findIndex((each) => each.revision >= revision)
+    return index < 0 ? this.#revisions.length : index
   }
 
-  private prepare(from: number, { filter, fragment }: Watcher): readonly PreparedResponse[] {
-    const { fragmentBytes, responseBytes, header } = this.options
+  #prepare(from: number, { filter, fragment }: Watcher): readonly PreparedResponse[] {
+    const { fragmentBytes, responseBytes, header } = this.#options
     const wanted: RevisionEvents[] = []
-    for (let index = from; index < this.revisions.length; index++) {
-      const { revision, events } = this.revisions[index] as RevisionEvents
+    for (let index = from; index < this.#revisions.length; index++) {
+      const { revision, events } = this.#revisions[index] as RevisionEvents
       const filtered = filterEvents(events, filter)
       if (filtered.length > 0) wanted.push({ revision, events: filtered })
     }
@@ -120,7 +119,7 @@ export class EventBatch {
       // Some clients resume after the header revision, so it must not exceed the last one they
       // received.
       const isLast = index === responses.length - 1
-      const ownHeader = header(isLast ? this.lastRevision : lastRevision)
+      const ownHeader = header(isLast ? this.#lastRevision : lastRevision)
       const parts = fragment ? splitIntoFragments(events, fragmentBytes) : [events]
       const fragments = parts.map(
         (part, number) => new SharedEvents(ownHeader, part, number < parts.length - 1),
@@ -206,37 +205,38 @@ const bytesPerCost = 4096
  * the budget is exhausted, await {@link nextTurn}.
  */
 export class TurnBudget {
-  private left: number
-  private turn: Promise<void> | undefined
+  #left: number
+  #turn: Promise<void> | undefined
+  readonly #nextTurnOfProcess: () => Promise<void>
+  readonly #costPerTurn: number
 
   /** `nextTurnOfProcess` yields to the event loop. */
-  constructor(
-    private readonly nextTurnOfProcess: () => Promise<void>,
-    private readonly costPerTurn = defaultCostPerTurn,
-  ) {
-    this.left = costPerTurn
+  constructor(nextTurnOfProcess: () => Promise<void>, costPerTurn = defaultCostPerTurn) {
+    this.#nextTurnOfProcess = nextTurnOfProcess
+    this.#costPerTurn = costPerTurn
+    this.#left = costPerTurn
   }
 
   get exhausted(): boolean {
-    return this.left <= 0
+    return this.#left <= 0
   }
 
   /** Call for each watcher visited, with the size of the response sent, or 0. */
   spend(sizeBytes: number): void {
-    this.left -= 1 + Math.floor(sizeBytes / bytesPerCost)
+    this.#left -= 1 + Math.floor(sizeBytes / bytesPerCost)
     // Schedule the refill even if no caller awaits it.
     void this.nextTurn()
   }
 
   /** Resolves in the next event loop turn, once the budget is refilled. */
   nextTurn(): Promise<void> {
-    this.turn ??= this.renew()
-    return this.turn
+    this.#turn ??= this.#renew()
+    return this.#turn
   }
 
-  private async renew(): Promise<void> {
-    await this.nextTurnOfProcess()
-    this.left = this.costPerTurn
-    this.turn = undefined
+  async #renew(): Promise<void> {
+    await this.#nextTurnOfProcess()
+    this.#left = this.#costPerTurn
+    this.#turn = undefined
   }
 }

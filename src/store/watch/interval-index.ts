@@ -33,58 +33,59 @@ export interface Group<Member> {
  * in a map, and other intervals in a tree.
  */
 export class IntervalIndex<Member extends { readonly interval: KeyInterval }> {
-  private readonly keys = new Map<ByteString, Group<Member>>()
-  private readonly ranges = new Map<ByteString, Group<Member>>()
-  private readonly tree = new IntervalTree<Member>()
-  private count = 0
+  readonly #keys = new Map<ByteString, Group<Member>>()
+  readonly #ranges = new Map<ByteString, Group<Member>>()
+  readonly #tree = new IntervalTree<Member>()
+  #count = 0
 
   get size(): number {
-    return this.count
+    return this.#count
   }
 
   *members(): Iterable<Member> {
-    for (const group of this.keys.values()) yield* group.members
-    for (const group of this.ranges.values()) yield* group.members
+    for (const group of this.#keys.values()) yield* group.members
+    for (const group of this.#ranges.values()) yield* group.members
   }
 
   /** Returns all members with the same interval. It is the same set for each of them. */
   groupOf(member: Member): ReadonlySet<Member> | undefined {
     const { start, end } = member.interval
-    const group = end === undefined ? this.keys.get(start) : this.ranges.get(rangeName(start, end))
+    const group =
+      end === undefined ? this.#keys.get(start) : this.#ranges.get(rangeName(start, end))
     return group?.members
   }
 
   /** Do not add a member twice. */
   add(member: Member): void {
     const { start, end } = member.interval
-    if (end === undefined) this.addToKey(start, member)
-    else this.addToRange(start, end, member)
-    this.count++
+    if (end === undefined) this.#addToKey(start, member)
+    else this.#addToRange(start, end, member)
+    this.#count++
   }
 
   /** Does nothing if the member is not in the index. */
   delete(member: Member): void {
     const { start, end } = member.interval
-    const groups = end === undefined ? this.keys : this.ranges
+    const groups = end === undefined ? this.#keys : this.#ranges
     const name = end === undefined ? start : rangeName(start, end)
     const group = groups.get(name)
     if (!group?.members.delete(member)) return
-    this.count--
+    this.#count--
     if (group.members.size > 0) return
     groups.delete(name)
-    if (end !== undefined) this.tree.groupEmptied()
+    if (end !== undefined) this.#tree.groupEmptied()
   }
 
   /** Returns the groups whose interval contains the key of an event, each with its events in order. */
   match(events: readonly Event[]): readonly Matched<Member>[] {
     const touched: Group<Member>[] = []
-    if (this.count === 0) return touched
+    if (this.#count === 0) return touched
     const found: Group<Member>[] = []
     for (const event of events) {
       const key = event.kv.byteKey
-      const exact = this.keys.get(key)
+      const exact = this.#keys.get(key)
       if (exact !== undefined) found.push(exact)
-      if (this.ranges.size > 0) this.tree.collect(key, found)
+      if (this.#ranges.size > 0) this.#tree.collect(key, found)
       for (const group of found) {
         if (group.events.length === 0) touched.push(group)
         group.events.push(event)
@@ -94,22 +95,22 @@ export class IntervalIndex<Member extends { readonly interval: KeyInterval }> {
     return touched.map(takeEvents)
   }
 
-  private addToKey(key: ByteString, member: Member): void {
-    const known = this.keys.get(key)
-    if (known === undefined) this.keys.set(key, newGroup(key, key, member))
+  #addToKey(key: ByteString, member: Member): void {
+    const known = this.#keys.get(key)
+    if (known === undefined) this.#keys.set(key, newGroup(key, key, member))
     else known.members.add(member)
   }
 
-  private addToRange(start: ByteString, end: ByteString, member: Member): void {
+  #addToRange(start: ByteString, end: ByteString, member: Member): void {
     const name = rangeName(start, end)
-    const known = this.ranges.get(name)
+    const known = this.#ranges.get(name)
     if (known !== undefined) {
       known.members.add(member)
       return
     }
     const group = newGroup(start, end, member)
-    this.ranges.set(name, group)
-    this.tree.add(group)
+    this.#ranges.set(name, group)
+    this.#tree.add(group)
   }
 }
 
@@ -135,62 +136,62 @@ function takeEvents<Member>(group: Group<Member>): Matched<Member> {
  * square root of the total. Empty groups are skipped until then.
  */
 export class IntervalTree<Member> {
-  private sorted: Group<Member>[] = []
+  #sorted: Group<Member>[] = []
   /** The maximum interval end in each subtree, indexed by its root. */
-  private highestEnds: ByteString[] = []
-  private newGroups: Group<Member>[] = []
-  private emptyGroups = 0
+  #highestEnds: ByteString[] = []
+  #newGroups: Group<Member>[] = []
+  #emptyGroups = 0
 
   /** The group must have a member. */
   add(group: Group<Member>): void {
-    this.newGroups.push(group)
-    if (this.newGroups.length > maxNewGroups(this.sorted.length)) this.rebuild()
+    this.#newGroups.push(group)
+    if (this.#newGroups.length > maxNewGroups(this.#sorted.length)) this.#rebuild()
   }
 
   /** Call when a group loses its last member. The group must not be reused. */
   groupEmptied(): void {
-    this.emptyGroups++
-    if (this.emptyGroups * 2 > this.sorted.length + minNewGroups) this.rebuild()
+    this.#emptyGroups++
+    if (this.#emptyGroups * 2 > this.#sorted.length + minNewGroups) this.#rebuild()
   }
 
   /** Appends the groups whose interval contains `key` to `found`. */
   collect(key: ByteString, found: Group<Member>[]): void {
-    this.collectBetween(0, this.sorted.length, key, found)
-    for (const group of this.newGroups) {
+    this.#collectBetween(0, this.#sorted.length, key, found)
+    for (const group of this.#newGroups) {
       if (group.start <= key && key < group.end && group.members.size > 0) found.push(group)
     }
   }
 
-  private collectBetween(low: number, high: number, key: ByteString, found: Group<Member>[]): void {
+  #collectBetween(low: number, high: number, key: ByteString, found: Group<Member>[]): void {
     if (low >= high) return
     const middle = (low + high) >>> 1
-    if ((this.highestEnds[middle] as ByteString) <= key) return
-    this.collectBetween(low, middle, key, found)
-    const group = this.sorted[middle] as Group<Member>
+    if ((this.#highestEnds[middle] as ByteString) <= key) return
+    this.#collectBetween(low, middle, key, found)
+    const group = this.#sorted[middle] as Group<Member>
     if (group.start > key) return
     if (key < group.end && group.members.size > 0) found.push(group)
-    this.collectBetween(middle + 1, high, key, found)
+    this.#collectBetween(middle + 1, high, key, found)
   }
 
-  private rebuild(): void {
-    const groups = [...this.sorted, ...this.newGroups].filter(({ members }) => members.size > 0)
-    this.sorted = groups.sort((left, right) => compare(left.start, right.start))
-    this.highestEnds = new Array<ByteString>(this.sorted.length)
-    this.newGroups = []
-    this.emptyGroups = 0
-    this.setHighestEnds(0, this.sorted.length)
+  #rebuild(): void {
+    const groups = [...this.#sorted, ...this.#newGroups].filter(({ members }) => members.size > 0)
+    this.#sorted = groups.sort((left, right) => compare(left.start, right.start))
+    this.#highestEnds = new Array<ByteString>(this.#sorted.length)
+    this.#newGroups = []
+    this.#emptyGroups = 0
+    this.#setHighestEnds(0, this.#sorted.length)
   }
 
   /** Returns the highest end between the indexes `low` and `high`. */
-  private setHighestEnds(low: number, high: number): ByteString {
+  #setHighestEnds(low: number, high: number): ByteString {
     if (low >= high) return ''
     const middle = (low + high) >>> 1
-    const before = this.setHighestEnds(low, middle)
-    const after = this.setHighestEnds(middle + 1, high)
-    let highest = (this.sorted[middle] as Group<Member>).end
+    const before = this.#setHighestEnds(low, middle)
+    const after = this.#setHighestEnds(middle + 1, high)
+    let highest = (this.#sorted[middle] as Group<Member>).end
     if (before > highest) highest = before
     if (after > highest) highest = after
-    this.highestEnds[middle] = highest
+    this.#highestEnds[middle] = highest
     return highest
   }
 }

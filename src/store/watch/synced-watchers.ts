@@ -51,40 +51,43 @@ export interface SyncedWatchersOptions extends EventBatchOptions {
  * published in the meantime are batched. A watcher with a slow client becomes unsynced.
  */
 export class SyncedWatchers {
-  private readonly index = new IntervalIndex<Watcher>()
+  readonly #index = new IntervalIndex<Watcher>()
   /** Keyed by watcher group. */
-  private readonly pending = new Map<ReadonlySet<Watcher>, PendingEvents>()
-  private waitingEvents = 0
-  private waitingBytes = 0
-  private waitsForTurn = false
+  readonly #pending = new Map<ReadonlySet<Watcher>, PendingEvents>()
+  #waitingEvents = 0
+  #waitingBytes = 0
+  #waitsForTurn = false
+  readonly #options: SyncedWatchersOptions
 
-  constructor(private readonly options: SyncedWatchersOptions) {}
+  constructor(options: SyncedWatchersOptions) {
+    this.#options = options
+  }
 
   add(watcher: Watcher): void {
     watcher.state = 'synced'
-    this.index.add(watcher)
+    this.#index.add(watcher)
   }
 
   delete(watcher: Watcher): void {
-    this.index.delete(watcher)
+    this.#index.delete(watcher)
   }
 
   /** Starts delivering the events of a revision. */
   publish(published: RevisionEvents): void {
     // With no watchers, `events` is not read: it may have to be computed.
-    if (this.index.size > 0) {
+    if (this.#index.size > 0) {
       const { revision } = published
-      for (const { members, events } of this.index.match(published.events)) {
-        this.enqueue(members, { revision, events })
+      for (const { members, events } of this.#index.match(published.events)) {
+        this.#enqueue(members, { revision, events })
       }
     }
-    if (!this.waitsForTurn) this.sendPending()
+    if (!this.#waitsForTurn) this.#sendPending()
   }
 
   /** Whether the watcher's group has undelivered events. */
   hasPendingEvents(watcher: Watcher): boolean {
-    const watchers = this.index.groupOf(watcher)
-    return watchers !== undefined && this.pending.has(watchers)
+    const watchers = this.#index.groupOf(watcher)
+    return watchers !== undefined && this.#pending.has(watchers)
   }
 
   /**
@@ -92,64 +95,64 @@ export class SyncedWatchers {
    * read them from history. If `keys` is given, only watchers of those keys are affected.
    */
   revisionsSkipped(firstRevision: number, lastRevision: number, keys?: KeySet): void {
-    this.dropPending()
-    for (const watcher of [...this.index.members()]) {
+    this.#dropPending()
+    for (const watcher of [...this.#index.members()]) {
       if (keys !== undefined && !keys.overlaps(rangeOf(watcher))) continue
       const nextRevision = Math.max(watcher.nextRevision, firstRevision)
-      if (nextRevision <= lastRevision) this.unsync(watcher, nextRevision)
+      if (nextRevision <= lastRevision) this.#unsync(watcher, nextRevision)
     }
   }
 
-  private unsync(watcher: Watcher, nextRevision: number): void {
-    this.index.delete(watcher)
+  #unsync(watcher: Watcher, nextRevision: number): void {
+    this.#index.delete(watcher)
     watcher.nextRevision = nextRevision
-    this.options.onUnsynced(watcher)
+    this.#options.onUnsynced(watcher)
   }
 
-  private enqueue(watchers: ReadonlySet<Watcher>, revision: RevisionEvents): void {
-    let pending = this.pending.get(watchers)
+  #enqueue(watchers: ReadonlySet<Watcher>, revision: RevisionEvents): void {
+    let pending = this.#pending.get(watchers)
     if (pending === undefined) {
       pending = nothingPending()
-      this.pending.set(watchers, pending)
+      this.#pending.set(watchers, pending)
     }
     if (pending.droppedFrom !== undefined) return
-    if (pending.waiting === undefined) pending.waiting = new EventBatch(this.options, revision)
+    if (pending.waiting === undefined) pending.waiting = new EventBatch(this.#options, revision)
     else pending.waiting.add(revision)
-    if (this.waitsForTurn) this.countWaiting(pending, revision)
+    if (this.#waitsForTurn) this.#countWaiting(pending, revision)
   }
 
-  private countWaiting(pending: PendingEvents, revision: RevisionEvents): void {
+  #countWaiting(pending: PendingEvents, revision: RevisionEvents): void {
     const events = revision.events.length
     const bytes = memoryBytesOf(revision)
     pending.waitingEvents += events
     pending.waitingBytes += bytes
-    this.waitingEvents += events
-    this.waitingBytes += bytes
-    const isTooMuch = this.waitingEvents > maxWaitingEvents || this.waitingBytes > maxWaitingBytes
-    if (isTooMuch) this.dropWaiting()
+    this.#waitingEvents += events
+    this.#waitingBytes += bytes
+    const isTooMuch = this.#waitingEvents > maxWaitingEvents || this.#waitingBytes > maxWaitingBytes
+    if (isTooMuch) this.#dropWaiting()
   }
 
-  private dropWaiting(): void {
-    for (const pending of this.pending.values()) {
+  #dropWaiting(): void {
+    for (const pending of this.#pending.values()) {
       pending.droppedFrom ??= pending.waiting?.firstRevision
-      this.takeWaiting(pending)
+      this.#takeWaiting(pending)
     }
   }
 
   /** Drops undelivered events and makes the affected watchers catch up from history. */
-  private dropPending(): void {
-    this.dropWaiting()
-    for (const [watchers, pending] of this.pending) {
+  #dropPending(): void {
+    this.#dropWaiting()
+    for (const [watchers, pending] of this.#pending) {
       if (pending.current !== undefined) pending.current.batch = undefined
-      while (this.beginDelivery(watchers, pending)) this.deliver(pending, false)
+      while (this.#beginDelivery(watchers, pending)) this.#deliver(pending, false)
     }
-    this.pending.clear()
+    this.#pending.clear()
   }
 
-  private takeWaiting(pending: PendingEvents): EventBatch | undefined {
+  #takeWaiting(pending: PendingEvents): EventBatch | undefined {
     const { waiting } = pending
-    this.waitingEvents -= pending.waitingEvents
-    this.waitingBytes -= pending.waitingBytes
+    this.#waitingEvents -= pending.waitingEvents
+    this.#waitingBytes -= pending.waitingBytes
     pending.waiting = undefined
     pending.waitingEvents = 0
     pending.waitingBytes = 0
@@ -157,31 +160,31 @@ export class SyncedWatchers {
   }
 
   /** Delivers to each interval in round-robin order until done or the budget is exhausted. */
-  private sendPending(): void {
-    for (const [watchers, pending] of this.pending) {
-      if (this.beginDelivery(watchers, pending)) this.deliver(pending, true)
+  #sendPending(): void {
+    for (const [watchers, pending] of this.#pending) {
+      if (this.#beginDelivery(watchers, pending)) this.#deliver(pending, true)
       if (pending.current !== undefined) {
-        this.continueNextTurn()
+        this.#continueNextTurn()
         return
       }
-      this.pending.delete(watchers)
+      this.#pending.delete(watchers)
       const hasMore = pending.waiting !== undefined || pending.droppedFrom !== undefined
-      if (hasMore) this.pending.set(watchers, pending)
+      if (hasMore) this.#pending.set(watchers, pending)
     }
   }
 
-  private continueNextTurn(): void {
-    this.waitsForTurn = true
-    void this.options.budget.nextTurn().then(() => {
-      this.waitsForTurn = false
-      this.sendPending()
+  #continueNextTurn(): void {
+    this.#waitsForTurn = true
+    void this.#options.budget.nextTurn().then(() => {
+      this.#waitsForTurn = false
+      this.#sendPending()
     })
   }
 
   /** Returns false if there is nothing to deliver. */
-  private beginDelivery(watchers: ReadonlySet<Watcher>, pending: PendingEvents): boolean {
+  #beginDelivery(watchers: ReadonlySet<Watcher>, pending: PendingEvents): boolean {
     if (pending.current !== undefined) return true
-    const batch = this.takeWaiting(pending)
+    const batch = this.#takeWaiting(pending)
     const firstRevision = batch?.firstRevision ?? pending.droppedFrom
     if (firstRevision === undefined) return false
     pending.droppedFrom = undefined
@@ -189,8 +192,8 @@ export class SyncedWatchers {
     return true
   }
 
-  private deliver(pending: PendingEvents, withinBudget: boolean): void {
-    const { budget } = this.options
+  #deliver(pending: PendingEvents, withinBudget: boolean): void {
+    const { budget } = this.#options
     const delivery = pending.current as Delivery
     while (!(withinBudget && budget.exhausted)) {
       const next = delivery.watchers.next()
@@ -198,17 +201,17 @@ export class SyncedWatchers {
         pending.current = undefined
         return
       }
-      this.deliverTo(next.value, delivery)
+      this.#deliverTo(next.value, delivery)
     }
   }
 
-  private deliverTo(watcher: Watcher, delivery: Delivery): void {
+  #deliverTo(watcher: Watcher, delivery: Delivery): void {
     const { batch, firstRevision } = delivery
-    const { budget, publishedRevision, onReadError } = this.options
+    const { budget, publishedRevision, onReadError } = this.#options
     if (batch === undefined) {
       budget.spend(0)
       const nextRevision = Math.max(firstRevision, watcher.nextRevision)
-      if (nextRevision <= publishedRevision()) this.unsync(watcher, nextRevision)
+      if (nextRevision <= publishedRevision()) this.#unsync(watcher, nextRevision)
       return
     }
     let unsentRevision: number | undefined
@@ -220,7 +223,7 @@ export class SyncedWatchers {
       delivery.batch = undefined
       unsentRevision = Math.max(firstRevision, watcher.nextRevision)
     }
-    if (unsentRevision !== undefined) this.unsync(watcher, unsentRevision)
+    if (unsentRevision !== undefined) this.#unsync(watcher, unsentRevision)
   }
 }
 

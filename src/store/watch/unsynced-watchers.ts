@@ -45,97 +45,100 @@ export interface UnsyncedWatchersOptions extends EventBatchOptions {
  * all watchers that need it.
  */
 export class UnsyncedWatchers {
-  private readonly queue = new UnsyncedQueue()
+  readonly #queue = new UnsyncedQueue()
   /**
    * Cached for the stream's other watchers, since a slow client accepts only a few responses at a
    * time.
    */
-  private lastChunk: EventChunk | undefined
-  private newEvents: NewEvents | undefined
-  private retryTimer: Timer | undefined
-  private rowsPerRead = 128
-  private running = false
-  private closed = false
+  #lastChunk: EventChunk | undefined
+  #newEvents: NewEvents | undefined
+  #retryTimer: Timer | undefined
+  #rowsPerRead = 128
+  #running = false
+  #closed = false
+  readonly #options: UnsyncedWatchersOptions
 
-  constructor(private readonly options: UnsyncedWatchersOptions) {}
+  constructor(options: UnsyncedWatchersOptions) {
+    this.#options = options
+  }
 
   get size(): number {
-    return this.queue.size
+    return this.#queue.size
   }
 
   add(watcher: Watcher): void {
-    this.queue.add(watcher)
-    this.start()
+    this.#queue.add(watcher)
+    this.#start()
   }
 
   delete(watcher: Watcher): void {
-    this.queue.delete(watcher)
-    if (this.queue.size === 0) this.lastChunk = undefined
+    this.#queue.delete(watcher)
+    if (this.#queue.size === 0) this.#lastChunk = undefined
   }
 
   /** Call when the stream is writable again. */
   resume(stream: WatcherStream): void {
-    this.queue.resume(stream)
-    this.start()
+    this.#queue.resume(stream)
+    this.#start()
   }
 
   /** Call for every published revision. */
   published(events: RevisionEvents): void {
-    this.newEvents?.add(events)
+    this.#newEvents?.add(events)
   }
 
   /** Call when revisions were applied without being published. */
   revisionsSkipped(): void {
-    this.newEvents?.drop()
+    this.#newEvents?.drop()
   }
 
   close(): void {
-    this.closed = true
-    this.retryTimer?.cancel()
+    this.#closed = true
+    this.#retryTimer?.cancel()
   }
 
-  private start(): void {
-    if (this.running || this.closed || !this.queue.hasReady) return
-    this.running = true
-    void this.run()
+  #start(): void {
+    if (this.#running || this.#closed || !this.#queue.hasReady) return
+    this.#running = true
+    void this.#run()
   }
 
-  private async run(): Promise<void> {
+  async #run(): Promise<void> {
     // Let watchers created in the same tick share the first read.
     await Promise.resolve()
-    const { budget, clock } = this.options
+    const { budget, clock } = this.#options
     let turnStartMs = clock.nowMs()
-    while (!this.closed) {
+    while (!this.#closed) {
       do {
-        this.queue.readyResumed()
-        this.endCompacted()
-      } while (!this.queue.hasReady && this.queue.hasResumed)
-      const next = this.queue.nextRead()
+        this.#queue.readyResumed()
+        this.#endCompacted()
+      } while (!this.#queue.hasReady && this.#queue.hasResumed)
+      const next = this.#queue.nextRead()
       if (next === undefined) break
-      if (this.lastChunk?.serves(next) !== true) this.lastChunk = await this.read(next)
-      if (this.lastChunk !== undefined) await this.send(this.lastChunk)
+      if (this.#lastChunk?.serves(next) !== true) this.#lastChunk = await this.#read(next)
+      if (this.#lastChunk !== undefined) await this.#send(this.#lastChunk)
       // The memory engine never waits for I/O, so yield explicitly.
       if (clock.nowMs() - turnStartMs < maxTurnMs) continue
       await budget.nextTurn()
       turnStartMs = clock.nowMs()
     }
-    this.running = false
-    if (this.queue.size === 0) this.lastChunk = undefined
+    this.#running = false
+    if (this.#queue.size === 0) this.#lastChunk = undefined
   }
 
   /** Returns undefined if the read must be retried. */
-  private async read({ fromRevision, previousOf }: NextRead): Promise<EventChunk | undefined> {
-    const { history, publishedRevision } = this.options
+  async #read({ fromRevision, previousOf }: NextRead): Promise<EventChunk | undefined> {
+    const { history, publishedRevision } = this.#options
     const toRevision = publishedRevision()
     const newEvents = new NewEvents()
-    this.newEvents = newEvents
+    this.#newEvents = newEvents
     try {
       const chunk = await history.read(fromRevision, toRevision, {
         previousOf,
-        maxRows: this.rowsPerRead,
+        maxRows: this.#rowsPerRead,
         maxBytes: largeReadBytes,
       })
-      this.adjustRows(chunk)
+      this.#adjustRows(chunk)
       const { revisions } = newEvents
       const isUpToDate = chunk.nextRevision > toRevision && revisions !== undefined
       return isUpToDate
@@ -148,72 +151,76 @@ export class UnsyncedWatchers {
       // If the revision was compacted during the read, its watchers are canceled before the next
       // one.
       const wasCompacted = hasCode(error, 'compacted') && fromRevision < history.compactedRevision
-      if (!wasCompacted) await this.retryLater(error)
+      if (!wasCompacted) await this.#retryLater(error)
       return undefined
     } finally {
-      this.newEvents = undefined
+      this.#newEvents = undefined
     }
   }
 
-  private async send(chunk: EventChunk): Promise<void> {
-    const { budget } = this.options
-    const { index, readyWatchers } = this.queue
+  async #send(chunk: EventChunk): Promise<void> {
+    const { budget } = this.#options
+    const { index, readyWatchers } = this.#queue
     try {
-      for (const { watcher, batch } of await chunk.batchesFor(index, readyWatchers, this.options)) {
+      for (const { watcher, batch } of await chunk.batchesFor(
+        index,
+        readyWatchers,
+        this.#options,
+      )) {
         if (budget.exhausted) await budget.nextTurn()
-        if (this.queue.isReady(watcher)) this.sendTo(watcher, batch, chunk.lastRevision)
+        if (this.#queue.isReady(watcher)) this.#sendTo(watcher, batch, chunk.lastRevision)
       }
     } catch (error) {
       // Loading previous values can fail for events published during the read.
-      this.lastChunk = undefined
-      await this.retryLater(error)
+      this.#lastChunk = undefined
+      await this.#retryLater(error)
     }
   }
 
-  private sendTo(watcher: Watcher, batch: EventBatch | undefined, lastRevision: number): void {
-    const { budget, onSynced, publishedRevision } = this.options
+  #sendTo(watcher: Watcher, batch: EventBatch | undefined, lastRevision: number): void {
+    const { budget, onSynced, publishedRevision } = this.#options
     if (batch === undefined) budget.spend(0)
     const unsentRevision = batch?.sendTo(watcher, budget)
     if (unsentRevision !== undefined) {
-      this.queue.delete(watcher)
+      this.#queue.delete(watcher)
       watcher.nextRevision = unsentRevision
-      this.queue.add(watcher)
+      this.#queue.add(watcher)
       return
     }
     // It may have been cancelled.
-    if (!this.queue.isReady(watcher)) return
+    if (!this.#queue.isReady(watcher)) return
     watcher.nextRevision = lastRevision + 1
     if (watcher.nextRevision > publishedRevision()) {
-      this.queue.delete(watcher)
+      this.#queue.delete(watcher)
       onSynced(watcher)
     } else {
-      this.queue.moveToEnd(watcher)
+      this.#queue.moveToEnd(watcher)
     }
   }
 
   /** Cancels watchers whose next revision is compacted. As in etcd, the header revision is 0. */
-  private endCompacted(): void {
-    const { history, header } = this.options
+  #endCompacted(): void {
+    const { history, header } = this.#options
     const { compactedRevision } = history
-    for (const watcher of this.queue.readyWatchers) {
+    for (const watcher of this.#queue.readyWatchers) {
       if (watcher.nextRevision >= compactedRevision) continue
-      this.queue.delete(watcher)
+      this.#queue.delete(watcher)
       watcher.state = 'ended'
       watcher.stream.send(compactedResponse(header(0), watcher.id, compactedRevision))
     }
   }
 
-  private adjustRows({ batches }: HistoryChunk): void {
+  #adjustRows({ batches }: HistoryChunk): void {
     const bytes = batches.reduce((sum, revision) => sum + memoryBytesOf(revision), 0)
-    if (bytes > largeReadBytes) this.rowsPerRead = Math.max(minRows, this.rowsPerRead >>> 1)
-    if (bytes < smallReadBytes) this.rowsPerRead = Math.min(maxRows, this.rowsPerRead << 1)
+    if (bytes > largeReadBytes) this.#rowsPerRead = Math.max(minRows, this.#rowsPerRead >>> 1)
+    if (bytes < smallReadBytes) this.#rowsPerRead = Math.min(maxRows, this.#rowsPerRead << 1)
   }
 
-  private async retryLater(error: unknown): Promise<void> {
-    this.options.onReadError(error)
-    if (this.closed) return
+  async #retryLater(error: unknown): Promise<void> {
+    this.#options.onReadError(error)
+    if (this.#closed) return
     await new Promise<void>((resolve) => {
-      this.retryTimer = this.options.clock.schedule(retryDelayMs, resolve)
+      this.#retryTimer = this.#options.clock.schedule(retryDelayMs, resolve)
     })
   }
 }
@@ -247,23 +254,29 @@ interface WatcherBatch {
 
 /** All events from one revision to another. */
 class EventChunk {
+  readonly #previousOf: KeySet
+  readonly #revisions: readonly RevisionEvents[]
+
   constructor(
     readonly firstRevision: number,
     readonly lastRevision: number,
-    private readonly previousOf: KeySet,
-    private readonly revisions: readonly RevisionEvents[],
-  ) {}
+    previousOf: KeySet,
+    revisions: readonly RevisionEvents[],
+  ) {
+    this.#previousOf = previousOf
+    this.#revisions = revisions
+  }
 
   serves({ fromRevision, previousOf }: NextRead): boolean {
-    return this.includes(fromRevision) && this.previousOf.coversAll(previousOf)
+    return this.#includes(fromRevision) && this.#previousOf.coversAll(previousOf)
   }
 
-  private hasEventsFor(watcher: Watcher): boolean {
-    if (!this.includes(watcher.nextRevision)) return false
-    return !wantsPrevKv(watcher.filter) || this.previousOf.covers(rangeOf(watcher))
+  #hasEventsFor(watcher: Watcher): boolean {
+    if (!this.#includes(watcher.nextRevision)) return false
+    return !wantsPrevKv(watcher.filter) || this.#previousOf.covers(rangeOf(watcher))
   }
 
-  private includes(revision: number): boolean {
+  #includes(revision: number): boolean {
     return this.firstRevision <= revision && revision <= this.lastRevision
   }
 
@@ -278,7 +291,7 @@ class EventChunk {
   ): Promise<readonly WatcherBatch[]> {
     const present = [...watchers]
     const batches = new Map<ReadonlySet<Watcher>, EventBatch>()
-    for (const { revision, events } of this.revisions) {
+    for (const { revision, events } of this.#revisions) {
       const isSmall = events.length <= eventsPerTurn
       const found = isSmall
         ? index.match(events)
@@ -296,7 +309,7 @@ class EventChunk {
     for (const batch of batches.values()) batch.extendTo(this.lastRevision)
     const found: WatcherBatch[] = []
     for (const watcher of present) {
-      if (!this.hasEventsFor(watcher)) continue
+      if (!this.#hasEventsFor(watcher)) continue
       const group = index.groupOf(watcher)
       found.push({ watcher, batch: group && batches.get(group) })
     }
@@ -309,25 +322,25 @@ class EventChunk {
  * under continuous writes.
  */
 class NewEvents {
-  private kept: RevisionEvents[] | undefined = []
-  private eventCount = 0
-  private sizeBytes = 0
+  #kept: RevisionEvents[] | undefined = []
+  #eventCount = 0
+  #sizeBytes = 0
 
   /** Undefined if the buffer overflowed or was dropped. */
   get revisions(): readonly RevisionEvents[] | undefined {
-    return this.kept
+    return this.#kept
   }
 
   add(published: RevisionEvents): void {
-    if (this.kept === undefined) return
-    this.eventCount += published.events.length
-    if (this.eventCount <= maxNewEvents) this.sizeBytes += memoryBytesOf(published)
-    if (this.eventCount > maxNewEvents || this.sizeBytes > maxNewBytes) this.kept = undefined
-    else this.kept.push(published)
+    if (this.#kept === undefined) return
+    this.#eventCount += published.events.length
+    if (this.#eventCount <= maxNewEvents) this.#sizeBytes += memoryBytesOf(published)
+    if (this.#eventCount > maxNewEvents || this.#sizeBytes > maxNewBytes) this.#kept = undefined
+    else this.#kept.push(published)
   }
 
   drop(): void {
-    this.kept = undefined
+    this.#kept = undefined
   }
 }
 
@@ -353,74 +366,74 @@ export interface NextRead {
  */
 class UnsyncedQueue {
   /** Watchers that can be served, least recently served first. */
-  private readonly ready = new Set<Watcher>()
-  private readonly readyIndex = new IntervalIndex<Watcher>()
+  readonly #ready = new Set<Watcher>()
+  readonly #readyIndex = new IntervalIndex<Watcher>()
   /** Watchers whose stream is paused or has only just resumed. */
-  private readonly waiting = new Map<WatcherStream, Set<Watcher>>()
-  private waitingCount = 0
+  readonly #waiting = new Map<WatcherStream, Set<Watcher>>()
+  #waitingCount = 0
   /** Streams that are no longer paused, but still have waiting watchers. */
-  private readonly resumed = new Set<WatcherStream>()
-  private readSmallest = false
+  readonly #resumed = new Set<WatcherStream>()
+  #readSmallest = false
 
   get size(): number {
-    return this.ready.size + this.waitingCount
+    return this.#ready.size + this.#waitingCount
   }
 
   /** The watchers that can be served, by their keys. */
   get index(): IntervalIndex<Watcher> {
-    return this.readyIndex
+    return this.#readyIndex
   }
 
   get readyWatchers(): ReadonlySet<Watcher> {
-    return this.ready
+    return this.#ready
   }
 
   get hasReady(): boolean {
-    return this.ready.size > 0
+    return this.#ready.size > 0
   }
 
   /** Whether any resumed stream still has waiting watchers. */
   get hasResumed(): boolean {
-    return this.resumed.size > 0
+    return this.#resumed.size > 0
   }
 
   isReady(watcher: Watcher): boolean {
-    return this.ready.has(watcher)
+    return this.#ready.has(watcher)
   }
 
   add(watcher: Watcher): void {
     watcher.state = 'unsynced'
     if (watcher.stream.paused) {
-      this.wait(watcher)
+      this.#wait(watcher)
     } else {
-      this.ready.add(watcher)
-      this.readyIndex.add(watcher)
+      this.#ready.add(watcher)
+      this.#readyIndex.add(watcher)
     }
   }
 
   delete(watcher: Watcher): void {
-    if (this.ready.delete(watcher)) {
-      this.readyIndex.delete(watcher)
+    if (this.#ready.delete(watcher)) {
+      this.#readyIndex.delete(watcher)
       return
     }
-    const waiting = this.waiting.get(watcher.stream)
+    const waiting = this.#waiting.get(watcher.stream)
     if (!waiting?.delete(watcher)) return
-    this.waitingCount--
+    this.#waitingCount--
     if (waiting.size > 0) return
-    this.waiting.delete(watcher.stream)
-    this.resumed.delete(watcher.stream)
+    this.#waiting.delete(watcher.stream)
+    this.#resumed.delete(watcher.stream)
   }
 
   /** Call after serving the watcher. */
   moveToEnd(watcher: Watcher): void {
-    this.ready.delete(watcher)
-    this.ready.add(watcher)
+    this.#ready.delete(watcher)
+    this.#ready.add(watcher)
   }
 
   /** Call when the stream is writable again. */
   resume(stream: WatcherStream): void {
-    if (!this.waiting.has(stream)) return
-    this.resumed.add(stream)
+    if (!this.#waiting.has(stream)) return
+    this.#resumed.add(stream)
     this.readyResumed()
   }
 
@@ -429,10 +442,10 @@ class UnsyncedQueue {
    * watches is likely to stall again.
    */
   readyResumed(): void {
-    for (const stream of this.resumed) {
-      const waiting = this.waiting.get(stream)
+    for (const stream of this.#resumed) {
+      const waiting = this.#waiting.get(stream)
       if (waiting === undefined || stream.paused) {
-        this.resumed.delete(stream)
+        this.#resumed.delete(stream)
         continue
       }
       let count = 0
@@ -450,14 +463,14 @@ class UnsyncedQueue {
    * that a full replay cannot starve one that is nearly caught up.
    */
   nextRead(): NextRead | undefined {
-    this.readSmallest = !this.readSmallest
+    this.#readSmallest = !this.#readSmallest
     let fromRevision: number | undefined
     const withPrevKv: Watcher[] = []
-    for (const watcher of this.ready) {
+    for (const watcher of this.#ready) {
       if (wantsPrevKv(watcher.filter)) withPrevKv.push(watcher)
       if (
         fromRevision === undefined ||
-        (this.readSmallest && watcher.nextRevision < fromRevision)
+        (this.#readSmallest && watcher.nextRevision < fromRevision)
       ) {
         fromRevision = watcher.nextRevision
       }
@@ -467,10 +480,10 @@ class UnsyncedQueue {
     return { fromRevision, previousOf: new KeySet(ranges) }
   }
 
-  private wait(watcher: Watcher): void {
-    this.waitingCount++
-    const waiting = this.waiting.get(watcher.stream)
-    if (waiting === undefined) this.waiting.set(watcher.stream, new Set([watcher]))
+  #wait(watcher: Watcher): void {
+    this.#waitingCount++
+    const waiting = this.#waiting.get(watcher.stream)
+    if (waiting === undefined) this.#waiting.set(watcher.stream, new Set([watcher]))
     else waiting.add(watcher)
   }
 }

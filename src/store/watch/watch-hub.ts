@@ -58,20 +58,22 @@ export interface WatchHubOptions {
  * hub's memory use.
  */
 export class WatchHub {
-  private readonly streams = new Set<HubStream>()
-  private readonly synced: SyncedWatchers
-  private readonly unsynced: UnsyncedWatchers
-  private readonly host: StreamHost
-  private readonly headerOf: (revision: number) => ResponseHeader
-  private publishedRevision: number
-  private watchers = 0
-  private closed = false
+  readonly #streams = new Set<HubStream>()
+  readonly #synced: SyncedWatchers
+  readonly #unsynced: UnsyncedWatchers
+  readonly #host: StreamHost
+  readonly #headerOf: (revision: number) => ResponseHeader
+  #publishedRevision: number
+  #watchers = 0
+  #closed = false
+  readonly #options: WatchHubOptions
 
-  constructor(private readonly options: WatchHubOptions) {
+  constructor(options: WatchHubOptions) {
+    this.#options = options
     const { history, clock } = options
-    this.publishedRevision = history.revision
-    this.headerOf = (revision) => ({ ...options.header(), revision })
-    const publishedRevision = () => this.publishedRevision
+    this.#publishedRevision = history.revision
+    this.#headerOf = (revision) => ({ ...options.header(), revision })
+    const publishedRevision = () => this.#publishedRevision
     const { fragmentBytes = defaultFragmentBytes, responseBytes = defaultResponseBytes } = options
     const { onReadError = () => {} } = options
     const shared = {
@@ -80,36 +82,36 @@ export class WatchHub {
       fragmentBytes,
       responseBytes,
       publishedRevision,
-      header: this.headerOf,
+      header: this.#headerOf,
       onReadError,
     }
     const newBudget = () => new TurnBudget(options.nextTurn, options.costPerTurn)
-    this.synced = new SyncedWatchers({
+    this.#synced = new SyncedWatchers({
       ...shared,
       budget: newBudget(),
-      onUnsynced: (watcher) => this.unsynced.add(watcher),
+      onUnsynced: (watcher) => this.#unsynced.add(watcher),
     })
-    this.unsynced = new UnsyncedWatchers({
+    this.#unsynced = new UnsyncedWatchers({
       ...shared,
       // Separate budgets keep synced and unsynced watchers from starving each other.
       budget: newBudget(),
-      onSynced: (watcher) => this.synced.add(watcher),
+      onSynced: (watcher) => this.#synced.add(watcher),
     })
-    this.host = this.streamHost()
+    this.#host = this.#streamHost()
   }
 
   /** The number of active watches. */
   get watcherCount(): number {
-    return this.watchers
+    return this.#watchers
   }
 
   get streamCount(): number {
-    return this.streams.size
+    return this.#streams.size
   }
 
   /** The number of watches that are catching up. */
   get unsyncedCount(): number {
-    return this.unsynced.size
+    return this.#unsynced.size
   }
 
   /**
@@ -119,17 +121,17 @@ export class WatchHub {
   publish(events: PublishedEvents): void {
     const { revision } = events
     invariant(
-      revision === this.publishedRevision + 1,
-      `revision ${revision} was published after ${this.publishedRevision}`,
+      revision === this.#publishedRevision + 1,
+      `revision ${revision} was published after ${this.#publishedRevision}`,
     )
-    this.publishedRevision = revision
+    this.#publishedRevision = revision
     if (events.eventCount !== undefined && events.eventCount > maxEventsAtOnce) {
-      this.unsynced.revisionsSkipped()
-      this.synced.revisionsSkipped(revision, revision, events.affectedKeys)
+      this.#unsynced.revisionsSkipped()
+      this.#synced.revisionsSkipped(revision, revision, events.affectedKeys)
       return
     }
-    this.unsynced.published(events)
-    this.synced.publish(events)
+    this.#unsynced.published(events)
+    this.#synced.publish(events)
   }
 
   /**
@@ -137,15 +139,15 @@ export class WatchHub {
    * from history.
    */
   restored(): void {
-    const { revision } = this.options.history
-    const nextRevision = this.publishedRevision + 1
+    const { revision } = this.#options.history
+    const nextRevision = this.#publishedRevision + 1
     invariant(
-      revision >= this.publishedRevision,
+      revision >= this.#publishedRevision,
       'a restored state must not be older than the current one',
     )
-    this.publishedRevision = revision
-    this.unsynced.revisionsSkipped()
-    this.synced.revisionsSkipped(nextRevision, revision)
+    this.#publishedRevision = revision
+    this.#unsynced.revisionsSkipped()
+    this.#synced.revisionsSkipped(nextRevision, revision)
   }
 
   /**
@@ -154,54 +156,54 @@ export class WatchHub {
    * @throws MetastoreError `server-stopped` if the hub is closed
    */
   open(sink: WatchSink, access: WatchAccess = () => {}): WatchStream {
-    if (this.closed) throw new MetastoreError('server-stopped')
-    const stream = new HubStream(this.host, sink, access)
-    this.streams.add(stream)
+    if (this.#closed) throw new MetastoreError('server-stopped')
+    const stream = new HubStream(this.#host, sink, access)
+    this.#streams.add(stream)
     return stream
   }
 
   /** Cancels watches whose clients have lost read permission. */
   permissionsChanged(): void {
-    for (const stream of this.streams) stream.permissionsChanged()
+    for (const stream of this.#streams) stream.permissionsChanged()
   }
 
   /** Closes all streams. Idempotent. */
   close(): void {
-    if (this.closed) return
-    this.closed = true
-    for (const stream of [...this.streams]) stream.end(new MetastoreError('server-stopped'))
-    this.unsynced.close()
+    if (this.#closed) return
+    this.#closed = true
+    for (const stream of [...this.#streams]) stream.end(new MetastoreError('server-stopped'))
+    this.#unsynced.close()
   }
 
-  private streamHost(): StreamHost {
+  #streamHost(): StreamHost {
     const hub = this
     return {
-      clock: this.options.clock,
-      progressIntervalMs: this.options.progressIntervalMs,
+      clock: this.#options.clock,
+      progressIntervalMs: this.#options.progressIntervalMs,
       get revision() {
-        return hub.publishedRevision
+        return hub.#publishedRevision
       },
       isSynced: (watcher) => {
-        return watcher.state === 'synced' && !this.synced.hasPendingEvents(watcher)
+        return watcher.state === 'synced' && !this.#synced.hasPendingEvents(watcher)
       },
-      header: this.headerOf,
-      register: (watcher) => this.register(watcher),
-      unregister: (watcher) => this.unregister(watcher),
-      drained: (stream) => this.unsynced.resume(stream),
-      closed: (stream) => this.streams.delete(stream),
+      header: this.#headerOf,
+      register: (watcher) => this.#register(watcher),
+      unregister: (watcher) => this.#unregister(watcher),
+      drained: (stream) => this.#unsynced.resume(stream),
+      closed: (stream) => this.#streams.delete(stream),
     }
   }
 
-  private register(watcher: Watcher): void {
-    this.watchers++
-    if (watcher.nextRevision > this.publishedRevision) this.synced.add(watcher)
-    else this.unsynced.add(watcher)
+  #register(watcher: Watcher): void {
+    this.#watchers++
+    if (watcher.nextRevision > this.#publishedRevision) this.#synced.add(watcher)
+    else this.#unsynced.add(watcher)
   }
 
-  private unregister(watcher: Watcher): void {
-    this.watchers--
-    if (watcher.state === 'synced') this.synced.delete(watcher)
-    else this.unsynced.delete(watcher)
+  #unregister(watcher: Watcher): void {
+    this.#watchers--
+    if (watcher.state === 'synced') this.#synced.delete(watcher)
+    else this.#unsynced.delete(watcher)
     watcher.state = 'ended'
   }
 }

@@ -61,97 +61,100 @@ export interface StreamHost {
 
 /** A {@link WatchHub} stream. Handles client requests and sends progress notifications. */
 export class HubStream implements WatchStream, WatcherStream {
-  private readonly watchers = new Map<bigint, Watcher>()
-  private nextId = 0n
-  private isPaused = false
-  private isClosed = false
-  private progressTimer: Timer | undefined
+  readonly #watchers = new Map<bigint, Watcher>()
+  #nextId = 0n
+  #isPaused = false
+  #isClosed = false
+  #progressTimer: Timer | undefined
+  readonly #host: StreamHost
+  readonly #sink: WatchSink
+  readonly #access: WatchAccess
 
-  constructor(
-    private readonly host: StreamHost,
-    private readonly sink: WatchSink,
-    private readonly access: WatchAccess,
-  ) {}
+  constructor(host: StreamHost, sink: WatchSink, access: WatchAccess) {
+    this.#host = host
+    this.#sink = sink
+    this.#access = access
+  }
 
   get paused(): boolean {
-    return this.isPaused
+    return this.#isPaused
   }
 
   send(response: WatchResponse): void {
-    if (this.isClosed) return
-    if (!this.sink.send(response)) this.isPaused = true
+    if (this.#isClosed) return
+    if (!this.#sink.send(response)) this.#isPaused = true
   }
 
   create(request: Partial<WatchCreateRequest>): void {
-    if (this.isClosed) return
+    if (this.#isClosed) return
     const startRevision = request.startRevision ?? 0
     const interval = intervalOf(request)
-    const rejection = this.rejectionOf(request, 'created')
+    const rejection = this.#rejectionOf(request, 'created')
     if (rejection !== undefined) {
-      this.reject(rejection)
+      this.#reject(rejection)
     } else if (startRevision < 0) {
-      this.reject(errorCatalogue.compacted.message)
+      this.#reject(errorCatalogue.compacted.message)
     } else if (interval === undefined) {
-      this.reject(emptyRangeReason)
-    } else if (this.isTaken(request.watchId)) {
-      this.reject(duplicateIdReason)
+      this.#reject(emptyRangeReason)
+    } else if (this.#isTaken(request.watchId)) {
+      this.#reject(duplicateIdReason)
     } else {
-      this.accept(request, interval, startRevision)
+      this.#accept(request, interval, startRevision)
     }
   }
 
   cancel(watchId: bigint): void {
-    const watcher = this.watchers.get(watchId)
+    const watcher = this.#watchers.get(watchId)
     if (watcher === undefined) return
-    this.watchers.delete(watchId)
-    this.host.unregister(watcher)
-    this.send(canceledResponse(this.currentHeader(), watchId))
+    this.#watchers.delete(watchId)
+    this.#host.unregister(watcher)
+    this.send(canceledResponse(this.#currentHeader(), watchId))
   }
 
   /** Cancels watches for which the client has lost read permission. */
   permissionsChanged(): void {
-    for (const watcher of this.watchers.values()) {
-      const rejection = this.rejectionOf(watcher.keys, 'running')
+    for (const watcher of this.#watchers.values()) {
+      const rejection = this.#rejectionOf(watcher.keys, 'running')
       if (rejection === undefined) continue
-      this.watchers.delete(watcher.id)
-      this.host.unregister(watcher)
-      this.send(canceledResponse(this.currentHeader(), watcher.id, rejection))
+      this.#watchers.delete(watcher.id)
+      this.#host.unregister(watcher)
+      this.send(canceledResponse(this.#currentHeader(), watcher.id, rejection))
     }
   }
 
   requestProgress(): void {
-    if (this.watchers.size === 0 || this.isPaused) return
-    for (const watcher of this.watchers.values()) if (!this.canSendProgress(watcher)) return
-    this.send(progressResponse(this.currentHeader(), noWatchId))
+    if (this.#watchers.size === 0 || this.#isPaused) return
+    for (const watcher of this.#watchers.values()) if (!this.canSendProgress(watcher)) return
+    this.send(progressResponse(this.#currentHeader(), noWatchId))
   }
 
   drained(): void {
-    this.isPaused = false
-    this.host.drained(this)
+    this.#isPaused = false
+    this.#host.drained(this)
   }
 
   close(): void {
-    if (this.isClosed) return
-    this.isClosed = true
-    this.progressTimer?.cancel()
-    for (const watcher of this.watchers.values()) this.host.unregister(watcher)
-    this.watchers.clear()
-    this.host.closed(this)
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#progressTimer?.cancel()
+    for (const watcher of this.#watchers.values()) this.#host.unregister(watcher)
+    this.#watchers.clear()
+    this.#host.closed(this)
   }
 
   /** Closes the stream on server shutdown. */
   end(error: MetastoreError): void {
     this.close()
-    this.sink.ended?.(error)
+    this.#sink.ended?.(error)
   }
 
   /** Returns the cancel reason in etcd's format, or undefined if the watch is permitted. */
-  private rejectionOf(
+  #rejectionOf(
     { key = emptyBuffer, rangeEnd = emptyBuffer }: WatchKeys,
     watch: 'created' | 'running',
   ): string | undefined {
     try {
-      this.access({ key: key.length === 0 ? Buffer.alloc(1) : key, rangeEnd }, watch)
+      this.#access({ key: key.length === 0 ? Buffer.alloc(1) : key, rangeEnd }, watch)
       return undefined
     } catch (error) {
       if (!(error instanceof MetastoreError)) throw error
@@ -159,51 +162,51 @@ export class HubStream implements WatchStream, WatcherStream {
     }
   }
 
-  private accept(
+  #accept(
     request: Partial<WatchCreateRequest>,
     interval: KeyInterval,
     startRevision: number,
   ): void {
-    const watcher = new Watcher(this, request.watchId || this.freeId(), {
+    const watcher = new Watcher(this, request.watchId || this.#freeId(), {
       keys: request,
       interval,
       filter: eventFilter(request.prevKv ?? false, request.filters),
       fragment: request.fragment ?? false,
       progressNotify: request.progressNotify ?? false,
       startRevision,
-      nextRevision: startRevision === 0 ? this.host.revision + 1 : startRevision,
+      nextRevision: startRevision === 0 ? this.#host.revision + 1 : startRevision,
     })
-    this.watchers.set(watcher.id, watcher)
-    this.host.register(watcher)
-    this.send(createdResponse(this.currentHeader(), watcher.id))
-    if (watcher.progressNotify) this.scheduleProgress()
+    this.#watchers.set(watcher.id, watcher)
+    this.#host.register(watcher)
+    this.send(createdResponse(this.#currentHeader(), watcher.id))
+    if (watcher.progressNotify) this.#scheduleProgress()
   }
 
   /** Id 0 means that the server chooses one. */
-  private isTaken(watchId: bigint | undefined): boolean {
-    return watchId !== undefined && watchId !== 0n && this.watchers.has(watchId)
+  #isTaken(watchId: bigint | undefined): boolean {
+    return watchId !== undefined && watchId !== 0n && this.#watchers.has(watchId)
   }
 
-  private reject(reason: string): void {
-    this.send(rejectedResponse(this.currentHeader(), reason))
+  #reject(reason: string): void {
+    this.send(rejectedResponse(this.#currentHeader(), reason))
   }
 
-  private currentHeader(): ResponseHeader {
-    return this.host.header(this.host.revision)
+  #currentHeader(): ResponseHeader {
+    return this.#host.header(this.#host.revision)
   }
 
-  private freeId(): bigint {
-    while (this.watchers.has(this.nextId)) this.nextId++
-    return this.nextId++
+  #freeId(): bigint {
+    while (this.#watchers.has(this.#nextId)) this.#nextId++
+    return this.#nextId++
   }
 
   /** All watches of the stream share a timer. It runs only while one of them wants progress notifications. */
-  private scheduleProgress(): void {
-    if (this.progressTimer !== undefined || this.isClosed) return
-    const { clock, progressIntervalMs } = this.host
-    this.progressTimer = clock.schedule(progressIntervalMs, () => {
-      this.progressTimer = undefined
-      if (this.notifyProgress()) this.scheduleProgress()
+  #scheduleProgress(): void {
+    if (this.#progressTimer !== undefined || this.#isClosed) return
+    const { clock, progressIntervalMs } = this.#host
+    this.#progressTimer = clock.schedule(progressIntervalMs, () => {
+      this.#progressTimer = undefined
+      if (this.#notifyProgress()) this.#scheduleProgress()
     })
   }
 
@@ -211,18 +214,18 @@ export class HubStream implements WatchStream, WatcherStream {
    * A progress notification promises that all earlier events were sent, so none is sent before the
    * start revision.
    */
-  private canSendProgress(watcher: Watcher): boolean {
-    return watcher.startRevision <= this.host.revision && this.host.isSynced(watcher)
+  canSendProgress(watcher: Watcher): boolean {
+    return watcher.startRevision <= this.#host.revision && this.#host.isSynced(watcher)
   }
 
   /** Returns whether any watch wants progress notifications. */
-  private notifyProgress(): boolean {
+  #notifyProgress(): boolean {
     let isWanted = false
-    const header = this.currentHeader()
-    for (const watcher of this.watchers.values()) {
+    const header = this.#currentHeader()
+    for (const watcher of this.#watchers.values()) {
       if (!watcher.progressNotify) continue
       isWanted = true
-      const isDue = watcher.isIdle && this.canSendProgress(watcher) && !this.isPaused
+      const isDue = watcher.isIdle && this.canSendProgress(watcher) && !this.#isPaused
       watcher.isIdle = true
       if (isDue) this.send(progressResponse(header, watcher.id))
     }

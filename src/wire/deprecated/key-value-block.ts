@@ -30,13 +30,13 @@ export interface KeyChange {
 export class KeyValueBlock {
   /** The encoded fields, followed by a table of their start offsets and the end offset. */
   readonly bytes: Buffer
-  private readonly encoded: Buffer
-  private readonly offsets: Uint32Array
+  readonly #encoded: Buffer
+  readonly #offsets: Uint32Array
 
   private constructor(bytes: Buffer, count: number) {
     this.bytes = bytes
-    this.offsets = offsetsIn(bytes, count)
-    this.encoded = bytes.subarray(0, this.offsets[count])
+    this.#offsets = offsetsIn(bytes, count)
+    this.#encoded = bytes.subarray(0, this.#offsets[count])
   }
 
   /** Wraps the {@link bytes} of a block of `count` keys. They must be 4-byte aligned and in native byte order. */
@@ -54,7 +54,7 @@ export class KeyValueBlock {
   }
 
   get count(): number {
-    return this.offsets.length - 1
+    return this.#offsets.length - 1
   }
 
   /** Estimated memory use. */
@@ -64,23 +64,23 @@ export class KeyValueBlock {
 
   /** The size of the fields in [from, to). */
   sizeOf(from: number, to: number): number {
-    return (this.offsets[to] as number) - (this.offsets[from] as number)
+    return (this.#offsets[to] as number) - (this.#offsets[from] as number)
   }
 
   /** A view of the fields in [from, to). */
   fields(from: number, to: number): Buffer {
-    return this.encoded.subarray(this.offsets[from], this.offsets[to])
+    return this.#encoded.subarray(this.#offsets[from], this.#offsets[to])
   }
 
   /** Returns the index of the first key greater than or equal to `key`. */
   indexOf(key: ByteString): number {
-    return firstIndex(this.count, (at) => this.compare(at, key) >= 0)
+    return firstIndex(this.count, (at) => this.#compare(at, key) >= 0)
   }
 
   /** A copy of the keys in [from, to). */
   slice(from: number, to: number): KeyValueBlock {
     const draft = new Draft(to - from, this.sizeOf(from, to))
-    draft.copy(this.encoded, this.offsets, from, to)
+    draft.copy(this.#encoded, this.#offsets, from, to)
     return new KeyValueBlock(draft.bytes, draft.size)
   }
 
@@ -88,11 +88,11 @@ export class KeyValueBlock {
   changed(changes: readonly KeyChange[]): KeyValueBlock {
     const places = changes.map(({ key }) => {
       const index = this.indexOf(key)
-      const next = index < this.count && this.compare(index, key) === 0 ? index + 1 : index
+      const next = index < this.count && this.#compare(index, key) === 0 ? index + 1 : index
       return { index, next }
     })
     let { count } = this
-    let size = this.encoded.length
+    let size = this.#encoded.length
     for (const [at, { keyValue }] of changes.entries()) {
       const { index, next } = places[at] as Place
       size += (keyValue === undefined ? 0 : fieldBytes(keyValue)) - this.sizeOf(index, next)
@@ -102,19 +102,19 @@ export class KeyValueBlock {
     let kept = 0
     for (const [at, { keyValue }] of changes.entries()) {
       const { index, next } = places[at] as Place
-      draft.copy(this.encoded, this.offsets, kept, index)
+      draft.copy(this.#encoded, this.#offsets, kept, index)
       if (keyValue !== undefined) draft.add(keyValue)
       kept = next
     }
-    draft.copy(this.encoded, this.offsets, kept, this.count)
+    draft.copy(this.#encoded, this.#offsets, kept, this.count)
     return new KeyValueBlock(draft.bytes, draft.size)
   }
 
   /** Returns a negative number if the key at `index` sorts before `key`. */
-  private compare(index: number, key: ByteString): number {
-    const { encoded } = this
+  #compare(index: number, key: ByteString): number {
+    const encoded = this.#encoded
     // Skip the tag and length of the field, and the tag of the key, which canonical encoding puts first.
-    let at = (this.offsets[index] as number) + 1
+    let at = (this.#offsets[index] as number) + 1
     while ((encoded[at++] as number) > 127);
     at++
     let length = 0
@@ -143,42 +143,42 @@ class Draft {
   readonly bytes: Buffer
   /** The final number of keys. */
   readonly size: number
-  private readonly encoded: Buffer
-  private readonly offsets: Uint32Array
-  private count = 0
-  private position = 0
+  readonly #encoded: Buffer
+  readonly #offsets: Uint32Array
+  #count = 0
+  #position = 0
 
   constructor(count: number, size: number) {
     const paddedBytes = Math.ceil(size / offsetBytes) * offsetBytes
     // Unpooled, because a long-lived block would keep the whole pool in memory.
     this.bytes = Buffer.allocUnsafeSlow(paddedBytes + offsetBytes * (count + 1))
     this.size = count
-    this.encoded = this.bytes.subarray(0, size)
-    this.offsets = offsetsIn(this.bytes, count)
-    this.offsets[0] = 0
+    this.#encoded = this.bytes.subarray(0, size)
+    this.#offsets = offsetsIn(this.bytes, count)
+    this.#offsets[0] = 0
   }
 
   add({ encoded }: KeyValue): void {
-    const target = this.encoded
-    let at = this.position
+    const target = this.#encoded
+    let at = this.#position
     target[at++] = fieldTag
     let rest = encoded.length
     for (; rest > 127; rest >>>= 7) target[at++] = (rest & 127) | 128
     target[at++] = rest
     target.set(encoded, at)
-    this.position = at + encoded.length
-    this.offsets[++this.count] = this.position
+    this.#position = at + encoded.length
+    this.#offsets[++this.#count] = this.#position
   }
 
   copy(encoded: Buffer, offsets: Uint32Array, from: number, to: number): void {
     if (from === to) return
     const start = offsets[from] as number
-    const shift = this.position - start
-    encoded.copy(this.encoded, this.position, start, offsets[to])
+    const shift = this.#position - start
+    encoded.copy(this.#encoded, this.#position, start, offsets[to])
     for (let index = from + 1; index <= to; index++) {
-      this.offsets[++this.count] = (offsets[index] as number) + shift
+      this.#offsets[++this.#count] = (offsets[index] as number) + shift
     }
-    this.position = (offsets[to] as number) + shift
+    this.#position = (offsets[to] as number) + shift
   }
 }
 

@@ -1,7 +1,8 @@
 import type { SnapshotCapture } from '../../../src/consensus/driver/index.js'
 import { SnapshotStore } from '../../../src/consensus/driver/snapshots/snapshot-store.js'
 import type { SnapshotMetadata } from '../../../src/consensus/raft/index.js'
-import { Lessor } from '../../../src/store/lease/lessor.js'
+import { DueBatches, type Expiring } from '../../../src/store/lease/due-batches.js'
+import { LeaseCheckpoints, type TimedLease } from '../../../src/store/lease/lease-checkpoints.js'
 import { AttachedKeys } from '../../../src/store/mvcc/key-index/attached-keys.js'
 import { KeyRecords } from '../../../src/store/mvcc/key-index/key-records.js'
 import { Tombstones } from '../../../src/store/mvcc/key-index/tombstones.js'
@@ -36,15 +37,12 @@ type Save = (
   metadata: SnapshotMetadata,
 ) => Promise<number>
 
-interface DueLease {
+interface DueLease extends TimedLease {
   deadlineMs: number
   dueMs: number
 }
 
-interface LessorParts {
-  readonly leases: Map<bigint, DueLease>
-  readonly expiry: { start(leases: Iterable<DueLease>): void }
-}
+type Start = (this: DueBatches<Expiring>, items: Iterable<Expiring>) => void
 
 export const storeBugs: readonly PlantedBug[] = [
   {
@@ -99,19 +97,34 @@ export const storeBugs: readonly PlantedBug[] = [
     name: 'lease extension lost',
     effect: 'a new leader keeps the lease deadlines it had as a follower',
     members: 3,
-    inject: () =>
-      patch<(this: Lessor, extraMs: number) => void>(Lessor.prototype, 'promote', (promote) => {
-        return function (extraMs) {
-          const { leases, expiry } = this as unknown as LessorParts
-          const before = [...leases.values()].map((lease) => [lease, lease.deadlineMs] as const)
-          promote.call(this, extraMs)
+    inject: () => {
+      // `Lessor.promote` asks for each lease's TTL just before extending it, then starts expiry.
+      const before = new Map<DueLease, number>()
+      const remember = patch<(this: LeaseCheckpoints, lease: DueLease) => number>(
+        LeaseCheckpoints.prototype,
+        'secondsLeft',
+        (secondsLeft) => {
+          return function (lease) {
+            before.set(lease, lease.deadlineMs)
+            return secondsLeft.call(this, lease)
+          }
+        },
+      )
+      const restore = patch<Start>(DueBatches.prototype, 'start', (start) => {
+        return function (items) {
           for (const [lease, deadlineMs] of before) {
             lease.deadlineMs = deadlineMs
             lease.dueMs = deadlineMs
           }
-          expiry.start(leases.values())
+          before.clear()
+          start.call(this, items)
         }
-      }),
+      })
+      return () => {
+        restore()
+        remember()
+      }
+    },
   },
   {
     name: 'wrong row from the cache',

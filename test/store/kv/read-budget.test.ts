@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ReadBudget } from '../../../src/store/kv/reads.js'
+import { ReadBudget } from '../../../src/store/kv/read-budget.js'
 import { FakeClock } from '../../support/fake-clock.js'
 
 const mebibyte = 1024 * 1024

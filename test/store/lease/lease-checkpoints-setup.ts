@@ -1,5 +1,6 @@
 import { MetastoreError } from '../../../src/base/errors.js'
-import { type LeaseRemainder, Lessor } from '../../../src/store/lease/lessor.js'
+import type { LeaseRemainder } from '../../../src/store/lease/lease-checkpoints.js'
+import { Lessor } from '../../../src/store/lease/lessor.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'
 import { extraMs, lateRenewalTimeoutMs } from './lessor-setup.js'
 

@@ -369,8 +369,8 @@ export class Outcome implements ApplyOutcome {
   readonly response: CommandResponse | MetastoreError
   readonly revision: number
   readonly compaction: Compaction | undefined
-  private made: readonly Event[] | undefined = undefined
-  private readonly write: WriteTransaction | undefined
+  #made: readonly Event[] | undefined = undefined
+  readonly #write: WriteTransaction | undefined
 
   constructor(
     response: CommandResponse | MetastoreError,
@@ -380,20 +380,20 @@ export class Outcome implements ApplyOutcome {
   ) {
     this.response = response
     this.revision = revision
-    this.write = write
+    this.#write = write
     this.compaction = compaction
   }
 
   get eventCount(): number {
-    return this.write?.eventCount ?? 0
+    return this.#write?.eventCount ?? 0
   }
 
   get affectedKeys(): KeySet {
-    return this.write?.affectedKeys() ?? new KeySet()
+    return this.#write?.affectedKeys() ?? new KeySet()
   }
 
   get events(): readonly Event[] {
-    this.made ??= this.write?.events() ?? []
-    return this.made
+    this.#made ??= this.#write?.events() ?? []
+    return this.#made
   }
 }

@@ -1,0 +1,155 @@
+import { abortable } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
+import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
+import type { Engine } from '../engine/index.js'
+import type { Compaction, Pause, StateHash } from '../mvcc/index.js'
+import type { Headers, ReplicatedState } from '../replicated-state.js'
+import type { CallOptions } from '../store.js'
+
+export interface HashOptions extends CallOptions {
+  /** Recompute the hash even if one is cached for this revision. */
+  readonly bypassCache?: boolean
+}
+
+export interface HashesParts {
+  readonly engine: Engine
+  readonly state: ReplicatedState
+  readonly node: RaftNode
+  readonly headers: Headers
+  /** Yields to the event loop. */
+  readonly nextTurn: () => Promise<void>
+  /** Pauses between steps of background work, for longer while writes are in flight. */
+  readonly backgroundTurn: () => Promise<void>
+}
+
+/** Maximum concurrent hash requests. Each holds an engine view and some memory. */
+const maxInFlight = 8
+/** Number of compaction hashes to retain, as in etcd. */
+const maxCompactions = 10
+/** Larger stores are not hashed on compaction, to limit I/O. 2 GiB is etcd's default quota. */
+const maxBytesAtCompaction = 2 * 1024 ** 3
+
+/** Hashes this member's state incrementally, so that requests are not blocked. */
+export class Hashes {
+  readonly #parts: HashesParts
+  readonly #inFlight = new Set<Promise<StateHash>>()
+  /**
+   * Hashes of recent compactions by ascending revision, computed before the compacted rows were
+   * removed.
+   */
+  readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
+  #closed = false
+
+  constructor(parts: HashesParts) {
+    this.#parts = parts
+    // As in etcd, compactions replayed at startup are not hashed.
+    const indexAtStart = parts.node.lastIndex
+    parts.state.onCompaction((compaction, index) => {
+      if (index > indexAtStart) this.#hashCompaction(compaction)
+    })
+  }
+
+  async hashKv(init: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
+    const { revision } = HashKVRequest.create(init)
+    const { state } = this.#parts
+    return this.#hashAt(revision, options, (pause) =>
+      state.keyValues.hashKeyValues(revision, pause),
+    )
+  }
+
+  /**
+   * Returns the hash that a compaction at this revision produced or would produce. HashKV is
+   * unsuitable for comparing members: with no live keys, its result changes when the compaction is
+   * applied, and the response does not show this.
+   */
+  comparableHash(asked: number, options?: HashOptions): Promise<HashKVResponse> {
+    return this.#hashAt(asked, options, (pause) => {
+      const { keyValues } = this.#parts.state
+      const previousRevision = keyValues.compactedRevision
+      const revision = asked > 0 ? asked : keyValues.revision
+      if (revision > keyValues.revision) throw new MetastoreError('future-revision')
+      if (revision < previousRevision) throw new MetastoreError('compacted')
+      return keyValues.hashCompaction({ revision, previousRevision }, pause)
+    })
+  }
+
+  /** Uses the cached compaction hash for this revision, if any. */
+  async #hashAt(
+    revision: number,
+    options: HashOptions | undefined,
+    compute: (pause: Pause) => Promise<StateHash>,
+  ): Promise<HashKVResponse> {
+    const compacted = options?.bypassCache === true ? undefined : this.#compactions.get(revision)
+    const known = compacted && (await abortable(compacted, options?.signal))
+    const { keyValues } = this.#parts.state
+    const found = known ?? (await this.#run(options, compute))
+    return HashKVResponse.create({
+      header: this.#parts.headers.at(known === undefined ? found.revision : keyValues.revision),
+      hash: found.hash,
+      compactRevision: found.compactedRevision,
+      hashRevision: found.hashRevision,
+    })
+  }
+
+  async hash(options?: CallOptions): Promise<HashResponse> {
+    const { keyValues } = this.#parts.state
+    const found = await this.#run(options, (pause) => keyValues.hashAll(pause))
+    return HashResponse.create({
+      header: this.#parts.headers.at(found.revision),
+      hash: found.hash,
+    })
+  }
+
+  /** Aborts running hashes with `server-stopped` and waits for them. */
+  async close(): Promise<void> {
+    this.#closed = true
+    await Promise.allSettled([...this.#inFlight, ...this.#compactions.values()])
+    this.#compactions.clear()
+  }
+
+  async #run(
+    { signal }: CallOptions = {},
+    start: (pause: Pause) => Promise<StateHash>,
+  ): Promise<StateHash> {
+    if (this.#inFlight.size >= maxInFlight) throw new MetastoreError('too-many-requests')
+    const running = start(async () => {
+      await this.#parts.nextTurn()
+      if (signal?.aborted) throw signal.reason
+      if (this.#closed) throw new MetastoreError('server-stopped')
+    })
+    this.#inFlight.add(running)
+    try {
+      return await running
+    } finally {
+      this.#inFlight.delete(running)
+    }
+  }
+
+  /**
+   * Opens its view immediately, before the compacted rows are removed. Hashes are computed
+   * serially.
+   */
+  #hashCompaction(compaction: Compaction): void {
+    const { engine, state, backgroundTurn } = this.#parts
+    const { revision } = compaction
+    // In a request, revision 0 means the current revision.
+    if (revision === 0) return
+    const before = [...this.#compactions.values()].at(-1)
+    const pause = async () => {
+      await before
+      await backgroundTurn()
+      const isWanted = this.#compactions.has(revision) && !this.#closed
+      const isTooLarge = engine.sizes().inUseBytes > maxBytesAtCompaction
+      if (!isWanted || isTooLarge) throw new MetastoreError('request-canceled')
+    }
+    // On failure, HashKV recomputes the hash from the remaining rows and reports its own errors.
+    const hash = state.keyValues.hashCompaction(compaction, pause).catch(() => {
+      this.#compactions.delete(revision)
+      return undefined
+    })
+    this.#compactions.set(revision, hash)
+    const [oldest] = this.#compactions.keys()
+    if (this.#compactions.size > maxCompactions) this.#compactions.delete(oldest as number)
+  }
+}

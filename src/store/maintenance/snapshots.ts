@@ -1,0 +1,73 @@
+import { createHash } from 'node:crypto'
+import { MetastoreError } from '../../base/errors.js'
+import { etcdStorageVersion } from '../../base/version.js'
+import { SnapshotResponse } from '../../wire/index.js'
+import { encodeSnapshot } from '../backup/index.js'
+import type { Members, MemberVersions } from '../membership/members.js'
+import type { ReplicatedState } from '../replicated-state.js'
+import type { CallOptions } from '../store.js'
+
+export interface SnapshotsParts {
+  readonly state: ReplicatedState
+  readonly members: Members
+  readonly versions: MemberVersions
+  /** Yields to the event loop. */
+  readonly nextTurn: () => Promise<void>
+}
+
+/** Maximum concurrent snapshots. Each holds an engine view. */
+const maxSnapshots = 4
+const maxBlobBytes = 1024 * 1024
+
+/** Creates backups in etcd's snapshot format. */
+export class Snapshots {
+  readonly #parts: SnapshotsParts
+  #openCount = 0
+
+  constructor(parts: SnapshotsParts) {
+    this.#parts = parts
+  }
+
+  /** See {@link Store.snapshot}. */
+  async *read({ signal }: CallOptions = {}): AsyncGenerator<SnapshotResponse, void> {
+    if (this.#openCount >= maxSnapshots) throw new MetastoreError('too-many-requests')
+    this.#openCount++
+    const { state, members, versions, nextTurn } = this.#parts
+    const contents = state.keyValues.capture(async () => {
+      await nextTurn()
+      if (signal?.aborted) throw signal.reason
+    })
+    try {
+      const { appliedIndex, appliedTerm } = contents
+      const { sizeBytes, pieces } = encodeSnapshot(contents, {
+        appliedIndex,
+        appliedTerm,
+        members: members.list(),
+        clusterVersion: versions.cluster,
+        storageVersion: etcdStorageVersion,
+      })
+      yield* responses(sizeBytes, pieces)
+    } finally {
+      contents.close()
+      this.#openCount--
+    }
+  }
+}
+
+async function* responses(
+  sizeBytes: number,
+  pieces: AsyncIterable<Buffer>,
+): AsyncGenerator<SnapshotResponse, void> {
+  const version = etcdStorageVersion
+  const hash = createHash('sha256')
+  let remainingBytes = sizeBytes
+  for await (const piece of pieces) {
+    hash.update(piece)
+    for (let at = 0; at < piece.length; at += maxBlobBytes) {
+      const blob = piece.subarray(at, at + maxBlobBytes)
+      remainingBytes -= blob.length
+      yield SnapshotResponse.create({ remainingBytes, blob, version })
+    }
+  }
+  yield SnapshotResponse.create({ blob: hash.digest(), version })
+}
