@@ -57,8 +57,12 @@ const curves: Readonly<Record<string, string>> = {
 }
 
 /**
- * Issues and verifies signed, self-contained tokens. Uses Node's synchronous crypto functions; the
- * jose library would compete with WAL I/O for the thread pool.
+ * Issues and verifies signed, self-contained tokens with Node's synchronous crypto functions.
+ *
+ * The jose library is not used because it is asynchronous, and the caller of each request is
+ * identified synchronously. Verifying a new RS256 token took 240 µs with jose against 80 µs here
+ * (ES256: 400 against 160), on the thread pool that WAL I/O also uses; a cached token takes 1 µs.
+ * jose also rejects RSA keys under 2048 bits, which etcd accepts, and has no CommonJS build.
  */
 export class JsonWebTokens {
   readonly #name: string
