@@ -1,47 +1,17 @@
 import { readFileSync } from 'node:fs'
-import { parseArgs } from 'node:util'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { abridge, maxQuotedBytes } from '../base/quoting.js'
 import type { ConnectOptions } from '../client/index.js'
 import { configurationError } from '../member/configuration/index.js'
 import type { CommandProcess } from './serve.js'
 import { stopSignals } from './stop-signals.js'
 
-/** Connection flags, named as in etcdctl. */
-const names = ['user', 'password', 'cacert', 'cert', 'key'] as const
-
-/** Returns the connection flag names with an optional prefix, such as `from-`. */
-export function connectionFlags(prefix = ''): string[] {
-  return names.map((name) => `${prefix}${name}`)
-}
-
-/** The flags and operands of a command that talks to servers. */
+/** The flags of a command that talks to servers. */
 export class ClientFlags {
-  readonly operands: readonly string[]
-  readonly #values: Readonly<Record<string, string | boolean | undefined>>
+  readonly #values: ReadonlyMap<string, string>
   readonly #env: CommandProcess['env']
 
-  /**
-   * `named` flags take a value and `switches` do not.
-   * @throws MetastoreError `configuration-invalid` for any other flag
-   */
-  constructor(
-    command: string,
-    words: readonly string[],
-    env: CommandProcess['env'],
-    named: readonly string[],
-    switches: readonly string[] = [],
-  ) {
-    const text = named.map((name) => [name, { type: 'string' as const }])
-    const boolean = switches.map((name) => [name, { type: 'boolean' as const }])
-    try {
-      const options = Object.fromEntries([...text, ...boolean])
-      const parsed = parseArgs({ args: [...words], allowPositionals: true, options })
-      this.#values = parsed.values as Record<string, string | boolean | undefined>
-      this.operands = parsed.positionals
-    } catch (error) {
-      throw configurationError(`${command}: ${abridge(messageOf(error), maxQuotedBytes)}`)
-    }
+  constructor(values: ReadonlyMap<string, string>, env: CommandProcess['env']) {
+    this.#values = values
     this.#env = env
   }
 
@@ -51,11 +21,15 @@ export class ClientFlags {
    */
   get(name: string): string | undefined {
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
-    return (this.#values[name] as string | undefined) ?? this.#env[variable]
+    return this.#values.get(name) ?? this.#env[variable]
   }
 
   has(name: string): boolean {
-    return this.#values[name] === true
+    return this.#values.has(name)
+  }
+
+  endpoints(name = 'endpoints'): string[] {
+    return (this.get(name) ?? '127.0.0.1:2379').split(',')
   }
 
   /** @throws MetastoreError `configuration-invalid` if a file cannot be read */

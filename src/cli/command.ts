@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { hasCode, messageOf } from '../base/errors.js'
-import { type Invocation, readInvocation } from '../member/configuration/index.js'
+import { type Invocation, readInvocation, type Subcommand } from './command-line.js'
 import { printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
@@ -11,23 +11,12 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   const { argv, env, stdout, stderr } = process
   let invocation: Invocation
   try {
-    if (argv[2] === 'snapshot') {
-      const { runSnapshotCommand } = await import('./snapshot-command.js')
-      await runSnapshotCommand(argv.slice(3), process)
-      return exitCodes.ok
-    }
-    if (argv[2] === 'mirror') {
-      const { runMirrorCommand } = await import('./mirror-command.js')
-      await runMirrorCommand(argv.slice(3), process)
-      return exitCodes.ok
-    }
-    if (argv[2] === 'topic') {
-      const { runTopicCommand } = await import('./topic-command.js')
-      await runTopicCommand(argv.slice(3), process)
-      return exitCodes.ok
-    }
     const readFile = (path: string) => readFileSync(path, 'utf8')
     invocation = readInvocation({ words: argv.slice(2), environment: env, readFile })
+    if (invocation.kind === 'subcommand') {
+      await runSubcommand(invocation, process)
+      return exitCodes.ok
+    }
   } catch (error) {
     printProblem(stderr, messageOf(error))
     const isMisconfigured = hasCode(error, 'configuration-invalid')
@@ -40,4 +29,14 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   // Imported lazily because `--help` and `--version` do not need the server code.
   const { serve } = await import('./serve.js')
   return (await serve(invocation, process)) ? exitCodes.ok : exitCodes.failed
+}
+
+/** Loads only the code that the subcommand needs. */
+async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<void> {
+  const [group, verb] = command.path
+  if (group === 'topic') return (await import('./topic-command.js')).runTopic(command, process)
+  if (group === 'mirror') return (await import('./mirror-command.js')).runMirror(command, process)
+  if (verb === 'save') return (await import('./snapshot-save.js')).saveSnapshot(command, process)
+  const { printStatus, restoreSnapshot } = await import('./snapshot-command.js')
+  return verb === 'status' ? printStatus(command, process) : restoreSnapshot(command, process)
 }

@@ -34,3 +34,8 @@ export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
     output.write('', finish)
   })
 }
+
+/** Formats a count with its noun, such as `1 lease` or `2 leases`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

@@ -8,43 +8,12 @@ import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
 import { configurationError } from '../member/configuration/index.js'
 import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
-import { ClientFlags, connectionFlags, stopSignal } from './client-flags.js'
+import { ClientFlags, stopSignal } from './client-flags.js'
+import type { Subcommand } from './command-line.js'
 import { drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
-
-export const usage = `Usage: metastore topic <command>
-
-  create NAME                Create a topic
-    [--partitions 1]           Number of partitions
-    [--replicas 1]             Replication factor
-    [--dry-run]                Validate the request without creating the topic
-  list                       List topics
-  describe NAME              Show the leader and replicas of each partition
-  delete NAME                Delete a topic and all its records
-  alter NAME                 Change a topic
-    [--partitions 6]           New total number of partitions
-    [retention.ms=86400000]    How long to retain records; -1 means forever
-    [retention.bytes=1000000]  How many bytes to retain per partition
-  append NAME [RECORD...]    Append the given records, or one record per line of standard input
-    [--partition 0]
-  read NAME                  Print records, one per line
-    [--partition 0]
-    [--from 0]                 Offset of the first record (default: the oldest)
-    [--follow]                 Keep printing new records until interrupted
-  reassign NAME BROKER...    Move a partition to these brokers; the first is the preferred leader
-    [--partition 0]
-    [--cancel]                 Cancel the reassignment (omit the brokers)
-  reassignments [NAME]       List reassignments in progress
-  elect NAME                 Elect each partition's preferred leader, if it is online
-  quorum NAME                Show the offsets and lag of each replica
-
-All commands accept these etcdctl flags and their environment variables (such as ETCDCTL_ENDPOINTS):
-  --endpoints <urls>         Cluster endpoints (default: 127.0.0.1:2379)
-  --cacert <path>            CA certificates (PEM) for verifying the server
-  --cert, --key <path>       Client certificate and private key (PEM)
-  --user <name:password>     Credentials, if authentication is enabled
-  --password <password>      Password, if --user has only a name`
+import type { TopicVerb } from './subcommands.js'
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
@@ -54,45 +23,18 @@ const followWaitMs = 10_000
 const maxBatchRecords = 1000
 const maxBatchBytes = 1024 * 1024
 
-const verbs = [
-  ...(['create', 'list', 'describe', 'delete', 'alter', 'append', 'read'] as const),
-  ...(['reassign', 'reassignments', 'elect', 'quorum'] as const),
-] as const
-type Verb = (typeof verbs)[number]
-
-const numbers = ['partitions', 'replicas', 'partition', 'from'] as const
-
 /**
  * Runs `metastore topic`.
  * @throws MetastoreError with a user-facing message
  */
-export async function runTopicCommand(
-  words: readonly string[],
-  process: CommandProcess,
-): Promise<void> {
-  const named = ['endpoints', ...numbers, ...connectionFlags()]
-  const switches = ['dry-run', 'follow', 'cancel', 'help']
-  const flags = new ClientFlags('topic', words, process.env, named, switches)
-  const [verb, name = '', ...operands] = flags.operands
-  if (flags.has('help') || verb === undefined) {
-    process.stdout.write(`${usage}\n`)
-    return
-  }
-  if (!verbs.some((known) => known === verb)) {
-    throw configurationError(
-      `topic ${excerpt(verb)}: unknown command (expected one of ${verbs.join(', ')})`,
-    )
-  }
-  const isNamed = name !== '' || verb === 'list' || verb === 'reassignments'
-  if (!isNamed) throw configurationError(`topic ${verb}: missing topic name`)
-  const takesMore = verb === 'append' || verb === 'alter' || verb === 'reassign'
-  const stray = verb === 'list' ? name : takesMore ? '' : (operands[0] ?? '')
-  if (stray !== '') throw configurationError(`topic ${verb}: unexpected argument ${excerpt(stray)}`)
-  const endpoints = (flags.get('endpoints') ?? '127.0.0.1:2379').split(',')
-  const store = connectStore(endpoints, { timeoutMs, ...flags.connectOptions() })
+export async function runTopic(subcommand: Subcommand, process: CommandProcess): Promise<void> {
+  const verb = subcommand.path[1] as TopicVerb
+  const [name = '', ...operands] = subcommand.operands
+  const flags = new ClientFlags(subcommand.flags, process.env)
+  const store = connectStore(flags.endpoints(), { timeoutMs, ...flags.connectOptions() })
   const command = new TopicCommand(store, flags, process, name)
   // Client sockets do not keep the process alive.
-  await new ProcessRef().during(command.run(verb as Verb, operands)).finally(() => store.close())
+  await new ProcessRef().during(command.run(verb, operands)).finally(() => store.close())
   // A read has already drained its output, and must not block again after a signal.
   if (verb !== 'read') await drained(process.stdout)
 }
@@ -113,7 +55,7 @@ class TopicCommand {
     this.#name = name
   }
 
-  run(verb: Verb, operands: readonly string[]): Promise<void> {
+  run(verb: TopicVerb, operands: readonly string[]): Promise<void> {
     switch (verb) {
       case 'create':
         return this.#create()
@@ -313,7 +255,7 @@ class TopicCommand {
   }
 
   /** @throws MetastoreError `configuration-invalid` */
-  #number(flag: (typeof numbers)[number], otherwise: number): number {
+  #number(flag: string, otherwise: number): number {
     const text = this.#flags.get(flag)
     const value = Number(text ?? otherwise)
     if (Number.isSafeInteger(value) && text !== '') return value

@@ -96,7 +96,7 @@ test.each([
   ['reassign orders', 'topic reassign: requires either a list of brokers or --cancel'],
   ['delete orders now', 'topic delete: unexpected argument now'],
   ['create orders --partitions many', '--partitions: must be an integer, not many'],
-  ['create orders --colour red', "Unknown option '--colour'"],
+  ['create orders --colour red', '--colour: unknown flag'],
 ])('rejects %s', async (words, problem) => {
   expect(await topic(['127.0.0.1:1'], words)).toEqual([2, expect.stringContaining(problem)])
 })

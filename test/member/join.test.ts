@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { systemClock } from '../../src/base/clock.js'
+import { readInvocation } from '../../src/cli/command-line.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
-import { readInvocation } from '../../src/member/configuration/index.js'
 import { findCluster } from '../../src/member/join.js'
 import { serveMember } from '../support/served-member.js'
 

@@ -1,4 +1,4 @@
-import { readInvocation } from '../../src/member/configuration/index.js'
+import { readInvocation } from '../../src/cli/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { testHost } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'

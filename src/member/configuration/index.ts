@@ -8,12 +8,22 @@ export {
   type TlsConfiguration,
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
-export { type Invocation, readInvocation } from './invocation.js'
+export { isOtherFlag, otherFlagNames, unsupportedProblem } from './etcd-flags.js'
+export type { Setting } from './setting.js'
 export {
   configurationError,
+  isSettingName,
   type LogLevel,
   type LogOutput,
   type RawValue,
   type SettingName,
+  settingNames,
+  settings,
 } from './settings.js'
+export {
+  type ConfigurationSources,
+  type Invocation,
+  readConfiguration,
+  type ServerSetup,
+} from './sources.js'
 export type { HostUrl, InitialMember, SocketUrl } from './urls.js'

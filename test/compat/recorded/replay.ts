@@ -1,7 +1,7 @@
 import { messageOf } from '../../../src/base/errors.js'
 import { silentLogger } from '../../../src/base/logger.js'
+import { readInvocation } from '../../../src/cli/command-line.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
-import { readInvocation } from '../../../src/member/configuration/index.js'
 import { Member } from '../../../src/member/member.js'
 import { testHost } from '../../support/hosts.js'
 import { startEtcd } from '../../support/member-process.js'

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { flagsPage, flagsPagePath } from '../../../scripts/generate/flags-page.js'
-import { helpText } from '../../../src/member/configuration/invocation.js'
+import { commandTree } from '../../../src/cli/command-line.js'
 import { projectRoot } from '../../tidy/source-tree.js'
 
 test('docs/flags.md is up to date (run `npm run generate` if not)', () => {
@@ -12,7 +12,7 @@ test('docs/flags.md is up to date (run `npm run generate` if not)', () => {
 test('the flag reference lists the same flags as --help', () => {
   const [supported = ''] = flagsPage().split('## Ignored etcd flags')
   expect(flagsIn(supported, /^\| `(?:-h, )?--([a-z-]+)/gm)).toEqual(
-    flagsIn(helpText(), /^ {2}(?:-h, )?--([a-z-]+)/gm),
+    flagsIn(commandTree().helpInformation(), /^ {2}(?:-h, )?--([a-z-]+)/gm),
   )
 })
 

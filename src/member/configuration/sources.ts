@@ -1,19 +1,13 @@
 import { createRequire } from 'node:module'
-import { Command, CommanderError, Option } from 'commander'
 import type { YAMLMap } from 'yaml'
 import { messageOf } from '../../base/errors.js'
-import { excerpt, quote } from '../../base/quoting.js'
-import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import { type Configuration, resolveConfiguration } from './configuration.js'
-import { deprecatedSettings } from './deprecated.js'
 import {
   deprecatedFlagWarnings,
   ignoredFlagsWarning,
   isOtherFlag,
   type OtherFlagValues,
-  otherFlagNames,
   unsupportedFlagProblems,
-  unsupportedProblem,
 } from './etcd-flags.js'
 import type { Setting } from './setting.js'
 import {
@@ -27,19 +21,18 @@ import {
   variableOf,
 } from './settings.js'
 
-/** The action requested on the command line. */
-export type Invocation =
-  | {
-      readonly kind: 'serve'
-      readonly configuration: Configuration
-      /** One line for each value that was given and has no effect. */
-      readonly warnings: readonly string[]
-    }
-  | { readonly kind: 'print'; readonly text: string }
+export interface ServerSetup {
+  readonly configuration: Configuration
+  /** One line for each value that was given and has no effect. */
+  readonly warnings: readonly string[]
+}
 
-export interface InvocationSources {
-  /** Arguments, excluding the program name. */
-  readonly words: readonly string[]
+/** A request to run the server. */
+export type Invocation = { readonly kind: 'serve' } & ServerSetup
+
+export interface ConfigurationSources {
+  /** Values from the command line, by flag name. */
+  readonly flags: ReadonlyMap<string, string>
   readonly environment: Environment
   /** Returns the text of a file. Throws if it cannot be read. */
   readonly readFile: (path: string) => string
@@ -49,20 +42,17 @@ export interface InvocationSources {
  * Reads flags, environment variables and the configuration file.
  * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
  */
-export function readInvocation(sources: InvocationSources): Invocation {
-  const flags = readCommandLine(sources)
-  if (flags.help) return { kind: 'print', text: helpText() }
-  if (flags.version) return { kind: 'print', text: versionText() }
+export function readConfiguration(sources: ConfigurationSources): ServerSetup {
+  const flags = readFlags(sources.flags)
   const environment = readEnvironment(sources.environment)
   const configFile = flags.configFile ?? environment.configFile
   if (configFile !== undefined) {
     const given = [flags.values, flags.otherFlags, environment.values, environment.otherFlags]
     const origins = given.flatMap((values) => [...values.values()].map(({ origin }) => origin))
-    return serveFromFile(configFile, sources, [...origins, ...environment.unrecognized])
+    return readFromFile(configFile, sources, [...origins, ...environment.unrecognized])
   }
   const otherFlags: OtherFlagValues = new Map([...environment.otherFlags, ...flags.otherFlags])
   return {
-    kind: 'serve',
     configuration: resolveConfiguration(
       new Map([...environment.values, ...flags.values]),
       unsupportedFlagProblems(otherFlags),
@@ -76,14 +66,13 @@ export function readInvocation(sources: InvocationSources): Invocation {
 }
 
 /** `replaced` lists the flags and variables that the file overrides. */
-function serveFromFile(
+function readFromFile(
   configFile: RawValue,
-  { readFile }: InvocationSources,
+  { readFile }: ConfigurationSources,
   replaced: readonly string[],
-): Invocation {
+): ServerSetup {
   const { values, otherFlags, problems } = readConfigFile(configFile, readFile)
   return {
-    kind: 'serve',
     configuration: resolveConfiguration(values, [
       ...problems,
       ...unsupportedFlagProblems(otherFlags),
@@ -99,168 +88,27 @@ function serveFromFile(
   }
 }
 
-function versionText(): string {
-  return [
-    `etcd Version: ${etcdApiVersion}`,
-    `metastore Version: ${metastoreVersion}`,
-    `Node Version: ${process.version.slice(1)}`,
-  ].join('\n')
-}
-
-export interface CommandLine {
+interface GivenValues {
   readonly values: RawValues
   readonly otherFlags: OtherFlagValues
   readonly configFile: RawValue | undefined
-  readonly version: boolean
-  readonly help: boolean
 }
 
-/** Flags that are not settings, with their descriptions. */
-export const generalFlags = [
-  [
-    '--config-file <path>',
-    'YAML configuration file; if set, other flags and environment variables are ignored',
-  ],
-  ['--version', 'Print the version and exit'],
-  ['-h, --help', 'Print this help and exit'],
-] as const
-
-export const deprecatedFlagHelp = 'Has no effect; use --row-cache-bytes'
-
-const footer = `
-Every flag can be set as an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
-over variables. With --config-file (YAML, with flag names as keys), both are ignored.
-
-Examples:
-  metastore
-  metastore --name one --data-dir /var/lib/metastore --listen-client-urls http://0.0.0.0:2379
-  metastore --engine memory --listen-client-urls http://127.0.0.1:0
-  metastore --name a --listen-peer-urls http://10.0.0.1:2380 \\
-    --initial-advertise-peer-urls http://10.0.0.1:2380 \\
-    --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
-
-Topics: metastore topic --help
-Backups: metastore snapshot --help
-Copy a running etcd or metastore: metastore mirror --help`
-
-/**
- * Parses flags. As in etcd, they can start with one dash or two, and the last value of a repeated
- * flag wins.
- * @throws MetastoreError `configuration-invalid`
- */
-function readCommandLine({ words, environment }: InvocationSources): CommandLine {
-  const command = describeCommand()
-  try {
-    command.parse(words.map(withTwoDashes), { from: 'user' })
-  } catch (error) {
-    throw error instanceof CommanderError ? translate(error) : error
-  }
-  const stray = command.args[0]
-  if (stray !== undefined) {
-    // Without `--`, npm consumes the flag names and passes on only their values.
-    const isFromNpm = environment.npm_lifecycle_event === 'start'
-    const problem = isFromNpm
-      ? 'unexpected argument (with npm start, put -- before the flags)'
-      : 'unknown command (expected snapshot, mirror or topic)'
-    throw configurationError(`${quote(stray)}: ${problem}`)
-  }
-  const given = command.opts<Record<string, unknown>>()
+function readFlags(flags: ReadonlyMap<string, string>): GivenValues {
   const values = new Map<SettingName, RawValue>()
   const otherFlags = new Map<string, RawValue>()
-  for (const option of command.options) {
-    const name = option.name()
-    const value = given[option.attributeName()]
-    const text = value === true ? 'true' : value
-    if (typeof text !== 'string') continue
+  for (const [name, text] of flags) {
     if (isSettingName(name)) values.set(name, { text, origin: `--${name}` })
     else if (isOtherFlag(name)) otherFlags.set(name, { text, origin: `--${name}` })
   }
-  const configFile = given.configFile
-  return {
-    values,
-    otherFlags,
-    configFile:
-      typeof configFile === 'string' && configFile !== ''
-        ? { text: configFile, origin: '--config-file' }
-        : undefined,
-    version: given.version === true,
-    help: given.help === true,
-  }
-}
-
-export function helpText(): string {
-  return describeCommand().helpInformation() + footer
-}
-
-function describeCommand(): Command {
-  const command = new Command('metastore')
-    .usage('[flags]')
-    .description('Run one member of an etcd-compatible cluster.')
-    .helpOption(false)
-    .allowExcessArguments(true)
-    .exitOverride()
-    .configureOutput({ writeOut: () => {}, writeErr: () => {} })
-    .configureHelp({ helpWidth: 100 })
-  for (const name of settingNames) command.addOption(describeSetting(name))
-  for (const name of Object.keys(deprecatedSettings)) {
-    command.addOption(new Option(`--${name} <bytes>`, deprecatedFlagHelp).helpGroup('Deprecated:'))
-  }
-  for (const name of otherFlagNames.withValue) command.addOption(hidden(`--${name} <value>`))
-  for (const name of otherFlagNames.switches) command.addOption(hidden(`--${name} [boolean]`))
-  for (const [flags, description] of generalFlags) {
-    command.addOption(new Option(flags, description).helpGroup('General:'))
-  }
-  return command
-}
-
-function hidden(flags: string): Option {
-  return new Option(flags).hideHelp()
-}
-
-function describeSetting(name: SettingName): Option {
-  const setting: Setting<unknown> = settings[name]
-  const byDefault = setting.defaultNote ?? setting.defaultText
-  return new Option(
-    `--${name} ${setting.placeholder}`,
-    `${setting.description} (default: ${byDefault})`,
-  ).helpGroup(setting.group)
-}
-
-/** Scripts for etcd often write `-data-dir=x`. */
-function withTwoDashes(word: string): string {
-  const name = /^-([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1]
-  if (name === undefined) return word
-  const known = isSettingName(name) || isOtherFlag(name)
-  return known || ['config-file', 'version', 'help'].includes(name) ? `-${word}` : word
-}
-
-/** Address flags that users may know from other servers. */
-const addressFlags: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
-
-function translate(error: CommanderError): Error {
-  const [named, suggestion] = error.message.replace(/^error: /, '').split('\n')
-  const word = /'(-[^' ]*)/.exec(named ?? '')?.[1]
-  const flag = word?.replace(/=.*$/s, '')
-  if (error.code === 'commander.unknownOption' && flag !== undefined) {
-    if (isOtherFlag(flag.replace(/^-+/, ''))) return configurationError(unsupportedProblem(flag))
-    const ofCommander = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
-    const hint = addressFlags.has(flag)
-      ? ' (to set the address, use --listen-client-urls http://localhost:2379)'
-      : ofCommander
-    return configurationError(`${excerpt(flag)}: unknown flag${hint}`, error)
-  }
-  if (error.code === 'commander.optionMissingArgument' && flag !== undefined) {
-    return configurationError(`${excerpt(flag)}: requires a value`, error)
-  }
-  return configurationError(named ?? error.message, error)
+  const file = flags.get('config-file')
+  const configFile = file ? { text: file, origin: '--config-file' } : undefined
+  return { values, otherFlags, configFile }
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-export interface EnvironmentValues {
-  readonly values: RawValues
-  readonly otherFlags: OtherFlagValues
-  readonly configFile: RawValue | undefined
+interface EnvironmentValues extends GivenValues {
   /** `ETCD_*` variables that match no setting. */
   readonly unrecognized: readonly string[]
 }

@@ -1,0 +1,251 @@
+import { Command, CommanderError, Option } from 'commander'
+import { excerpt, quote } from '../base/quoting.js'
+import { etcdApiVersion, metastoreVersion } from '../base/version.js'
+import {
+  type ConfigurationSources,
+  configurationError,
+  isOtherFlag,
+  isSettingName,
+  readConfiguration,
+  type ServerSetup,
+  unsupportedProblem,
+} from '../member/configuration/index.js'
+import { serverFlags } from './server-flags.js'
+import { type CommandDefinition, subcommands } from './subcommands.js'
+
+/** A parsed subcommand, such as `topic create orders --partitions 3`. */
+export interface Subcommand {
+  readonly kind: 'subcommand'
+  /** The command's words, such as `['topic', 'create']`. */
+  readonly path: readonly string[]
+  readonly operands: readonly string[]
+  /** Values by flag name. A flag without a value has `true`. */
+  readonly flags: ReadonlyMap<string, string>
+}
+
+/** The action requested on the command line. */
+export type Invocation =
+  | ({ readonly kind: 'serve' } & ServerSetup)
+  | { readonly kind: 'print'; readonly text: string }
+  | Subcommand
+
+export interface InvocationSources extends Omit<ConfigurationSources, 'flags'> {
+  /** Arguments, excluding the program name. */
+  readonly words: readonly string[]
+}
+
+const footer = `
+Every flag can be set as an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
+over variables. With --config-file (YAML, with flag names as keys), both are ignored.
+
+Examples:
+  metastore
+  metastore --name one --data-dir /var/lib/metastore --listen-client-urls http://0.0.0.0:2379
+  metastore --engine memory --listen-client-urls http://127.0.0.1:0
+  metastore --name a --listen-peer-urls http://10.0.0.1:2380 \\
+    --initial-advertise-peer-urls http://10.0.0.1:2380 \\
+    --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+
+Topics: metastore topic --help
+Backups: metastore snapshot --help
+Copy a running etcd or metastore: metastore mirror --help`
+
+/** Builds the tree of all commands. Its root runs the server. */
+export function commandTree(): Command {
+  const root = newCommand('metastore')
+    .usage('[flags]')
+    .description('Run one member of an etcd-compatible cluster.')
+    .helpOption(false)
+    .enablePositionalOptions()
+  for (const option of serverFlags) root.addOption(option)
+  root.addOption(new Option('--version', 'Print the version and exit').helpGroup('General:'))
+  root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
+  for (const definition of subcommands) root.addCommand(subcommandOf(definition))
+  return root
+}
+
+/** Returns the command and all its descendants. */
+export function allCommands(command: Command): Command[] {
+  return [command, ...command.commands.flatMap(allCommands)]
+}
+
+function newCommand(name: string): Command {
+  return new Command(name)
+    .allowExcessArguments()
+    .helpCommand(false)
+    .configureOutput({ writeOut: () => {}, writeErr: () => {} })
+    .configureHelp({ helpWidth: 100, subcommandTerm: (each) => `${each.name()} ${each.usage()}` })
+}
+
+function subcommandOf(definition: CommandDefinition): Command {
+  const { name, summary, details, operands = [], flags = [], commands = [] } = definition
+  const syntax = commands.length > 0 ? ['<command>'] : operands.map(([operand]) => operand)
+  const command = newCommand(name)
+    .usage([...syntax, '[flags]'].join(' '))
+    .summary(summary)
+    .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
+    .helpOption('-h, --help', 'Print this help and exit')
+  for (const [operand, description] of operands) command.argument(operand, description)
+  // A group parses the flags of all its commands, so that they can precede the command's name.
+  const options = [...flags, ...commands.flatMap((each) => each.flags ?? [])]
+  const distinct = new Map(options.map((option) => [option.long, option]))
+  for (const option of distinct.values()) command.addOption(option)
+  for (const each of commands) command.addCommand(subcommandOf(each))
+  return command
+}
+
+/**
+ * Parses the command line and, for the server, reads its configuration. The last value of a
+ * repeated flag wins.
+ * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
+ */
+export function readInvocation({ words, environment, readFile }: InvocationSources): Invocation {
+  const root = commandTree()
+  const { command, isHelp } = parse(root, words)
+  if (isHelp) return printHelp(command)
+  if (command !== root) return readSubcommand(command, words)
+  const [stray] = root.args
+  if (stray !== undefined) {
+    // Without `--`, npm consumes the flag names and passes on only their values.
+    const problem =
+      environment.npm_lifecycle_event === 'start'
+        ? 'unexpected argument (with npm start, put -- before the flags)'
+        : 'unknown command (expected snapshot, mirror or topic)'
+    throw configurationError(`${quote(stray)}: ${problem}`)
+  }
+  const flags = flagsOf(root)
+  if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + footer }
+  if (flags.has('version')) return { kind: 'print', text: versionText() }
+  return { kind: 'serve', ...readConfiguration({ flags, environment, readFile }) }
+}
+
+/** Returns the command that the words select. */
+function parse(root: Command, words: readonly string[]): { command: Command; isHelp: boolean } {
+  let command = root
+  for (const each of allCommands(root)) {
+    each.exitOverride().action(() => {})
+    each.hook('preSubcommand', (parent, child) => {
+      // Server flags before a subcommand would be silently ignored.
+      if (parent === root && words[0] !== child.name()) {
+        throw configurationError(`${quote(child.name())}: a command must be the first argument`)
+      }
+      command = child
+    })
+  }
+  const flagWords = beforeTerminator(words)
+  try {
+    root.parse([...flagWords.map(withTwoDashes), ...words.slice(flagWords.length)], {
+      from: 'user',
+    })
+    return { command, isHelp: false }
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error
+    if (error.code === 'commander.helpDisplayed') return { command, isHelp: true }
+    throw configurationError(problemOf(error, command), error)
+  }
+}
+
+function readSubcommand(command: Command, words: readonly string[]): Invocation {
+  const path = pathOf(command)
+  const fail = (problem: string) => configurationError(`${path.join(' ')}: ${problem}`)
+  const { args: operands, registeredArguments: expected } = command
+  if (command.commands.length > 0) {
+    if (operands[0] === undefined) return printHelp(command)
+    const names = command.commands.map((each) => each.name()).join(', ')
+    throw configurationError(
+      `${command.name()} ${excerpt(operands[0])}: unknown command (expected one of ${names})`,
+    )
+  }
+  const isTopic = path[0] === 'topic'
+  if (isTopic && expected[0]?.required && operands[0] === '') throw fail('missing topic name')
+  const stray = expected.at(-1)?.variadic ? undefined : operands[expected.length]
+  if (stray !== undefined && !(isTopic && stray === '')) {
+    throw fail(`unexpected argument ${excerpt(stray)}`)
+  }
+  const parser = (path.length > 1 && command.parent) || command
+  const flags = flagsOf(parser)
+  // Topic commands accept each other's flags, so that a script can pass the same ones to all.
+  const foreign = [...flags.keys()].find((name) => !optionOf(command, `--${name}`))
+  if (foreign !== undefined && !isTopic) throw fail(`unexpected argument --${foreign}`)
+  if (!takesServerFlags(command)) rejectFlagsAsValues(parser, beforeTerminator(words))
+  return { kind: 'subcommand', path, operands, flags }
+}
+
+/** Commander would read `--prefix --overwrite` as a prefix, but the value was probably forgotten. */
+function rejectFlagsAsValues(command: Command, words: readonly string[]): void {
+  for (const [index, word] of words.entries()) {
+    if (optionOf(command, word)?.required && /^-./s.test(words[index + 1] ?? '--')) {
+      throw configurationError(
+        `${word}: requires a value (use ${word}=VALUE if it starts with a dash)`,
+      )
+    }
+  }
+}
+
+function printHelp(command: Command): Invocation {
+  return { kind: 'print', text: command.helpInformation().trimEnd() }
+}
+
+function versionText(): string {
+  return [
+    `etcd Version: ${etcdApiVersion}`,
+    `metastore Version: ${metastoreVersion}`,
+    `Node Version: ${process.version.slice(1)}`,
+  ].join('\n')
+}
+
+function flagsOf(command: Command): Map<string, string> {
+  const flags = new Map<string, string>()
+  for (const option of command.options) {
+    const value: unknown = command.getOptionValue(option.attributeName())
+    if (value !== undefined) flags.set(option.name(), String(value))
+  }
+  return flags
+}
+
+function optionOf(command: Command, flag: string): Option | undefined {
+  return command.options.find(({ long }) => long === flag)
+}
+
+function takesServerFlags(command: Command): boolean {
+  return optionOf(command, '--config-file') !== undefined
+}
+
+function pathOf(command: Command): string[] {
+  return command.parent === null ? [] : [...pathOf(command.parent), command.name()]
+}
+
+function beforeTerminator(words: readonly string[]): readonly string[] {
+  return words.includes('--') ? words.slice(0, words.indexOf('--')) : words
+}
+
+/** Scripts for etcd often write `-data-dir=x`. */
+function withTwoDashes(word: string): string {
+  const name = /^-([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1]
+  if (name === undefined) return word
+  const known = isSettingName(name) || isOtherFlag(name)
+  return known || ['config-file', 'version', 'help'].includes(name) ? `-${word}` : word
+}
+
+/** Address flags that users may know from other servers. */
+const addressFlags: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
+
+function problemOf({ code, message }: CommanderError, command: Command): string {
+  if (code === 'commander.missingArgument') {
+    const operand = command.registeredArguments[0]?.description.toLowerCase()
+    return `${pathOf(command).join(' ')}: missing ${operand}`
+  }
+  const [named = message, suggestion] = message.replace(/^error: /, '').split('\n')
+  const flag = /'(-[^' =]*)/.exec(named)?.[1]
+  if (flag === undefined) return named
+  if (code === 'commander.optionMissingArgument') return `${excerpt(flag)}: requires a value`
+  if (optionOf(command, flag)?.isBoolean()) return `${flag}: does not take a value`
+  if (takesServerFlags(command)) {
+    if (isOtherFlag(flag.replace(/^-+/, ''))) return unsupportedProblem(flag)
+    if (addressFlags.has(flag)) {
+      return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
+    }
+  }
+  const hint = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
+  return `${excerpt(flag)}: unknown flag${hint}`
+}

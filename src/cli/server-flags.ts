@@ -1,0 +1,34 @@
+import { Option } from 'commander'
+import {
+  deprecatedSettings,
+  otherFlagNames,
+  type Setting,
+  type SettingName,
+  settingNames,
+  settings,
+} from '../member/configuration/index.js'
+
+/** The flags that configure a member, including the etcd flags that are ignored or rejected. */
+export const serverFlags: readonly Option[] = [
+  ...settingNames.map(settingFlag),
+  ...Object.keys(deprecatedSettings).map((name) =>
+    new Option(`--${name} <bytes>`, 'Has no effect; use --row-cache-bytes').helpGroup(
+      'Deprecated:',
+    ),
+  ),
+  ...otherFlagNames.withValue.map((name) => new Option(`--${name} <value>`).hideHelp()),
+  ...otherFlagNames.switches.map((name) => new Option(`--${name} [boolean]`).hideHelp()),
+  new Option(
+    '--config-file <path>',
+    'YAML configuration file; if set, other flags and environment variables are ignored',
+  ).helpGroup('General:'),
+]
+
+function settingFlag(name: SettingName): Option {
+  const setting: Setting<unknown> = settings[name]
+  const byDefault = setting.defaultNote ?? setting.defaultText
+  return new Option(
+    `--${name} ${setting.placeholder}`,
+    `${setting.description} (default: ${byDefault})`,
+  ).helpGroup(setting.group)
+}

@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { allCommands, commandTree } from '../../src/cli/command-line.js'
+import { counted } from '../../src/cli/printing.js'
+import { invoke, rejection } from '../member/configuration/invoke.js'
+
+test.each<[string, string, string[], Record<string, string>]>([
+  ['topic create t --partitions 3', 'topic create', ['t'], { partitions: '3' }],
+  ['topic --partitions=3 create t', 'topic create', ['t'], { partitions: '3' }],
+  ['topic create --dry-run t', 'topic create', ['t'], { 'dry-run': 'true' }],
+  ['topic list --partition 1 --partition 2', 'topic list', [], { partition: '2' }],
+  ['topic append t -- -name --help --', 'topic append', ['t', '-name', '--help', '--'], {}],
+  ['topic -- append t -x', 'topic append', ['t', '-x'], {}],
+  ['topic append t - list', 'topic append', ['t', '-', 'list'], {}],
+  ['topic read t --from=-1', 'topic read', ['t'], { from: '-1' }],
+  ['topic reassignments', 'topic reassignments', [], {}],
+  ['mirror --from a --prefix=-name', 'mirror', [], { from: 'a', prefix: '-name' }],
+  ['snapshot save --user u:p f', 'snapshot save', ['f'], { user: 'u:p' }],
+  ['snapshot --bump-revision 0 restore f', 'snapshot restore', ['f'], { 'bump-revision': '0' }],
+  ['snapshot restore f -name=a --debug', 'snapshot restore', ['f'], { name: 'a', debug: 'true' }],
+  ['snapshot restore -data-dir d f', 'snapshot restore', ['f'], { 'data-dir': 'd' }],
+])('parses %s', (line, path, operands, flags) => {
+  expect(invoke({ words: line.split(' ') })).toEqual({
+    kind: 'subcommand',
+    path: path.split(' '),
+    operands,
+    flags: new Map(Object.entries(flags)),
+  })
+})
+
+test.each([
+  ['--data-dir d snapshot restore f', '"snapshot": a command must be the first argument'],
+  ['snapshot burn', 'snapshot burn: unknown command (expected one of save, status, restore)'],
+  ['snapshot status', 'snapshot status: missing file name'],
+  ['snapshot restore f --endpoints e', 'snapshot restore: unexpected argument --endpoints'],
+  ['snapshot save f --data-dir d', 'snapshot save: unexpected argument --data-dir'],
+  ['snapshot restore f --version', '--version: unknown flag'],
+  ['topic create ', 'topic create: missing topic name'],
+  ['topic list --debug', '--debug: unknown flag'],
+  ['topic append t -x', '-x: unknown flag'],
+  ['topic create t --dry-run=false', '--dry-run: does not take a value'],
+  ['topic read t --folow', '--folow: unknown flag (did you mean --follow?)'],
+  ['mirror --from', '--from: requires a value'],
+  ['mirror --from a --prefix --overwrite', '--prefix: requires a value'],
+])('rejects %s', (line, message) => {
+  expect(rejection({ words: line.split(' ') })).toContain(message)
+})
+
+const paths = commandTree().commands.flatMap((group) =>
+  allCommands(group).map((each) => [...new Set([group.name(), each.name()])].join(' ')),
+)
+
+test.each(paths)('%s has its own help', (path) => {
+  for (const flag of ['--help', '-h']) {
+    expect(invoke({ words: [...path.split(' '), flag] })).toEqual({
+      kind: 'print',
+      text: expect.stringMatching(`^Usage: metastore ${path} [<[]`),
+    })
+  }
+})
+
+test.each(['snapshot', 'topic'])('%s without a command prints its help', (group) => {
+  expect(invoke({ words: [group] })).toEqual(invoke({ words: [group, '--help'] }))
+})
+
+test('only a count of one has a singular noun', () => {
+  const texts = [0, 1, 2].map((count) => counted(count, 'lease'))
+  expect(texts).toEqual(['0 leases', '1 lease', '2 leases'])
+})
