@@ -1,15 +1,15 @@
-import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { output, root } from './entries.js'
 import { renderComponent } from './markup.js'
+import { newestModifiedMs } from './modified.js'
 
 const source = join(root, 'src', 'ui')
 const built = join(output, 'ui')
 
 /** Builds the web UI into `dist/ui`, unless it is up to date. */
 export async function buildWebUi(): Promise<void> {
-  const stamp = join(built, 'index.html')
-  if (existsSync(stamp) && newestChangeMs() < statSync(stamp).mtimeMs) return
+  const changedMs = newestModifiedMs(source, join(root, 'package-lock.json'), import.meta.filename)
+  if (changedMs < newestModifiedMs(join(built, 'index.html'))) return
   const { build } = await import('vite')
   const head = await renderComponent(join(source, 'head.tsx'), 'Head')
   await build({
@@ -35,12 +35,4 @@ export async function buildWebUi(): Promise<void> {
       rolldownOptions: { checks: { bundlerTimings: false } },
     },
   })
-}
-
-/** Includes folders, whose mtime changes when a file is added or removed. */
-function newestChangeMs(): number {
-  const entries = readdirSync(source, { recursive: true, encoding: 'utf8' })
-  const paths = [source, ...entries.map((entry) => join(source, entry))]
-  paths.push(join(root, 'package-lock.json'), import.meta.filename)
-  return Math.max(...paths.map((path) => statSync(path).mtimeMs))
 }

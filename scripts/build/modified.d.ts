@@ -1,0 +1,1 @@
+export function newestModifiedMs(...paths: string[]): number
