@@ -7,6 +7,7 @@ import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import type { Configuration, Invocation } from '../member/configuration/index.js'
 import { Member } from '../member/member.js'
 import { replacingItself } from '../member/self-replacement.js'
+import { system } from '../member/system/index.js'
 import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
 import { printProblem } from './printing.js'
 import { stopSignals } from './stop-signals.js'
@@ -76,7 +77,11 @@ async function serveUntil(
   try {
     const onFatal = (error: Error) => stopRequest.fail(error)
     const { signal } = stopRequest
-    member = await Member.start({ configuration, logger, signal, onFatal, discardsData })
+    member = await Member.start(
+      configuration,
+      { ...system, logger, signal, onFatal },
+      { discardsData },
+    )
   } catch (error) {
     if (stopRequest.signal.aborted) return true
     printProblem(process.stderr, describeFailure(error))

@@ -6,7 +6,6 @@ import { systemClock } from '../base/clock.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { type Client, textClient } from '../client/index.js'
-import { maxMessageBytes } from '../member/client-host.js'
 import {
   configurationError,
   deprecatedSettings,
@@ -16,7 +15,10 @@ import {
   resolveConfiguration,
   type SettingName,
 } from '../member/configuration/index.js'
-import { Member, type MemberOverrides } from '../member/member.js'
+import type { MemberEnvironment } from '../member/environment.js'
+import { Member } from '../member/member.js'
+import { maxMessageBytes } from '../member/system/client-host.js'
+import { system } from '../member/system/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { type AuthOptions, authOptionsSchema, checkRoles, enableAuth } from './auth-options.js'
 import { CheckedStore } from './checked-store.js'
@@ -327,17 +329,20 @@ export class Metastore implements AsyncDisposable {
   }
 
   /**
-   * Starts a server without writing its seed.
+   * Starts a server without writing its seed. `environment` replaces parts of the system's.
    * @internal
    */
-  static start(options: MetastoreOptions, overrides: MemberOverrides): Promise<Metastore> {
+  static start(
+    options: MetastoreOptions,
+    environment: Partial<MemberEnvironment>,
+  ): Promise<Metastore> {
     const processRef = new ProcessRef()
-    return processRef.during(Metastore.#start(options, overrides, processRef))
+    return processRef.during(Metastore.#start(options, environment, processRef))
   }
 
   static async #start(
     options: MetastoreOptions,
-    overrides: MemberOverrides,
+    environment: Partial<MemberEnvironment>,
     processRef: ProcessRef,
   ): Promise<Metastore> {
     const configuration = configurationFrom(options)
@@ -354,7 +359,13 @@ export class Metastore implements AsyncDisposable {
     }
     const { auth } = options
     const prepare = auth && ((store: ReplicatedStore) => enableAuth(store, auth))
-    const starting = Member.start({ configuration, overrides, logger, onFatal, prepare })
+    const starting = Member.start(configuration, {
+      ...system,
+      ...environment,
+      logger,
+      onFatal,
+      prepare,
+    })
     const member = await starting
     const store = new CheckedStore(member.store, {
       maxRequestBytes: maxMessageBytes(configuration),

@@ -5,7 +5,7 @@ import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { clusterIdOf, initialMemberId, toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
-import type { NodeStorage, PeerReceiver, Transport } from '../consensus/driver/index.js'
+import type { PeerReceiver, Transport } from '../consensus/driver/index.js'
 import { incompatiblePeer } from '../consensus/peers/index.js'
 import type { HashOptions } from '../store/index.js'
 import { HashKVResponse, MemberStatus, ProcessRequest, TakenPartResponse } from '../wire/index.js'
@@ -18,6 +18,7 @@ import {
   isSameMember,
   type MemberIdentity,
 } from './data-directory/data-directory.js'
+import type { MemberDisk } from './environment.js'
 
 /**
  * Determines a starting member's identity and whether it has run before, from its data directory
@@ -43,18 +44,16 @@ export class Bootstrap {
   }
 
   /**
-   * Does not modify the disk. `storage` overrides the location of the log.
+   * Does not modify the disk.
    * @throws MetastoreError `configuration-invalid`, `data-directory-unusable`
    */
-  static async inspect(
-    configuration: MemberConfiguration,
-    storage?: NodeStorage,
-  ): Promise<Bootstrap> {
+  static async inspect(configuration: MemberConfiguration, disk: MemberDisk): Promise<Bootstrap> {
     const { dataDirectory, walDirectory } = configuration
     const configured = configuredIdentity(configuration)
     const options =
-      dataDirectory === undefined ? undefined : { dataDirectory, walDirectory, configured }
+      dataDirectory === undefined ? undefined : { disk, dataDirectory, walDirectory, configured }
     const known = options === undefined ? undefined : await DataDirectory.inspect(options)
+    const storage = disk.logStorage
     const hasData =
       storage === undefined
         ? known !== undefined

@@ -2,7 +2,6 @@ import type { ConnectionOptions } from 'node:tls'
 import type { MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Clock } from '../base/clock.js'
-import type { MetastoreError } from '../base/errors.js'
 import type { FileSystem } from '../base/file-system.js'
 import type { Logger } from '../base/logger.js'
 import type { Random } from '../base/random.js'
@@ -51,6 +50,8 @@ export interface MemberDisk {
   readonly logStorage?: NodeStorage | undefined
   /** Rejects with a system error if files cannot be created in the directory. */
   checkWritable(directory: string): Promise<void>
+  /** Reads a key file that the configuration names, which may be a pipe. */
+  readKeyFile(path: string): Promise<Buffer>
   /** Returns undefined if the directory is already locked. */
   lock(directory: string): Promise<DiskLock | undefined>
   /** Opens the persistent engine. The memory engine does not use the disk. */
@@ -70,15 +71,20 @@ export interface DiskLock {
 
 export interface EngineOptions {
   readonly folder: string
-  readonly onBatchWritten: (durationMs: number) => void
-  /** Called if a background write fails. */
-  readonly onFailure: (error: MetastoreError) => void
+  readonly onBatchWritten?: (durationMs: number) => void
+  /** How much data to verify before opening. The rest is verified in the background. */
+  readonly verifiedAtOpenBytes?: number
 }
 
 /** The network, above the level of sockets. */
 export interface MemberNetwork {
   /** @throws MetastoreError `address-unusable` unless all addresses can be bound */
   checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void>
+  /**
+   * Loads or generates certificates. Called only if TLS is configured.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  openTls(configuration: MemberConfiguration, logger: Logger): Promise<MemberTls>
   /** Starts connecting to peers, but does not listen yet. */
   openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections
   /**
@@ -92,6 +98,12 @@ export interface MemberNetwork {
   ): Promise<PeerCluster>
   /** @throws MetastoreError `address-unusable` */
   listenForClients(options: ClientListenerOptions): Promise<ClientListener>
+}
+
+/** A member's TLS options. Each is undefined for plaintext. */
+export interface MemberTls {
+  readonly clients: TlsServerOptions | undefined
+  readonly peers: TlsServerOptions | undefined
 }
 
 export interface ListenerOptions {

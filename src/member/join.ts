@@ -2,10 +2,10 @@ import type { ConnectionOptions } from 'node:tls'
 import { CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { describeCluster } from '../consensus/peers/index.js'
-import type { PeerCluster, PeerClusterMember } from '../wire/index.js'
+import { type PeerCluster, type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
+import type { MemberNetwork } from './environment.js'
 
 export interface FoundCluster {
   readonly identity: MemberIdentity
@@ -15,6 +15,7 @@ export interface FoundCluster {
 
 export interface FindClusterOptions {
   readonly clock: Clock
+  readonly network: Pick<MemberNetwork, 'describeCluster'>
   readonly tls: () => ConnectionOptions
   readonly signal: AbortSignal | undefined
   /** Default: 10,000 plus the time for which the replaced member must be unreachable. */
@@ -31,7 +32,13 @@ const retryIntervalMs = 200
  */
 export async function findCluster(
   configuration: MemberConfiguration,
-  { clock, tls, signal, timeoutMs = 10_000 + configuration.replaceAfterMs }: FindClusterOptions,
+  {
+    clock,
+    network,
+    tls,
+    signal,
+    timeoutMs = 10_000 + configuration.replaceAfterMs,
+  }: FindClusterOptions,
 ): Promise<FoundCluster> {
   const { name, engine, initialCluster, replacedMember: replaces, replaceAfterMs } = configuration
   const { initialAdvertisePeerUrls: ownUrls } = configuration
@@ -45,7 +52,7 @@ export async function findCluster(
       signal?.throwIfAborted()
       try {
         const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
-        const cluster = await describeCluster(url, request, { clock, tls })
+        const cluster = await network.describeCluster(url, PeerClusterRequest.create(request), tls)
         if (cluster.joiningId !== 0n) return foundCluster(cluster, { name, engine })
         const flag = `--peer-urls=${ownUrls.join(',')}`
         problems.add(

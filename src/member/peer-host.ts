@@ -1,22 +1,16 @@
 import type { ConnectionOptions } from 'node:tls'
-import { errorMapping, type MemberStatuses } from '../api/grpc/index.js'
+import type { MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
-import { systemClock } from '../base/clock.js'
-import { invariant } from '../base/errors.js'
 import type { Logger } from '../base/logger.js'
-import { SystemRandom } from '../base/random.js'
 import type { Transport } from '../consensus/driver/index.js'
-import { isPeerUrl, PeerNetwork, type PeerUrls } from '../consensus/peers/index.js'
-import type { Host } from '../net/rpc/host.js'
-import { Http2Host } from '../net/rpc/http2-host.js'
+import { isPeerUrl, type PeerNetworkOptions, type PeerUrls } from '../consensus/peers/index.js'
 import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
-import { addressOf } from './addresses.js'
 import { BootstrapCheck } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import { limitConnections } from './connection-limits.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
+import type { MemberEnvironment, PeerConnections } from './environment.js'
 
 /** etcd's default peer address. */
 const defaultAddress = { host: 'localhost', port: 2380 }
@@ -24,13 +18,12 @@ const defaultAddress = { host: 'localhost', port: 2380 }
 /** Allowance for the log entry and message framing around a request. */
 const messageOverheadBytes = 1024 * 1024
 const smallestMessageLimitBytes = 16 * 1024 * 1024
-/** A peer connection carries a few long-lived streams plus its requests. */
-const maxConcurrentStreams = 10_000
 /** Group for process-level requests. The store's group uses the cluster ID. */
-const processGroupId = 0n
+export const processGroupId = 0n
 
 export interface PeerHostOptions {
   readonly configuration: MemberConfiguration
+  readonly environment: MemberEnvironment
   readonly identity: MemberIdentity
   /** The members that are known before the store is open. */
   readonly members: readonly ClusterMember[]
@@ -38,7 +31,6 @@ export interface PeerHostOptions {
   readonly hasData: boolean
   /** Undefined for plaintext peer connections. */
   readonly tls: TlsServerOptions | undefined
-  readonly logger: Logger
   readonly work: WorkCounts
   /** Called when a peer reports that this member was removed. */
   readonly onRemoved: () => void
@@ -47,78 +39,41 @@ export interface PeerHostOptions {
 /** Manages peer listeners and outgoing peer connections. */
 export class PeerHost {
   readonly bootstrapCheck: BootstrapCheck
-  readonly #network: PeerNetwork
-  readonly #host: Host
+  readonly #network: PeerConnections
   readonly #members: KnownMembers
   readonly #options: PeerHostOptions
+  readonly #logger: Logger
   #listening: Promise<void> | undefined
 
-  private constructor(
-    network: PeerNetwork,
-    host: Host,
-    bootstrapCheck: BootstrapCheck,
-    members: KnownMembers,
-    options: PeerHostOptions,
-  ) {
+  private constructor(options: PeerHostOptions) {
+    const { configuration, environment, hasData, tls, work } = options
+    const logger = environment.logger.with({ caller: 'member/peer-host.ts' })
     this.#options = options
-    this.bootstrapCheck = bootstrapCheck
+    this.#logger = logger
+    this.#members = new KnownMembers(options)
+    const network = environment.network.openPeers(networkOptions(options, this.#members, logger), {
+      configuration,
+      tls,
+      work,
+      logger,
+    })
     this.#network = network
-    this.#host = host
-    this.#members = members
-  }
-
-  /** @throws MetastoreError `address-unusable` */
-  static async open(options: PeerHostOptions): Promise<PeerHost> {
-    const { configuration, identity, hasData, tls, work } = options
-    const logger = options.logger.with({ caller: 'member/peer-host.ts' })
-    const { memberId, clusterId } = identity
-    const members = new KnownMembers(options)
-    const network = new PeerNetwork({
-      ...{ memberId, clusterId, clock: systemClock, random: new SystemRandom(), logger },
-      tls: tls && (() => peerConnectionOptions(configuration, tls)),
-      onRoundTrip: (id, durationMs) => work.peer(id).roundTrips.add(durationMs / 1000),
-      onSendFailed: (id) => work.peer(id).failures++,
-      onSent: (id, bytes) => {
-        work.peer(id).sentBytes += bytes
-      },
-      onReceived: (id, bytes) => {
-        work.peer(id).receivedBytes += bytes
-      },
-      ...{ peers: members.peers, ownUrls: () => members.ownUrls },
-      isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
-      isUntrusted: (id) => members.isUntrusted(id),
-      onRemoved: options.onRemoved,
-      describeCluster: (request) => members.describe(request),
-      limits: {
-        maxMessageBytes: Math.max(
-          smallestMessageLimitBytes,
-          configuration.maxRequestBytes + messageOverheadBytes,
-        ),
-      },
-    })
-    const connections = limitConnections('peer', options)
-    const host = new Http2Host({
-      routes: network.routes(),
-      admit: connections.admit,
-      // Only a caller that has identified itself as a member can keep a stream open.
-      interceptors: [connections.protectStreams],
-      errorToStatus: errorMapping(logger),
-      maxReceiveBytes: network.maxReceiveBytes,
-      maxConcurrentStreams,
-      clock: systemClock,
-      onInternalError: (error) =>
-        logger.error('closed a peer connection after an internal error', { error }),
-    })
-    const bootstrapCheck = new BootstrapCheck({
+    this.bootstrapCheck = new BootstrapCheck({
       transport: network.transport(processGroupId),
       isConnected: (id) => network.isConnected(id),
       isLate: (id) => network.isLate(id),
       isIncompatible: (id) => network.isIncompatible(id),
-      ...{ hasData, clock: systemClock },
+      hasData,
+      clock: environment.clock,
     })
-    const opened = new PeerHost(network, host, bootstrapCheck, members, { ...options, logger })
+  }
+
+  /** @throws MetastoreError `address-unusable` */
+  static async open(options: PeerHostOptions): Promise<PeerHost> {
+    const { configuration, identity } = options
+    const opened = new PeerHost(options)
     try {
-      const isAlone = identity.founders.every(({ id }) => id === memberId)
+      const isAlone = identity.founders.every(({ id }) => id === identity.memberId)
       if (!isAlone || configuration.listenPeerUrls !== undefined) await opened.listen()
       return opened
     } catch (error) {
@@ -141,16 +96,12 @@ export class PeerHost {
   }
 
   async #bind(): Promise<void> {
-    const { configuration, tls, logger } = this.#options
+    const { configuration, tls } = this.#options
     const { listenPeerUrls = [{ ...defaultAddress, isSecure: tls !== undefined }] } = configuration
-    for (const url of listenPeerUrls) {
-      invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
-      const port = await this.#host.bind(addressOf(url), url.port, url.isSecure ? tls : undefined)
-      logger.info('listening for peers', { host: addressOf(url), port })
-    }
+    for (const url of listenPeerUrls) await this.#network.listen(url)
     // Authentication can be enabled at any time, so the warning does not depend on it.
     if (hasOpenPeerPort(configuration)) {
-      logger.warn(
+      this.#logger.warn(
         'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall',
       )
     }
@@ -160,7 +111,7 @@ export class PeerHost {
     return this.#network.transport(groupId)
   }
 
-  /** See {@link PeerNetwork.isConnected}. */
+  /** A lost connection may not have been detected yet. */
   isConnected(memberId: bigint): boolean {
     return this.#network.isConnected(memberId)
   }
@@ -186,7 +137,42 @@ export class PeerHost {
   async close(): Promise<void> {
     await this.bootstrapCheck.close()
     await this.#network.close()
-    await this.#host.close({ graceMs: 0 })
+  }
+}
+
+function networkOptions(
+  options: PeerHostOptions,
+  members: KnownMembers,
+  logger: Logger,
+): PeerNetworkOptions {
+  const { configuration, environment, identity, tls, work } = options
+  return {
+    memberId: identity.memberId,
+    clusterId: identity.clusterId,
+    clock: environment.clock,
+    random: environment.random,
+    logger,
+    tls: tls && (() => peerConnectionOptions(configuration, tls)),
+    onRoundTrip: (id, durationMs) => work.peer(id).roundTrips.add(durationMs / 1000),
+    onSendFailed: (id) => work.peer(id).failures++,
+    onSent: (id, bytes) => {
+      work.peer(id).sentBytes += bytes
+    },
+    onReceived: (id, bytes) => {
+      work.peer(id).receivedBytes += bytes
+    },
+    peers: members.peers,
+    ownUrls: () => members.ownUrls,
+    isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+    isUntrusted: (id) => members.isUntrusted(id),
+    onRemoved: options.onRemoved,
+    describeCluster: (request) => members.describe(request),
+    limits: {
+      maxMessageBytes: Math.max(
+        smallestMessageLimitBytes,
+        configuration.maxRequestBytes + messageOverheadBytes,
+      ),
+    },
   }
 }
 
@@ -254,7 +240,9 @@ class KnownMembers {
     const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
       PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
     return PeerCluster.create({
-      ...{ clusterId, founders: founders.map(wire), members: this.all.map(wire) },
+      clusterId,
+      founders: founders.map(wire),
+      members: this.all.map(wire),
       joiningId: joiningId ?? 0n,
     })
   }

@@ -1,15 +1,18 @@
 import { type MemberStatuses, statusOf } from '../api/grpc/index.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
+import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { type BackupStatus, CertificateStatus, MemberStatus } from '../wire/index.js'
 import type { BootstrapCheck } from './bootstrap.js'
-import { versions } from './client-host.js'
+import type { MemberTls } from './environment.js'
 import type { BackupCounts } from './scheduled-backups.js'
-import type { MemberTls } from './tls.js'
+
+export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
 
 export interface ProcessStatusesOptions {
   readonly store: ReplicatedStore
   readonly tls: MemberTls
+  readonly dateMs: () => number
   readonly peers: Pick<BootstrapCheck, 'statusOf'>
   /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupCounts | undefined
@@ -27,7 +30,7 @@ export class ProcessStatuses implements MemberStatuses {
   }
 
   own(): MemberStatus {
-    const { store, tls, backups } = this.#options
+    const { store, tls, backups, dateMs } = this.#options
     const certificates = Object.entries(tls).flatMap(([shownTo, options]) => {
       const validUntilMs = options?.credentials.current.validUntilMs
       if (validUntilMs === undefined) return []
@@ -38,7 +41,7 @@ export class ProcessStatuses implements MemberStatuses {
       memberId,
       status: statusOf(store, versions),
       certificates,
-      backups: backups && backupStatus(backups),
+      backups: backups && backupStatus(backups, dateMs()),
     })
   }
 
@@ -47,8 +50,11 @@ export class ProcessStatuses implements MemberStatuses {
   }
 }
 
-function backupStatus({ lastBackupMs, isBackupFailing: failing }: BackupCounts): BackupStatus {
+function backupStatus(
+  { lastBackupMs, isBackupFailing: failing }: BackupCounts,
+  nowMs: number,
+): BackupStatus {
   if (lastBackupMs === undefined) return { ageSeconds: -1, failing }
   // The member that wrote it may have a clock that is ahead.
-  return { ageSeconds: Math.max(0, Math.floor((Date.now() - lastBackupMs) / 1000)), failing }
+  return { ageSeconds: Math.max(0, Math.floor((nowMs - lastBackupMs) / 1000)), failing }
 }

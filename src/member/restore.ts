@@ -20,6 +20,7 @@ import {
 import { configuredIdentity } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { DataDirectory, directoryError, recordFileName } from './data-directory/data-directory.js'
+import { systemDisk } from './system/disk.js'
 
 /**
  * Opens a snapshot and passes it to `work`.
@@ -83,9 +84,12 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   if (dataDirectory === undefined) throw directoryError('--data-dir is required')
   const configured = configuredIdentity(configuration)
   const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
-  await DataDirectory.checkVersions({ dataDirectory, walDirectory, configured })
+  await DataDirectory.checkVersions({ disk: systemDisk, dataDirectory, walDirectory, configured })
   for (const folder of folders) await files.remove(join(folder, buildingFolder))
-  if ((await DataDirectory.inspect({ dataDirectory, walDirectory, configured })) !== undefined) {
+  if (
+    (await DataDirectory.inspect({ disk: systemDisk, dataDirectory, walDirectory, configured })) !==
+    undefined
+  ) {
     throw directoryError(`data directory ${dataDirectory}: already contains member data`)
   }
   const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy
@@ -94,6 +98,7 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   for (const folder of folders) if (!(await files.exists(folder))) created.push(folder)
   try {
     const directory = await DataDirectory.open({
+      disk: systemDisk,
       dataDirectory: join(dataDirectory, buildingFolder),
       walDirectory: walDirectory && join(walDirectory, buildingFolder),
       configured,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CleanupStack } from '../../src/member/member.js'
+import { CleanupStack } from '../../src/member/startup.js'
 
 function stackNoting(notes: string[]): CleanupStack {
   const stack = new CleanupStack()

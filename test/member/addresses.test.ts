@@ -6,6 +6,7 @@ import { ClusterService, KvService } from '../../src/api/grpc/generated/services
 import { silentLogger } from '../../src/base/logger.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { Member } from '../../src/member/member.js'
+import { system } from '../../src/member/system/index.js'
 import { MemberListRequest, RangeRequest } from '../../src/wire/index.js'
 import { testHost } from '../support/hosts.js'
 import { startMember } from '../support/member-process.js'
@@ -31,7 +32,11 @@ async function start(listenUrls: string, data = 'data'): Promise<StartedMember> 
   const invocation = invoke({ words: [...words, '--data-dir', join(folder.path, data)] })
   if (invocation.kind === 'print') throw new Error(invocation.text)
   const { configuration } = invocation
-  const member = await Member.start({ configuration, logger: silentLogger, onFatal: () => {} })
+  const member = await Member.start(configuration, {
+    ...system,
+    logger: silentLogger,
+    onFatal: () => {},
+  })
   return { member, [Symbol.asyncDispose]: () => member.close() }
 }
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/base/clock.js'
 import { readInvocation } from '../../src/cli/command-line.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { findCluster } from '../../src/member/join.js'
+import { system } from '../../src/member/system/index.js'
 import { serveMember } from '../support/served-member.js'
 
 test("a member cannot join with another member's name", async () => {
@@ -35,7 +35,7 @@ test("a member cannot join with another member's name", async () => {
     ]
     const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
     if (invocation.kind !== 'serve') throw new Error('nothing to serve')
-    const options = { clock: systemClock, tls: () => ({}), signal: undefined, timeoutMs: 0 }
+    const options = { ...system, tls: () => ({}), signal: undefined, timeoutMs: 0 }
     return findCluster(invocation.configuration, options)
   }
   await expect(joinAs('a')).rejects.toThrow('is already named "a"')

@@ -1,5 +1,6 @@
 import { readInvocation } from '../../src/cli/command-line.js'
 import { Member } from '../../src/member/member.js'
+import { system } from '../../src/member/system/index.js'
 import { testHost } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
 
@@ -18,13 +19,16 @@ export async function serveMember(...flags: readonly string[]): Promise<ServedMe
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error('nothing to serve')
   const lines: Line[] = []
-  const member = await Member.start({
-    configuration: flags.includes('--data-dir')
+  const member = await Member.start(
+    flags.includes('--data-dir')
       ? invocation.configuration
       : { ...invocation.configuration, dataDirectory: undefined },
-    logger: recordingLogger(lines),
-    onFatal: () => {},
-  })
+    {
+      ...system,
+      logger: recordingLogger(lines),
+      onFatal: () => {},
+    },
+  )
   const [url = ''] = member.clientUrls
   return { member, url, lines, [Symbol.asyncDispose]: () => member.close() }
 }

@@ -110,7 +110,7 @@ describe('the source tree', () => {
       .filter(({ path }) => moduleOf(path) !== 'member/migrations')
       .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
       .filter(([, from = '']) => moduleOf(from) === 'member/migrations')
-    expect(imports).toEqual([['src/member/member.ts', 'src/member/migrations/index.ts']])
+    expect(imports).toEqual([['src/member/open-data.ts', 'src/member/migrations/index.ts']])
   })
 
   test('there are no import cycles', () => {

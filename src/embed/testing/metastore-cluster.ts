@@ -2,12 +2,13 @@ import { hasCode, MetastoreError } from '../../base/errors.js'
 import { initialMemberId } from '../../base/ids.js'
 import { ProcessRef } from '../../base/process-ref.js'
 import { monotonicMs, sleep } from '../../base/timers.js'
+import { system } from '../../member/system/index.js'
 import { configurationFrom, Metastore, type MetastoreOptions } from '../metastore.js'
 import { SeedData } from '../seed.js'
 import { clockUserOf, type TestClock } from '../test-clock.js'
 import { freePorts } from './free-ports.js'
 import { MemoryDisk } from './memory-disk.js'
-import { Partitions, partitioned } from './partitions.js'
+import { Partitions, partitionedNetwork } from './partitions.js'
 
 /** The single-server options, except those that the cluster sets itself. */
 export type MetastoreClusterOptions = Omit<
@@ -229,9 +230,11 @@ export class MetastoreCluster implements AsyncDisposable {
     }
     return Metastore.start(options, {
       leaseClock: this.#clock,
-      storage: { fileSystem: disk, directory: '/', segmentBytes, snapshotThresholdBytes },
-      wrapTransport: (transport) =>
-        partitioned(transport, (from) => this.#partitions.connects(from, id)),
+      disk: {
+        ...system.disk,
+        logStorage: { fileSystem: disk, directory: '/', segmentBytes, snapshotThresholdBytes },
+      },
+      network: partitionedNetwork(system.network, (from) => this.#partitions.connects(from, id)),
     })
   }
 

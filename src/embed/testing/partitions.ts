@@ -1,6 +1,8 @@
 import { MetastoreError } from '../../base/errors.js'
 import type { PeerReceiver, Transport } from '../../consensus/driver/index.js'
 import type { MemberId } from '../../consensus/raft/index.js'
+import type { MemberNetwork } from '../../member/environment.js'
+import { processGroupId } from '../../member/peer-host.js'
 
 /** Tracks which members can reach each other. */
 export class Partitions {
@@ -20,11 +22,31 @@ export class Partitions {
   }
 }
 
+/** Partitions the traffic of the store and topics. Process-level requests, such as for status, still pass. */
+export function partitionedNetwork(
+  network: MemberNetwork,
+  reaches: (from: MemberId) => boolean,
+): MemberNetwork {
+  return {
+    ...network,
+    openPeers(options, listener) {
+      const peers = network.openPeers(options, listener)
+      return {
+        ...peers,
+        transport(groupId) {
+          const transport = peers.transport(groupId)
+          return groupId === processGroupId ? transport : partitioned(transport, reaches)
+        },
+      }
+    },
+  }
+}
+
 /**
  * Wraps a transport to drop messages from members for which `reaches` returns false. Their requests
  * fail, but connections stay open.
  */
-export function partitioned(transport: Transport, reaches: (from: MemberId) => boolean): Transport {
+function partitioned(transport: Transport, reaches: (from: MemberId) => boolean): Transport {
   const check = (from: MemberId): void => {
     if (!reaches(from)) throw new MetastoreError('no-leader')
   }

@@ -1,18 +1,18 @@
-import { access, constants, readFile } from 'node:fs/promises'
 import { dirname, isAbsolute, join, relative, sep } from 'node:path'
 import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../../base/errors.js'
-import { systemFileSystem as files } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/file-system.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import { systemCodeOf } from '../../base/io-errors.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
 import type { IndexFolder } from '../../store/mvcc/index.js'
-import { DirectoryLock, lockFolderName } from './directory-lock.js'
+import type { DiskLock, MemberDisk } from '../environment.js'
 import { MinVersion } from './min-version.js'
 import { rejectNewerData } from './version-check.js'
 
 export interface DataDirectoryOptions {
+  readonly disk: MemberDisk
   /** Absolute path. */
   readonly dataDirectory: string
   /** Absolute path. Undefined if the log and snapshots are in the data directory. */
@@ -23,6 +23,7 @@ export interface DataDirectoryOptions {
 
 const inUse = 'is in use by another process'
 const logFolders = ['log', 'snapshots'] as const
+export const lockFolderName = 'lock'
 /** Holds self-signed certificates. It can exist before the data does. */
 export const tlsFolderName = 'tls'
 /** Identifies the member that owns a directory. */
@@ -36,7 +37,10 @@ const discardedName = 'discarded'
  * `lost+found`.
  */
 const namesInNewDirectory: readonly string[] = [
-  ...[lockFolderName, newRecordFileName, tlsFolderName, 'lost+found'],
+  lockFolderName,
+  newRecordFileName,
+  tlsFolderName,
+  'lost+found',
 ]
 
 /**
@@ -53,13 +57,14 @@ export class DataDirectory {
   readonly indexFolder: IndexFolder
   readonly identity: MemberIdentity
   readonly minVersion: MinVersion
-  readonly #locks: readonly DirectoryLock[]
+  readonly #locks: readonly DiskLock[]
 
   private constructor(
     options: DataDirectoryOptions,
     identity: MemberIdentity,
-    locks: readonly DirectoryLock[],
+    locks: readonly DiskLock[],
   ) {
+    const files = options.disk.fileSystem
     this.identity = identity
     const directory = options.walDirectory ?? options.dataDirectory
     this.storage = { fileSystem: files, directory }
@@ -86,9 +91,9 @@ export class DataDirectory {
   static async checkVersions(options: DataDirectoryOptions): Promise<void> {
     for (const spec of directorySpecs(options)) {
       await withReason(spec, async () => {
-        const entries = await entriesOf(spec.path)
+        const entries = await entriesOf(spec)
         if (entries === undefined || entries.includes(discardedName)) return
-        await rejectNewerData(files, spec)
+        await rejectNewerData(spec.disk.fileSystem, spec)
       })
     }
   }
@@ -102,7 +107,7 @@ export class DataDirectory {
   static async open(options: DataDirectoryOptions): Promise<DataDirectory> {
     const specs = directorySpecs(options)
     let identity = await inspectAll(specs)
-    const locks: DirectoryLock[] = []
+    const locks: DiskLock[] = []
     try {
       for (const spec of specs) {
         const configured =
@@ -125,6 +130,7 @@ export class DataDirectory {
    * @throws MetastoreError `data-directory-unusable`
    */
   static async discard(options: DataDirectoryOptions): Promise<void> {
+    const files = options.disk.fileSystem
     await DataDirectory.checkVersions(options)
     for (const spec of directorySpecs(options)) {
       await withReason(spec, async () => {
@@ -133,7 +139,7 @@ export class DataDirectory {
           await lockRecord(spec, lock)
           await (await files.open(join(spec.path, discardedName), 'create')).close()
           await files.syncDirectory(spec.path)
-          await removeDiscarded(spec.path)
+          await removeDiscarded(spec)
         } finally {
           await lock.close()
         }
@@ -141,7 +147,7 @@ export class DataDirectory {
     }
   }
 
-  /** See {@link DirectoryLock.isFragile}. */
+  /** See {@link DiskLock.isFragile}. */
   get hasFragileLock(): boolean {
     return this.#locks.some((lock) => lock.isFragile)
   }
@@ -155,12 +161,13 @@ export class DataDirectory {
 
 /** The log's directory comes first, because a data directory whose log is missing must not look complete. */
 function directorySpecs({
+  disk,
   dataDirectory,
   walDirectory,
   configured,
 }: DataDirectoryOptions): DirectorySpec[] {
   const levelFolders = configured.identity.engine === 'level' ? ['level'] : []
-  const data = { path: dataDirectory, role: 'data directory', configured }
+  const data = { disk, path: dataDirectory, role: 'data directory', configured }
   if (walDirectory === undefined) {
     return [{ ...data, holds: 'everything', folders: [...logFolders, ...levelFolders] }]
   }
@@ -170,7 +177,14 @@ function directorySpecs({
     )
   }
   return [
-    { path: walDirectory, role: 'log directory', configured, holds: 'log', folders: logFolders },
+    {
+      disk,
+      path: walDirectory,
+      role: 'log directory',
+      configured,
+      holds: 'log',
+      folders: logFolders,
+    },
     { ...data, holds: 'data', folders: levelFolders },
   ]
 }
@@ -195,7 +209,7 @@ function requireSameMember(
   throw directoryError(`${role} ${path}: belongs to a different member than the log directory`)
 }
 
-async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
+async function releaseAll(locks: readonly DiskLock[]): Promise<void> {
   await Promise.all(locks.map((lock) => lock.close()))
 }
 
@@ -207,6 +221,7 @@ function contains(outer: string, inner: string): boolean {
 
 /** The expected layout of one of a member's directories. */
 interface DirectorySpec {
+  readonly disk: MemberDisk
   readonly path: string
   /** Its name in messages, such as `data directory`. */
   readonly role: string
@@ -216,7 +231,7 @@ interface DirectorySpec {
 }
 
 interface OpenedDirectory {
-  readonly lock: DirectoryLock
+  readonly lock: DiskLock
   readonly identity: MemberIdentity
 }
 
@@ -227,18 +242,22 @@ interface OpenedDirectory {
  */
 async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | undefined> {
   return withReason(spec, async () => {
-    const entries = await entriesOf(spec.path)
+    const entries = await entriesOf(spec)
     if (entries === undefined) return undefined
     if (entries.includes(discardedName)) return undefined
     if (!entries.includes(recordFileName)) {
       await requireNoForeignFiles(spec, entries)
-      await access(spec.path, constants.W_OK | constants.X_OK)
+      await spec.disk.checkWritable(spec.path)
       return undefined
     }
-    const text = await readFile(join(spec.path, recordFileName), 'utf8')
-    const found = readRecord(text, spec.configured, spec.holds)
+    const record = await readingFile(
+      spec.disk.fileSystem,
+      join(spec.path, recordFileName),
+      async (file) => file.read(await file.size(), 0),
+    )
+    const found = readRecord(record.toString(), spec.configured, spec.holds)
     if (typeof found === 'string') throw unusable(spec, found)
-    await access(spec.path, constants.W_OK | constants.X_OK)
+    await spec.disk.checkWritable(spec.path)
     const missing = spec.folders.find((folder) => !entries.includes(folder))
     if (missing !== undefined) throw unusable(spec, `subdirectory "${missing}" is missing`)
     return found
@@ -252,10 +271,10 @@ async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | u
  */
 async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
   return withReason(spec, async () => {
-    await makeSyncedDirectory(spec.path)
+    await makeSyncedDirectory(spec.disk.fileSystem, spec.path)
     const lock = await lockDirectory(spec)
     try {
-      await removeDiscarded(spec.path)
+      await removeDiscarded(spec)
       // Another process may have initialized the directory before releasing the lock.
       const found = await inspectDirectory(spec)
       if (found === undefined) await createContents(spec)
@@ -268,18 +287,19 @@ async function openDirectory(spec: DirectorySpec): Promise<OpenedDirectory> {
   })
 }
 
-async function lockDirectory(spec: DirectorySpec): Promise<DirectoryLock> {
-  const lock = await DirectoryLock.acquire(spec.path)
+async function lockDirectory(spec: DirectorySpec): Promise<DiskLock> {
+  const lock = await spec.disk.lock(spec.path)
   if (lock === undefined) throw unusable(spec, inUse)
   return lock
 }
 
-async function lockRecord(spec: DirectorySpec, lock: DirectoryLock): Promise<void> {
+async function lockRecord(spec: DirectorySpec, lock: DiskLock): Promise<void> {
   if (!(await lock.extendTo(join(spec.path, recordFileName)))) throw unusable(spec, inUse)
 }
 
 /** Removes the marker file last. */
-async function removeDiscarded(path: string): Promise<void> {
+async function removeDiscarded({ disk, path }: DirectorySpec): Promise<void> {
+  const files = disk.fileSystem
   const names = await files.list(path)
   if (!names.includes(discardedName)) return
   const discarded = names.filter((name) => {
@@ -291,6 +311,7 @@ async function removeDiscarded(path: string): Promise<void> {
 }
 
 async function createContents(spec: DirectorySpec): Promise<void> {
+  const files = spec.disk.fileSystem
   for (const folder of spec.folders) await files.makeDirectory(join(spec.path, folder))
   const newRecord = join(spec.path, newRecordFileName)
   await files.remove(newRecord)
@@ -313,7 +334,7 @@ async function requireNoForeignFiles(
   for (const entry of entries) {
     if (namesInNewDirectory.includes(entry)) continue
     const isFolder = spec.folders.includes(entry)
-    if (!isFolder || (await files.list(join(spec.path, entry))).length > 0) {
+    if (!isFolder || (await spec.disk.fileSystem.list(join(spec.path, entry))).length > 0) {
       throw unusable(
         spec,
         `is not empty and has no ${recordFileName}, so it is not a metastore directory`,
@@ -322,19 +343,19 @@ async function requireNoForeignFiles(
   }
 }
 
-async function makeSyncedDirectory(path: string): Promise<void> {
+async function makeSyncedDirectory(files: FileSystem, path: string): Promise<void> {
   if (await files.exists(path)) return
   const parent = dirname(path)
   // A drive that does not exist on Windows is its own parent.
-  if (parent !== path) await makeSyncedDirectory(parent)
+  if (parent !== path) await makeSyncedDirectory(files, parent)
   await files.makeDirectory(path)
   await files.syncDirectory(parent)
 }
 
 /** Returns undefined if the directory does not exist. */
-async function entriesOf(path: string): Promise<string[] | undefined> {
+async function entriesOf({ disk, path }: DirectorySpec): Promise<string[] | undefined> {
   try {
-    return await files.list(path)
+    return await disk.fileSystem.list(path)
   } catch (error) {
     if (systemCodeOf(error) === 'ENOENT') return undefined
     throw error

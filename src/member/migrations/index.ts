@@ -4,7 +4,7 @@ import type { FileSystem } from '../../base/file-system.js'
 import { isNoSpace } from '../../base/io-errors.js'
 import type { Logger } from '../../base/logger.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
-import { type ReplaceableEngine, ReplaceableLevelEngine } from '../../store/engine/index.js'
+import type { ReplaceableEngine } from '../../store/engine/index.js'
 import type { MigrationContext } from './context.js'
 import { stageRows } from './level-v2.js'
 import { isRowFormat2, metaRow } from './rows-v2.js'
@@ -22,8 +22,10 @@ export interface MigrationOptions {
   readonly levelFolder: string | undefined
   readonly logger: Logger
   readonly signal?: AbortSignal | undefined
-  /** Lets tests inject a failing engine. */
-  readonly openEngine?: (folder: string) => Promise<ReplaceableEngine>
+  readonly openEngine: (options: {
+    readonly folder: string
+    readonly verifiedAtOpenBytes: number
+  }) => Promise<ReplaceableEngine>
 }
 
 /**
@@ -53,7 +55,11 @@ export async function migrateData(given: MigrationOptions): Promise<void> {
     const fileBytes = await sizeOfFiles(fileSystem, directory, segments)
     if (levelFolder !== undefined) {
       neededBytes = fileBytes + (await sizeOfLevel(fileSystem, levelFolder))
-      engine = await (options.openEngine ?? openVerified)(levelFolder)
+      // The old database is deleted afterwards, so all its tables are verified before any is read.
+      engine = await options.openEngine({
+        folder: levelFolder,
+        verifiedAtOpenBytes: Number.POSITIVE_INFINITY,
+      })
     } else neededBytes = fileBytes
     // A crash during the very first start can leave a database without a log.
     if (newest === undefined && !isRowFormat2(engine?.get(metaRow))) return
@@ -102,11 +108,6 @@ async function migrate(options: MigrationOptions, old: OldData): Promise<void> {
   }
   await fileSystem.remove(stagingFolder)
   logger.info('migrated data', { snapshots: snapshots.length, segments: segments.length })
-}
-
-/** The old database is deleted afterwards, so all its tables are verified before any is read. */
-function openVerified(folder: string): Promise<ReplaceableEngine> {
-  return ReplaceableLevelEngine.open({ folder, verifiedAtOpenBytes: Number.POSITIVE_INFINITY })
 }
 
 function progressReporter(

@@ -23,6 +23,8 @@ export interface JsonWebTokenOptions {
   readonly publicKey?: Buffer | undefined
   readonly privateKey?: Buffer | undefined
   readonly ttlMs: number
+  /** Wall time. Defaults to the system's. */
+  readonly dateMs?: () => number
 }
 
 /** Token claims, compatible with etcd's. */
@@ -71,13 +73,15 @@ export class JsonWebTokens {
   readonly #signingKey: KeyObject | undefined
   readonly #checkingKey: KeyObject
   readonly #ttlMs: number
+  readonly #dateMs: () => number
   readonly #checked = new Map<string, Checked>()
 
   /** @throws MetastoreError `configuration-invalid` */
-  constructor({ signMethod, publicKey, privateKey, ttlMs }: JsonWebTokenOptions) {
+  constructor({ signMethod, publicKey, privateKey, ttlMs, dateMs }: JsonWebTokenOptions) {
     this.#name = signMethod
     this.#method = signMethodOf(signMethod)
     this.#ttlMs = ttlMs
+    this.#dateMs = dateMs ?? (() => Date.now())
     const { keyType } = this.#method
     if (keyType === 'secret') {
       this.#signingKey = createSecretKey(
@@ -103,7 +107,7 @@ export class JsonWebTokens {
   /** @throws MetastoreError `no-signing-key` */
   make({ user, authRevision }: Claims): string {
     if (this.#signingKey === undefined) throw new MetastoreError('no-signing-key')
-    const exp = Math.floor((Date.now() + this.#ttlMs) / 1000)
+    const exp = Math.floor((this.#dateMs() + this.#ttlMs) / 1000)
     const header = encode({ alg: this.#name, typ: 'JWT' })
     const signed = `${header}.${encode({ exp, revision: authRevision, username: user })}`
     return `${signed}.${this.#sign(signed, this.#signingKey).toString('base64url')}`
@@ -114,7 +118,7 @@ export class JsonWebTokens {
     const checked = this.#checked.get(token) ?? this.#check(token)
     if (checked === undefined) return undefined
     const { claims, fromSeconds, untilSeconds } = checked
-    const nowSeconds = Date.now() / 1000
+    const nowSeconds = this.#dateMs() / 1000
     if (fromSeconds <= nowSeconds && nowSeconds < untilSeconds) return claims
     this.#checked.delete(token)
     return undefined

@@ -3,6 +3,7 @@ import { silentLogger } from '../../../src/base/logger.js'
 import { readInvocation } from '../../../src/cli/command-line.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { Member } from '../../../src/member/member.js'
+import { system } from '../../../src/member/system/index.js'
 import { testHost } from '../../support/hosts.js'
 import { startEtcd } from '../../support/member-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -98,11 +99,14 @@ async function startRecorded(
   })
   if (invocation.kind !== 'serve') throw new Error(`cannot start a member with ${flags.join(' ')}`)
   const failures: Error[] = []
-  const member = await Member.start({
-    configuration: { ...invocation.configuration, dataDirectory: undefined },
-    logger: silentLogger,
-    onFatal: (error) => failures.push(error),
-  })
+  const member = await Member.start(
+    { ...invocation.configuration, dataDirectory: undefined },
+    {
+      ...system,
+      logger: silentLogger,
+      onFatal: (error) => failures.push(error),
+    },
+  )
   return {
     endpoint: (member.clientUrls[0] ?? '').replace('http://', ''),
     async [Symbol.asyncDispose]() {

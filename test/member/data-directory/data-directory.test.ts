@@ -7,6 +7,7 @@ import {
   DataDirectory,
   type MemberIdentity,
 } from '../../../src/member/data-directory/data-directory.js'
+import { systemDisk } from '../../../src/member/system/disk.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
@@ -43,6 +44,7 @@ interface Choice {
 
 async function open(choice: Choice = {}): Promise<DataDirectory> {
   const directory = await DataDirectory.open({
+    disk: systemDisk,
     dataDirectory: path,
     walDirectory: choice.walDirectory,
     configured: {
@@ -296,7 +298,7 @@ test("discards a member's data for a new identity, even if interrupted by a cras
   await make()
   await writeFile(join(path, 'index-7'), 'of the old data')
   await writeFile(join(path, 'log', '1'), 'of the old data')
-  const options = { dataDirectory: path, walDirectory: undefined }
+  const options = { disk: systemDisk, dataDirectory: path, walDirectory: undefined }
   await writeFile(join(path, 'discarded'), '')
   const other = { identity: { ...identity, memberId: 3n }, source: undefined }
   const directory = await DataDirectory.open({ ...options, configured: other })

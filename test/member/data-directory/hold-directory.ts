@@ -1,8 +1,10 @@
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
+import { systemDisk } from '../../../src/member/system/disk.js'
 
 /** Opens the given data directory, reports that it has, and keeps running. */
 const [dataDirectory = ''] = process.argv.slice(2)
 await DataDirectory.open({
+  disk: systemDisk,
   dataDirectory,
   walDirectory: undefined,
   configured: {

@@ -63,7 +63,7 @@ async function failAt(engine: string, directory: string, failingStep: number, fa
   }
   await migrateMember(engine, directory, {
     storage: { fileSystem: failing(systemFileSystem), directory },
-    openEngine: async (folder) => failing(await ReplaceableLevelEngine.open({ folder })),
+    openEngine: async ({ folder }) => failing(await ReplaceableLevelEngine.open({ folder })),
     logger,
   }).catch((error) => {
     outcome.error = error

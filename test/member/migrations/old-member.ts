@@ -15,6 +15,7 @@ export function migrateMember(
   return migrateData({
     storage: { fileSystem: systemFileSystem, directory },
     levelFolder: engine === 'level' ? join(directory, 'level') : undefined,
+    openEngine: (options) => ReplaceableLevelEngine.open(options),
     logger: silentLogger,
     ...changes,
   })

@@ -1,44 +1,21 @@
-import {
-  callCosts,
-  errorMapping,
-  loadTracing,
-  type MemberStatuses,
-  memberServices,
-} from '../api/grpc/index.js'
-import { type SiteOptions, WebServer, type WorkCounts } from '../api/http/index.js'
-import { endpointOf } from '../base/address.js'
-import { systemClock } from '../base/clock.js'
-import { invariant } from '../base/errors.js'
-import { type Logger, RateLimitedLogger } from '../base/logger.js'
-import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
-import type { CallStarter, Host, HostOptions } from '../net/rpc/host.js'
-import { Http2Host } from '../net/rpc/http2-host.js'
-import type { TlsServerOptions } from '../net/tls/index.js'
-import type { ReplicatedStore } from '../store/index.js'
-import type { Topics } from '../topics/controller/index.js'
+import { callCosts, errorMapping, loadTracing, memberServices } from '../../api/grpc/index.js'
+import { type SiteOptions, WebServer } from '../../api/http/index.js'
+import { endpointOf } from '../../base/address.js'
+import { systemClock } from '../../base/clock.js'
+import { invariant } from '../../base/errors.js'
+import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
+import { Http2Host } from '../../net/rpc/http2-host.js'
+import type { TlsServerOptions } from '../../net/tls/index.js'
+import type { HostUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'
+import type { ClientListener, ClientListenerOptions } from '../environment.js'
+import { versions } from '../process-statuses.js'
 import { addressOf, reachableUrl } from './addresses.js'
-import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
 import { limitConnections } from './connection-limits.js'
 
 /** Maximum message size: the largest request plus overhead. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
   return maxRequestBytes + 512 * 1024
-}
-
-export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
-
-/** Grace period for in-flight requests at shutdown. */
-const closeGraceMs = 700
-
-export interface ClientHostOptions {
-  readonly configuration: MemberConfiguration
-  readonly store: ReplicatedStore
-  readonly topics: Topics
-  readonly statuses: MemberStatuses
-  /** Used for https URLs. */
-  readonly tls: TlsServerOptions | undefined
-  readonly work: WorkCounts
-  readonly logger: Logger
 }
 
 interface OpenedHosts {
@@ -49,11 +26,9 @@ interface OpenedHosts {
 }
 
 /** Listens for clients and serves their requests. */
-export class ClientHost {
-  /** Bound URLs, in configuration order. */
+export class ClientHost implements ClientListener {
   readonly urls: readonly string[]
   readonly advertisedUrls: readonly string[]
-  /** URLs that serve only metrics and health. */
   readonly metricsUrls: readonly string[]
   readonly #hosts: readonly Host[]
 
@@ -65,12 +40,17 @@ export class ClientHost {
   }
 
   /** @throws MetastoreError `address-unusable` */
-  static async open(options: ClientHostOptions): Promise<ClientHost> {
+  static async open(options: ClientListenerOptions): Promise<ClientHost> {
     const { configuration, store, topics, statuses, tls } = options
-    const logger = options.logger.with({ caller: 'member/client-host.ts' })
+    const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
     const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
     const { routes, interceptors = [] } = memberServices({
-      ...{ store, topics, statuses, versions, clock: systemClock, electionTimeoutMs },
+      store,
+      topics,
+      statuses,
+      versions,
+      clock: systemClock,
+      electionTimeoutMs,
       maxTxnOps: configuration.maxTxnOps,
       maxReceiveBytes: maxMessageBytes(configuration),
     })
@@ -118,14 +98,12 @@ export class ClientHost {
     }
   }
 
-  /** Drops all connections immediately. */
   async destroy(): Promise<void> {
     await Promise.all(this.#hosts.map((host) => host.destroy()))
   }
 
-  /** Stops accepting connections and gives in-flight requests a grace period. Idempotent. */
-  async close(): Promise<void> {
-    await Promise.all(this.#hosts.map((host) => host.close({ graceMs: closeGraceMs })))
+  async close(graceMs: number): Promise<void> {
+    await Promise.all(this.#hosts.map((host) => host.close({ graceMs })))
   }
 }
 
@@ -135,7 +113,7 @@ function siteOf({
   store,
   work,
   logger,
-}: ClientHostOptions): Omit<SiteOptions, 'pages'> {
+}: ClientListenerOptions): Omit<SiteOptions, 'pages'> {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
     store,
@@ -182,7 +160,7 @@ async function makeHost(
       logger.error('closed a client connection after an internal error', { error }),
   }
   if (grpcServer === 'grpc-js') {
-    const { GrpcJsHost } = await import('../net/rpc/grpc-js-host.js')
+    const { GrpcJsHost } = await import('../../net/rpc/grpc-js-host.js')
     return new GrpcJsHost(options)
   }
   const warnings = new RateLimitedLogger(logger, systemClock)

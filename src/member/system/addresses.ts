@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
-import { endpointOf } from '../base/address.js'
-import { Listeners } from '../net/rpc/listeners.js'
-import type { HostUrl, SocketUrl } from './configuration/index.js'
+import { endpointOf } from '../../base/address.js'
+import { Listeners } from '../../net/rpc/listeners.js'
+import type { HostUrl, SocketUrl } from '../configuration/index.js'
 
 /**
  * Addresses reserved for documentation (RFC 5737, RFC 3849), which are routed like any internet

@@ -1,8 +1,8 @@
-import type { WorkCounts } from '../api/http/index.js'
-import { systemClock } from '../base/clock.js'
-import { type Logger, RateLimitedLogger } from '../base/logger.js'
-import { ConnectionLimit, type ConnectionPool } from '../net/rpc/connection-limit.js'
-import type { MemberConfiguration } from './configuration/index.js'
+import type { WorkCounts } from '../../api/http/index.js'
+import { systemClock } from '../../base/clock.js'
+import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { ConnectionLimit, type ConnectionPool } from '../../net/rpc/connection-limit.js'
+import type { MemberConfiguration } from '../configuration/index.js'
 import {
   type DescriptorBudget,
   descriptorBudget,
@@ -37,7 +37,7 @@ export function limitConnections(
 ): ConnectionLimit {
   processBudget ??= readProcessBudget()
   const { descriptorLimit, budget, clientPool } = processBudget
-  const logger = options.logger.with({ caller: 'member/connection-limits.ts' })
+  const logger = options.logger.with({ caller: 'member/system/connection-limits.ts' })
   const requested = listener === 'client' ? options.configuration.maxClientConnections : 0
   const max = requested === 0 ? budget[listener] : Math.min(requested, budget[listener])
   const fields = { maxConnections: max, descriptorLimit }

@@ -5,9 +5,10 @@ import { ClassicLevel } from 'classic-level'
 import { messageOf } from '../../base/errors.js'
 import { systemCodeOf } from '../../base/io-errors.js'
 import { isError } from '../../base/realm.js'
+import { lockFolderName } from '../data-directory/data-directory.js'
+import type { DiskLock } from '../environment.js'
 import { type FileLocker, type HeldLock, lockFile } from './file-lock.js'
 
-export const lockFolderName = 'lock'
 /** Earlier releases lock this file too, by opening the lock folder as a LevelDB database. */
 const lockFileName = 'LOCK'
 
@@ -15,7 +16,7 @@ const lockFileName = 'LOCK'
 const levelFolders = new Set<string>()
 
 /** An exclusive directory lock across processes and threads. It is released on a crash. */
-export class DirectoryLock {
+export class DirectoryLock implements DiskLock {
   /** Whether this is a POSIX record lock, which is lost when the process closes any descriptor of the lock file. */
   readonly isFragile: boolean
   readonly #locker: FileLocker

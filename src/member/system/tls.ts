@@ -1,19 +1,14 @@
-import { systemClock } from '../base/clock.js'
-import { MetastoreError, messageOf } from '../base/errors.js'
-import { type Logger, RateLimitedLogger } from '../base/logger.js'
-import { type CredentialFiles, Credentials, type TlsServerOptions } from '../net/tls/index.js'
+import { systemClock } from '../../base/clock.js'
+import { MetastoreError, messageOf } from '../../base/errors.js'
+import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { type CredentialFiles, Credentials } from '../../net/tls/index.js'
 import type {
   MemberConfiguration,
   OwnCertificateConfiguration,
   TlsConfiguration,
-} from './configuration/index.js'
-import { tlsFolderName } from './data-directory/data-directory.js'
-
-/** A member's TLS options. Each is undefined for plaintext. */
-export interface MemberTls {
-  readonly clients: TlsServerOptions | undefined
-  readonly peers: TlsServerOptions | undefined
-}
+} from '../configuration/index.js'
+import { tlsFolderName } from '../data-directory/data-directory.js'
+import type { MemberTls } from '../environment.js'
 
 /**
  * Loads a member's certificates, or generates self-signed ones in its data directory.
@@ -23,7 +18,7 @@ export async function openTls(
   { clientTls, peerTls, dataDirectory, name }: MemberConfiguration,
   memberLogger: Logger,
 ): Promise<MemberTls> {
-  const logger = memberLogger.with({ caller: 'member/tls.ts' })
+  const logger = memberLogger.with({ caller: 'member/system/tls.ts' })
   const open = async (kind: string, tls: TlsConfiguration | undefined) => {
     if (tls === undefined) return undefined
     const files =
@@ -48,7 +43,7 @@ async function makeCertificate(
 ): Promise<CredentialFiles> {
   const [certificatePath, keyPath] = [`${path}.crt`, `${path}.key`]
   // Imported lazily because the certificate library is slow to load and rarely needed.
-  const { provideOwnCertificate } = await import('../net/tls/own-certificate.js')
+  const { provideOwnCertificate } = await import('../../net/tls/own-certificate.js')
   try {
     await provideOwnCertificate({ certificatePath, keyPath, commonName, hosts, validityYears })
   } catch (error) {

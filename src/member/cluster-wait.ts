@@ -1,0 +1,62 @@
+import { type Clock, pause } from '../base/clock.js'
+import { hasCode } from '../base/errors.js'
+import type { Store } from '../store/index.js'
+
+export interface ClusterWaitOptions {
+  readonly clock: Clock
+  readonly timeoutMs: number
+  readonly retryIntervalMs: number
+  /** Aborts startup; a pending wait then throws the abort reason. */
+  readonly signal: AbortSignal | undefined
+}
+
+/** Waits for the cluster during startup. All waits share one `timeoutMs` deadline. */
+export class ClusterWait {
+  readonly #options: ClusterWaitOptions
+  readonly #ended: AbortSignal
+
+  constructor(options: ClusterWaitOptions) {
+    this.#options = options
+    // Node 20 can garbage-collect an AbortSignal.timeout inside AbortSignal.any, so that it never
+    // fires.
+    const timeout = new AbortController()
+    options.clock.schedule(options.timeoutMs, () => timeout.abort())
+    const { signal } = options
+    this.#ended = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
+  }
+
+  /** Returns true once a leader is known and committed entries are applied, or false on timeout. */
+  async untilApplied(store: Store): Promise<boolean> {
+    while (!this.#ended.aborted) {
+      try {
+        await store.range({ key: Buffer.of(0) }, { signal: this.#ended })
+        return true
+      } catch (error) {
+        if (this.#ended.aborted) break
+        if (!isTemporary(error)) throw error
+        await pause(this.#options.clock, this.#options.retryIntervalMs, this.#ended)
+      }
+    }
+    this.#options.signal?.throwIfAborted()
+    return false
+  }
+
+  /** Returns true once `work` is done, or false on timeout, in which case the work continues. */
+  async untilDone(work: Promise<void>): Promise<boolean> {
+    let stop = () => {}
+    const timedOut = new Promise<boolean>((resolve) => {
+      stop = () => resolve(false)
+      this.#ended.addEventListener('abort', stop, { once: true })
+      if (this.#ended.aborted) stop()
+    })
+    const isDone = await Promise.race([work.then(() => true), timedOut])
+    this.#ended.removeEventListener('abort', stop)
+    this.#options.signal?.throwIfAborted()
+    return isDone
+  }
+}
+
+/** Whether the error is expected while the cluster has no leader. */
+function isTemporary(error: unknown): boolean {
+  return hasCode(error, 'request-timed-out', 'no-leader', 'leader-changed', 'leader-failed')
+}

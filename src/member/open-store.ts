@@ -1,0 +1,182 @@
+import type { WorkCounts } from '../api/http/index.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
+import { toHexId } from '../base/ids.js'
+import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
+import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
+import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'
+import {
+  BcryptPasswords,
+  type OpenStoreOptions,
+  openStore,
+  type ReplicatedStore,
+} from '../store/index.js'
+import { ClusterLog } from './cluster-log.js'
+import type { MemberConfiguration } from './configuration/index.js'
+import { corruptError } from './corruption-check.js'
+import type { DataDirectory, MemberIdentity } from './data-directory/data-directory.js'
+import type { MemberEnvironment } from './environment.js'
+import { hasOpenPeerPort, type PeerHost } from './peer-host.js'
+import { entriesLostError, removedError } from './self-replacement.js'
+
+/** As in etcd, the request timeout is this plus two election timeouts. */
+const requestGraceMs = 5000
+
+export interface MemberStoreOptions {
+  readonly configuration: MemberConfiguration
+  readonly environment: MemberEnvironment
+  readonly identity: MemberIdentity
+  /** Undefined if rows are kept only in memory. */
+  readonly directory: DataDirectory | undefined
+  /** Location of the log and snapshots. Undefined if nothing is persisted. */
+  readonly storage: NodeStorage | undefined
+  readonly work: WorkCounts
+  readonly peers: PeerHost
+  readonly onFatal: (error: Error) => void
+}
+
+/** Opens the engine, the log and the store. Closing the store closes all three. */
+export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
+  const { configuration, identity, directory } = options
+  const { clock, leaseClock, random, logger, tuning } = options.environment
+  const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
+  const jsonWebTokens = await openJsonWebTokens(options)
+  const engine = await openEngine(options)
+  return openStore({
+    engine,
+    clusterId: identity.clusterId,
+    limits: {
+      maxTxnOperations: configuration.maxTxnOps,
+      maxRequestBytes: configuration.maxRequestBytes,
+      rowCacheBytes: configuration.rowCacheBytes,
+      quotaBytes: configuration.quotaBytes,
+      quotaAlarmClears: configuration.quotaAlarmClears,
+      keysPerTurn: tuning?.keysPerTurn,
+    },
+    clock,
+    leaseClock,
+    random,
+    release: tuning?.release,
+    electionTimeoutMs: configuration.electionTimeoutMs,
+    progressIntervalMs: configuration.watchProgressIntervalMs,
+    autoCompaction: configuration.autoCompaction,
+    leaseCheckpoints: configuration.leaseCheckpoints,
+    passwords: new BcryptPasswords(configuration.bcryptCost),
+    tokenTtlMs: configuration.authTokenTtlMs,
+    jsonWebTokens,
+    staticMembers: identity.founders,
+    memberLimits: configuration.memberLimits,
+    hasOpenPeerPort: hasOpenPeerPort(configuration),
+    forceNewCluster: configuration.forceNewCluster,
+    node: nodeOptions(options),
+    nextTurn: clock.nextTurn,
+    onCorrupt: () => options.onFatal(corruptError(identity.memberId)),
+    indexSaving: indexFolder && { ...indexFolder, ...tuning?.indexSaving },
+    onRequiredVersion: (version) =>
+      directory?.minVersion.raise(version).catch((error: unknown) => {
+        logger.warn('failed to write the min-version file', { error })
+      }),
+    ...clusterListeners(options),
+    onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
+  })
+}
+
+function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
+  const { configuration, identity, storage, peers, work } = options
+  const { clock, logger, tuning } = options.environment
+  const { electionTimeoutMs, heartbeatIntervalMs } = configuration
+  return {
+    memberId: identity.memberId,
+    initialVoters: identity.founders.map(({ id }) => id),
+    tickMs: heartbeatIntervalMs,
+    electionTicks: Math.floor(electionTimeoutMs / heartbeatIntervalMs),
+    heartbeatTicks: 1,
+    requestTimeoutMs: tuning?.requestTimeoutMs ?? requestGraceMs + 2 * electionTimeoutMs,
+    catchUpEntries: configuration.snapshotCatchUpEntries,
+    initialElectionTickAdvance: configuration.initialElectionTickAdvance,
+    transport: peers.transport(identity.clusterId),
+    defer: clock.defer,
+    onFatal: options.onFatal,
+    onRemoved: () => options.onFatal(removedError(configuration, identity)),
+    onLeaderChange: leaderListener(options),
+    onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
+    onDropped: ({ from, type }, problem) => {
+      if (problem === entriesLost) options.onFatal(entriesLostError(options.identity))
+      logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
+    },
+    onTornTail: ({ file, offset }) => {
+      logger.warn('truncated a torn write at the end of the WAL', { file, offset })
+    },
+    ...(storage === undefined ? {} : { storage }),
+  }
+}
+
+function clusterListeners(
+  options: MemberStoreOptions,
+): Pick<OpenStoreOptions, 'onAlarms' | 'onHealed' | 'openToPeers' | 'onMembers'> {
+  const { peers, onFatal } = options
+  const log = new ClusterLog(options.environment.logger)
+  return {
+    onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
+    onHealed: (learner, replaced) => log.healed(learner, replaced),
+    openToPeers: () => peers.listen().catch(rejectAddition),
+    onMembers: (members) => {
+      log.members(members)
+      peers.follow(members)
+      if (members.length > 1) peers.listen().catch(onFatal)
+    },
+  }
+}
+
+function rejectAddition(error: unknown): never {
+  const message = `cannot listen for peers: ${messageOf(error)}; restart this member with --listen-peer-urls`
+  throw new MetastoreError('address-unusable', message, { cause: error })
+}
+
+function leaderListener({ peers, work, environment }: MemberStoreOptions) {
+  const { logger } = environment
+  return (leaderId: bigint, term: number): void => {
+    if (leaderId === 0n) {
+      logger.info('lost leader', { term })
+      return
+    }
+    work.leaderChanges++
+    const leader = peers.members.find(({ id }) => id === leaderId)
+    logger.info('elected leader', { leaderId: toHexId(leaderId), leaderName: leader?.name, term })
+  }
+}
+
+async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngine> {
+  const { directory, identity, onFatal, work } = options
+  const { clock, disk, logger } = options.environment
+  if (directory === undefined || identity.engine === 'memory')
+    return new MemoryEngine(clock.nextTurn)
+  const engine = await disk.openEngine({
+    folder: directory.levelFolder,
+    onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
+  })
+  engine.onFailure((error) => {
+    logger.error('storage engine write failed', { error })
+    // On a full disk, the member keeps serving reads. The failed writes are still in the log.
+    if (error.code !== 'no-space') onFatal(error)
+  })
+  return engine
+}
+
+/** Loads the keys for signing and verifying tokens. */
+async function openJsonWebTokens({
+  configuration: { jwt },
+  environment: { clock, disk },
+}: MemberStoreOptions): Promise<JsonWebTokens | undefined> {
+  if (jwt === undefined) return undefined
+  const { signMethod, publicKeyPath, privateKeyPath, ttlMs } = jwt
+  const { JsonWebTokens } = await import('../store/auth/json-web-tokens.js')
+  const read = async (path: string | undefined) =>
+    path === undefined ? undefined : disk.readKeyFile(path)
+  try {
+    const [publicKey, privateKey] = [await read(publicKeyPath), await read(privateKeyPath)]
+    return new JsonWebTokens({ signMethod, publicKey, privateKey, ttlMs, dateMs: clock.dateMs })
+  } catch (error) {
+    const message = `--auth-token: ${messageOf(error)}`
+    throw new MetastoreError('configuration-invalid', message, { cause: error })
+  }
+}

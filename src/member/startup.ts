@@ -1,0 +1,69 @@
+import type { MemberConfiguration } from './configuration/index.js'
+import type { MemberEnvironment } from './environment.js'
+
+/** What all steps of one attempt to start a member share. */
+export interface Startup {
+  readonly configuration: MemberConfiguration
+  readonly environment: MemberEnvironment
+  readonly cleanup: CleanupStack
+  readonly fatalErrors: FatalErrorReporter
+}
+
+type Cleanup = () => Promise<void> | void
+
+/**
+ * Runs cleanup steps in reverse order. If a step fails, the rest still run, and the first error is
+ * thrown.
+ */
+export class CleanupStack {
+  readonly #cleanups: Cleanup[] = []
+  #closing: Promise<void> | undefined
+
+  defer(cleanup: Cleanup): void {
+    this.#cleanups.push(cleanup)
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#runAll()
+    return this.#closing
+  }
+
+  async #runAll(): Promise<void> {
+    const errors: unknown[] = []
+    for (const cleanup of this.#cleanups.splice(0).reverse()) {
+      try {
+        await cleanup()
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+    if (errors.length > 0) throw errors[0]
+  }
+}
+
+/**
+ * Holds the first fatal error. During startup it is only recorded, so that the start can fail with
+ * it. Afterwards it is passed to `onFatal`.
+ */
+export class FatalErrorReporter {
+  first: Error | undefined
+  #isRunning = false
+  readonly #onFatal: (error: Error) => void
+
+  constructor(onFatal: (error: Error) => void) {
+    this.#onFatal = onFatal
+  }
+
+  readonly report = (error: Error): void => {
+    if (this.first !== undefined) return
+    this.first = error
+    if (this.#isRunning) this.#onFatal(error)
+  }
+
+  /** Marks startup as complete, or throws the error reported during it. */
+  startEnded(): void {
+    if (this.first !== undefined) throw this.first
+    this.#isRunning = true
+  }
+}

@@ -1,0 +1,32 @@
+import { access, constants, readFile } from 'node:fs/promises'
+import { ClassicLevel } from 'classic-level'
+import { systemFileSystem } from '../../base/file-system.js'
+import { ReplaceableLevelEngine } from '../../store/engine/index.js'
+import type { BackupDatabase } from '../../topics/controller/index.js'
+import type { MemberDisk } from '../environment.js'
+import { DirectoryLock } from './directory-lock.js'
+
+export const systemDisk: MemberDisk = {
+  fileSystem: systemFileSystem,
+  checkWritable: (directory) => access(directory, constants.W_OK | constants.X_OK),
+  readKeyFile: (path) => readFile(path),
+  lock: (directory) => DirectoryLock.acquire(directory),
+  openEngine: (options) => ReplaceableLevelEngine.open(options),
+  openTopicsBackup,
+}
+
+async function openTopicsBackup(folder: string): Promise<BackupDatabase> {
+  const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const
+  const database = new ClassicLevel<Buffer, Buffer>(folder, encodings)
+  await database.open()
+  return {
+    clear: () => database.clear(),
+    write: (changes) =>
+      database.batch(
+        changes.map(({ key, value }) =>
+          value === undefined ? { type: 'del', key } : { type: 'put', key, value },
+        ),
+      ),
+    close: () => database.close(),
+  }
+}

@@ -1,0 +1,19 @@
+import { systemClock } from '../../base/clock.js'
+import { SystemRandom } from '../../base/random.js'
+import { nextTurn, setImmediate } from '../../base/timers.js'
+import type { MemberEnvironment } from '../environment.js'
+import { systemDisk } from './disk.js'
+import { systemNetwork } from './network.js'
+
+/** The real clock, disk, network and randomness. */
+export const system: Pick<MemberEnvironment, 'clock' | 'disk' | 'network' | 'random'> = {
+  clock: {
+    ...systemClock,
+    dateMs: () => Date.now(),
+    defer: (callback) => void setImmediate(callback),
+    nextTurn,
+  },
+  disk: systemDisk,
+  network: systemNetwork,
+  random: new SystemRandom(),
+}
