@@ -135,6 +135,36 @@ describe('the source tree', () => {
     expect(impure).toEqual([])
   })
 
+  test('a member reaches the system only through its environment', () => {
+    // Configuration is parsed before a member starts, and restoring is an offline command.
+    const exempt = /^src\/member\/(system\/|configuration\/|restore\.ts)/
+    const systemNames = [
+      'systemClock',
+      'systemFileSystem',
+      'SystemRandom',
+      'ReplaceableLevelEngine',
+      'PeerNetwork',
+    ]
+    const systemModules = /^node:(?!path$|zlib$)|^classic-level$|\/timers\.js$|\/system\//
+    const globals = impureNames.filter((name) => name !== 'Date')
+    const uses = sources
+      .filter(({ path }) => path.startsWith('src/member/') && !exempt.test(path))
+      .flatMap((source) => {
+        const imports = source.imports
+          .filter(({ typeOnly }) => !typeOnly)
+          .filter(
+            ({ name, specifier }) => systemNames.includes(name) || systemModules.test(specifier),
+          )
+          .map(({ name, specifier }) => `${name} of ${specifier}`)
+        const calls =
+          source.text.match(/Date\.now|new Date\(\)|Math\.random|AbortSignal\.timeout\(/g) ?? []
+        return [...imports, ...calls, ...freeNames(source, globals)].map(
+          (use) => `${source.path} uses ${use}`,
+        )
+      })
+    expect(uses).toEqual([])
+  })
+
   test('optional packages are not loaded at startup', () => {
     const rare = [
       '@grpc/grpc-js',
