@@ -50,8 +50,11 @@ Topics: metastore topic --help
 Backups: metastore snapshot --help
 Copy a running etcd or metastore: metastore mirror --help`
 
-/** Builds the tree of all commands. Its root runs the server. */
-export function commandTree(): Command {
+/**
+ * Builds the tree of commands, whose root runs the server. Given the first argument, it omits the
+ * flags and children of the commands that cannot be selected, which shortens startup.
+ */
+export function commandTree(firstWord?: string): Command {
   const root = newCommand('metastore')
     .usage('[flags]')
     .description('Run one member of an etcd-compatible cluster.')
@@ -60,7 +63,10 @@ export function commandTree(): Command {
   for (const option of serverFlags) root.addOption(option)
   root.addOption(new Option('--version', 'Print the version and exit').helpGroup('General:'))
   root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
-  for (const definition of subcommands) root.addCommand(subcommandOf(definition))
+  for (const definition of subcommands) {
+    const isNeeded = firstWord === undefined || firstWord === definition.name
+    root.addCommand(subcommandOf(definition, isNeeded))
+  }
   return root
 }
 
@@ -77,7 +83,7 @@ function newCommand(name: string): Command {
     .configureHelp({ helpWidth: 100, subcommandTerm: (each) => `${each.name()} ${each.usage()}` })
 }
 
-function subcommandOf(definition: CommandDefinition): Command {
+function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
   const { name, summary, details, operands = [], flags = [], commands = [] } = definition
   const syntax = commands.length > 0 ? ['<command>'] : operands.map(([operand]) => operand)
   const command = newCommand(name)
@@ -85,6 +91,7 @@ function subcommandOf(definition: CommandDefinition): Command {
     .summary(summary)
     .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
     .helpOption('-h, --help', 'Print this help and exit')
+  if (!isNeeded) return command
   for (const [operand, description] of operands) command.argument(operand, description)
   // A group parses the flags of all its commands, so that they can precede the command's name.
   const options = [...flags, ...commands.flatMap((each) => each.flags ?? [])]
@@ -100,7 +107,7 @@ function subcommandOf(definition: CommandDefinition): Command {
  * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
  */
 export function readInvocation({ words, environment, readFile }: InvocationSources): Invocation {
-  const root = commandTree()
+  const root = commandTree(words[0] ?? '')
   const { command, isHelp } = parse(root, words)
   if (isHelp) return printHelp(command)
   if (command !== root) return readSubcommand(command, words)

@@ -4,7 +4,7 @@ import { ProcessRef } from '../base/process-ref.js'
 import { isError } from '../base/realm.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../base/timers.js'
 import { etcdApiVersion, metastoreVersion } from '../base/version.js'
-import type { Configuration, Invocation } from '../member/configuration/index.js'
+import type { Configuration, ServerSetup } from '../member/configuration/index.js'
 import { Member } from '../member/member.js'
 import { replacingItself } from '../member/self-replacement.js'
 import { system } from '../member/system/index.js'
@@ -37,7 +37,7 @@ const sameSignalMs = 500
  * Serves until a signal or a fatal error. Returns true after a signal, and false after a failure.
  */
 export async function serve(
-  { configuration, warnings }: Extract<Invocation, { kind: 'serve' }>,
+  { configuration, warnings }: ServerSetup,
   process: CommandProcess,
 ): Promise<boolean> {
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration

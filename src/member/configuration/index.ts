@@ -22,7 +22,6 @@ export {
 } from './settings.js'
 export {
   type ConfigurationSources,
-  type Invocation,
   readConfiguration,
   type ServerSetup,
 } from './sources.js'

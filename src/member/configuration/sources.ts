@@ -27,9 +27,6 @@ export interface ServerSetup {
   readonly warnings: readonly string[]
 }
 
-/** A request to run the server. */
-export type Invocation = { readonly kind: 'serve' } & ServerSetup
-
 export interface ConfigurationSources {
   /** Values from the command line, by flag name. */
   readonly flags: ReadonlyMap<string, string>
