@@ -273,13 +273,13 @@ function smallOptions(rows: string, keys: number) {
   }
 }
 
-/** Returns the processes whose command line contains a path in the folder. */
+/** Returns the processes whose data directory is in the folder. */
 async function serversIn({ path }: TemporaryFolder): Promise<string[]> {
   const processes = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const lines = await Promise.all(
     processes.map((pid) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')),
   )
-  return lines.filter((line) => line.includes(`${path}/`))
+  return lines.filter((line) => line.includes(`--data-dir\0${path}/`))
 }
 
 /** The suffix added on a virtual machine with significant CPU steal. */

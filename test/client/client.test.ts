@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { type Client, type Metastore, MetastoreError, type PutOptions } from '../../src/index.js'
+import {
+  type Client,
+  type Metastore,
+  MetastoreError,
+  type PutOptions,
+  TestClock,
+} from '../../src/index.js'
 import { ServedClient, take, ways } from './client-fixture.js'
 
 async function codeOf(call: Promise<unknown>): Promise<string> {
@@ -90,13 +96,15 @@ describe.each(ways)('a client (%s)', (way) => {
   })
 
   test('expires keys with a TTL, and leaks no lease on a rejected put', async () => {
-    await using served = await ServedClient.create(way)
+    const clock = new TestClock()
+    await using served = await ServedClient.create(way, { clock })
     const { client } = served
     const rejected = client.put('k', 'v', { ttlSeconds: 60, ifRevision: 7 })
     expect(await codeOf(rejected)).toBe('revision-mismatch')
     expect((await served.server.store.leaseLeases()).leases).toEqual([])
     const changes = client.watchKey('k')
     await client.put('k', 'v', { ttlSeconds: 1 })
+    await clock.advance('5s')
     expect((await take(changes, 2)).map(({ type }) => type)).toEqual(['put', 'delete'])
   })
 

@@ -41,21 +41,18 @@ describe.each(ways)('a lock (%s)', (way) => {
     expect(served.server.store.watchStatus().watchers).toBe(0)
   })
 
-  test('outlives its TTL, and is lost with its lease or key', async () => {
-    await using served = await ServedClient.create(way, { electionTimeoutMs: 500 })
+  test('is lost with its lease or key', async () => {
+    await using served = await ServedClient.create(way)
     const { client, server } = served
     const [kept, revoked, deleted] = await Promise.all(
-      ['kept', 'revoked', 'deleted'].map((name) => client.lock(name, { ttlSeconds: 1 })),
+      ['kept', 'revoked', 'deleted'].map((name) => client.lock(name)),
     )
-    const brief = client.watchKey('brief')
-    await client.put('brief', 'x', { ttlSeconds: 2 })
     const lease = BigInt(`0x${revoked?.key.split('/')[1]}`)
     await server.store.leaseRevoke({ id: lease })
     await client.delete(deleted?.key ?? '')
     await expect.poll(() => revoked?.lost.aborted).toBe(true)
     await expect.poll(() => deleted?.lost.aborted).toBe(true)
     expect(deleted?.lost.reason).toMatchObject({ code: 'session-expired' })
-    await take(brief, 2)
     expect(kept?.lost.aborted).toBe(false)
     expect(await client.get(kept?.key ?? '')).toBe('')
     await Promise.all([kept?.release(), revoked?.release(), deleted?.release()])

@@ -34,14 +34,15 @@ test('100,000 leases that expire in one second do not block puts, and are revoke
   const beganMs = clock.nowMs()
   let puts = 0
   let most = 0
-  const count = async () => (await clock.complete(store.leaseLeases())).leases.length
-  let left = await count()
+  const count = () => store.storageStatus().leases
+  let left = count()
   for (; left > 0; puts++) {
     await clock.complete(store.put({ key: Buffer.from('probe') }))
-    most = Math.max(most, left - (await count()))
+    most = Math.max(most, left - count())
     await clock.advance(20)
-    left = await count()
+    left = count()
   }
+  expect((await clock.complete(store.leaseLeases())).leases).toEqual([])
   expect(puts).toBeGreaterThan(100)
   expect(most).toBeLessThanOrEqual(mostBeforeOnePut)
   expect(clock.nowMs() - beganMs).toBeLessThan(30_000)

@@ -1,11 +1,20 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { createRequire } from 'node:module'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import type { LoadJob, LoadResult } from './job.js'
 
-const program = fileURLToPath(new URL('./worker.ts', import.meta.url))
-const typeScriptLoader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href
+let program: Promise<string> | undefined
+
+/** Every job starts a new worker, and a bundle starts five times faster than the sources. */
+async function bundleWorker(): Promise<string> {
+  const outfile = join((await temporaryFolder('load-worker')).path, 'worker.cjs')
+  const entryPoints = [fileURLToPath(new URL('./worker.ts', import.meta.url))]
+  await build({ entryPoints, outfile, bundle: true, platform: 'node', target: 'node20' })
+  return outfile
+}
 
 const longestJobMs = 3_600_000
 
@@ -33,8 +42,9 @@ export class LoadProcess {
 
   /** Resolves once the job has been sent to the worker. */
   static async start(port: number, job: LoadJob): Promise<LoadProcess> {
-    const child = fork(program, {
-      execArgv: ['--max-semi-space-size=32', '--import', typeScriptLoader],
+    program ??= bundleWorker()
+    const child = fork(await program, {
+      execArgv: ['--max-semi-space-size=32'],
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })

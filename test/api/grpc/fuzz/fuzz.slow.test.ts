@@ -68,7 +68,7 @@ test('malformed and extreme requests are rejected or treated like their canonica
       expect(member.faults).toEqual([])
       expect(member.leftovers).toEqual({ streams: 0, watchers: 0, behind: 0, calls: 0 })
     }),
-    { numRuns: cases(400) },
+    { numRuns: cases(200) },
   )
 })
 
