@@ -74,6 +74,7 @@ function ownSystemCode(error: Error): string | undefined {
   return systemErrors.find(([known, , text]) => known === code || text.test(reason))?.[0]
 }
 
-function codeOf(error: unknown): unknown {
+/** The `code` property of an error, ignoring its cause. */
+export function codeOf(error: unknown): unknown {
   return isError(error) && 'code' in error ? error.code : undefined
 }

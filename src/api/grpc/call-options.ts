@@ -4,6 +4,7 @@ import {
   type MethodDescriptor,
   type ResponseSink,
   type Route,
+  stream,
   unary,
 } from '../../net/rpc/method.js'
 import type { CallOptions } from '../../store/store.js'
@@ -22,6 +23,26 @@ export function storeRoute<Request, Response>(
   handler: (request: Request, options: CallOptions) => Promise<Response> | Response,
 ): Route {
   return unary(method, (request, context) => handler(request, callOptions(context)))
+}
+
+/**
+ * A server-streaming route. Applies backpressure: each response is produced only after the previous
+ * one is consumed.
+ */
+export function streamingRoute<Request, Response>(
+  method: MethodDescriptor<Request, Response>,
+  handler: (request: Request, options: CallOptions) => AsyncIterable<Response>,
+): Route {
+  return stream(method, async (requests, sink, context) => {
+    const paced = new PacedSink(sink, context.signal)
+    for await (const request of requests) {
+      for await (const response of handler(request, callOptions(context))) {
+        paced.send(response)
+        await paced.ready()
+      }
+      return
+    }
+  })
 }
 
 /** A sink that lets a handler wait for backpressure to clear. */

@@ -1,6 +1,5 @@
 import { errorCatalogue } from '../../base/error-catalogue.js'
-import type { CallContext } from '../../net/rpc/call-context.js'
-import { type ResponseSink, type Route, stream, unary } from '../../net/rpc/method.js'
+import { type Route, unary } from '../../net/rpc/method.js'
 import type { CallOptions, Store } from '../../store/store.js'
 import {
   type AlarmMember,
@@ -8,11 +7,9 @@ import {
   DefragmentResponse,
   DowngradeInfo,
   MoveLeaderResponse,
-  type SnapshotRequest,
-  type SnapshotResponse,
   StatusResponse,
 } from '../../wire/index.js'
-import { callOptions, PacedSink, storeRoute } from './call-options.js'
+import { storeRoute, streamingRoute } from './call-options.js'
 import { MaintenanceService } from './generated/services.js'
 import { lacksLeader } from './interceptors.js'
 
@@ -30,9 +27,7 @@ export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
     unary(MaintenanceService.status, () => statusOf(store, versions)),
     storeRoute(MaintenanceService.hash, (_request, options) => store.hash(options)),
     storeRoute(MaintenanceService.hashKv, (request, options) => store.hashKv(request, options)),
-    stream(MaintenanceService.snapshot, (requests, sink, context) =>
-      snapshot(store, requests, sink, context),
-    ),
+    streamingRoute(MaintenanceService.snapshot, (_request, options) => store.snapshot(options)),
     storeRoute(MaintenanceService.defragment, (_request, options) => defragment(store, options)),
     storeRoute(MaintenanceService.alarm, (request, options) => store.alarm(request, options)),
     storeRoute(MaintenanceService.downgrade, (request, options) =>
@@ -42,23 +37,6 @@ export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
       moveLeader(store, targetId, options),
     ),
   ]
-}
-
-/** Applies backpressure: each chunk is produced only after the previous one is consumed. */
-async function snapshot(
-  store: Store,
-  requests: AsyncIterable<SnapshotRequest>,
-  sink: ResponseSink<SnapshotResponse>,
-  context: CallContext,
-): Promise<void> {
-  const paced = new PacedSink(sink, context.signal)
-  for await (const _request of requests) {
-    for await (const response of store.snapshot(callOptions(context))) {
-      paced.send(response)
-      await paced.ready()
-    }
-    return
-  }
 }
 
 /** As in etcd, the response has no header. */

@@ -1,8 +1,6 @@
-import type { CallContext } from '../../net/rpc/call-context.js'
-import { type ResponseSink, type Route, stream } from '../../net/rpc/method.js'
+import type { Route } from '../../net/rpc/method.js'
 import type { Topics } from '../../topics/controller/index.js'
-import type { ReadRequest, ReadResponse } from '../../wire/index.js'
-import { callOptions, PacedSink, storeRoute } from './call-options.js'
+import { storeRoute, streamingRoute } from './call-options.js'
 import { TopicsService } from './generated/services.js'
 
 /** metastore.v1.Topics. */
@@ -35,23 +33,6 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
     storeRoute(service.append, (request, options) => topics.append(request, options)),
     storeRoute(service.read, (request, options) => topics.read(request, options)),
-    stream(service.follow, (requests, sink, context) => follow(topics, requests, sink, context)),
+    streamingRoute(service.follow, (request, options) => topics.follow(request, options)),
   ]
-}
-
-/** Applies backpressure: records are read only after the previous ones are consumed. */
-async function follow(
-  topics: Topics,
-  requests: AsyncIterable<ReadRequest>,
-  sink: ResponseSink<ReadResponse>,
-  context: CallContext,
-): Promise<void> {
-  const paced = new PacedSink(sink, context.signal)
-  for await (const request of requests) {
-    for await (const response of topics.follow(request, callOptions(context))) {
-      paced.send(response)
-      await paced.ready()
-    }
-    return
-  }
 }

@@ -6,6 +6,7 @@ import {
   defaultWindowBytes,
   errorCodes,
   type PeerSettings,
+  protocolError,
   StreamError,
 } from './protocol.js'
 import { ServerStream } from './stream.js'
@@ -179,8 +180,4 @@ export class FrameHandler implements FrameListener {
   #isIdle(streamId: number): boolean {
     return streamId > this.#streams.table.lastId || streamId % 2 === 0
   }
-}
-
-function protocolError(message: string): ConnectionError {
-  return new ConnectionError(errorCodes.protocolError, message)
 }

@@ -7,6 +7,7 @@ import {
   frameHeaderBytes,
   frameTypes,
   maxFrameBytes,
+  protocolError,
   StreamError,
 } from './protocol.js'
 
@@ -74,7 +75,7 @@ export class FrameParser {
         bytes[0] === tlsHandshakeRecord
           ? 'the client sent a TLS handshake to a plaintext port'
           : 'invalid HTTP/2 connection preface'
-      throw new ConnectionError(errorCodes.protocolError, problem)
+      throw protocolError(problem)
     }
     if (length < clientPreface.length) return 0
     this.#prefaceReceived = true
@@ -364,10 +365,6 @@ function sizeError(frame: string, length: number): ConnectionError {
     errorCodes.frameSizeError,
     `invalid length for ${frame}: ${length} bytes`,
   )
-}
-
-function protocolError(message: string): ConnectionError {
-  return new ConnectionError(errorCodes.protocolError, message)
 }
 
 /** Actions that are rate-limited because they cost the server more than the client. */

@@ -60,6 +60,10 @@ export class ConnectionError extends Error {
   }
 }
 
+export function protocolError(message: string): ConnectionError {
+  return new ConnectionError(errorCodes.protocolError, message)
+}
+
 /** A protocol violation that resets one stream with RST_STREAM. */
 export class StreamError extends Error {
   override readonly name = 'StreamError'

@@ -14,10 +14,12 @@ export interface TopicSpec {
 export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): void {
   checkName(name)
   if (partitions < 1 || partitions > maxPartitions) {
-    throw invalid(`the partition count must be between 1 and ${maxPartitions}, got ${partitions}`)
+    throw invalidTopic(
+      `the partition count must be between 1 and ${maxPartitions}, got ${partitions}`,
+    )
   }
   if (replicationFactor < 1) {
-    throw invalid(`the replication factor must be at least 1, got ${replicationFactor}`)
+    throw invalidTopic(`the replication factor must be at least 1, got ${replicationFactor}`)
   }
 }
 
@@ -26,12 +28,12 @@ export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): 
  * @throws MetastoreError `invalid-topic`
  */
 function checkName(name: string): void {
-  if (name === '') throw invalid('a topic name is required')
+  if (name === '') throw invalidTopic('a topic name is required')
   if (name.length > maxNameLength) {
-    throw invalid(`the topic name is too long: the limit is ${maxNameLength} characters`)
+    throw invalidTopic(`the topic name is too long: the limit is ${maxNameLength} characters`)
   }
   if (!/^[A-Za-z0-9._-]+$/.test(name) || name === '.' || name === '..') {
-    throw invalid(`invalid topic name ${quote(name)}: use letters, digits, ".", "_" or "-"`)
+    throw invalidTopic(`invalid topic name ${quote(name)}: use letters, digits, ".", "_" or "-"`)
   }
 }
 
@@ -56,6 +58,6 @@ export function placePartitions(
   )
 }
 
-function invalid(message: string): MetastoreError {
+export function invalidTopic(message: string): MetastoreError {
   return new MetastoreError('invalid-topic', message)
 }

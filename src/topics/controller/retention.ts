@@ -1,11 +1,11 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { type Clock, pause } from '../../base/clock.js'
-import { MetastoreError } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
 import type { PartitionGroups, Retention } from '../partitions/index.js'
 import type { Metadata } from './metadata.js'
 import { groupIdOf, type TopicMetadata } from './metadata-schema.js'
+import { invalidTopic } from './placement.js'
 
 /** How often leaders enforce retention. */
 const intervalMs = 10_000
@@ -18,12 +18,12 @@ const names = ['retention.ms', 'retention.bytes'] as const
  */
 export function readConfig(name: string, value: string): number | undefined {
   if (!names.some((known) => known === name)) {
-    throw invalid(`unknown topic setting ${quote(name)}: expected ${names.join(' or ')}`)
+    throw invalidTopic(`unknown topic setting ${quote(name)}: expected ${names.join(' or ')}`)
   }
   if (value === '' || value === '-1') return undefined
   const number = Number(value)
   if (/^\d+$/.test(value) && Number.isSafeInteger(number)) return number
-  throw invalid(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
+  throw invalidTopic(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
 }
 
 export interface CleanerOptions {
@@ -62,8 +62,4 @@ async function clean(
       .removeOld(group, retention)
       .catch((error: unknown) => onError('removing old records', error))
   }
-}
-
-function invalid(message: string): MetastoreError {
-  return new MetastoreError('invalid-topic', message)
 }

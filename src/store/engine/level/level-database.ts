@@ -3,7 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import type { ByteString } from '../../../base/bytes.js'
 import { crc32c } from '../../../base/crc32c.js'
 import { invariant, MetastoreError, messageOf } from '../../../base/errors.js'
-import { classifyIoError, systemCodeOf } from '../../../base/io-errors.js'
+import { classifyIoError, codeOf, systemCodeOf } from '../../../base/io-errors.js'
 import { isError } from '../../../base/realm.js'
 
 /**
@@ -156,10 +156,6 @@ function unusable(folder: string, why: string, cause?: unknown): MetastoreError 
   return new MetastoreError('data-directory-unusable', `data directory "${folder}" ${why}`, {
     cause,
   })
-}
-
-function codeOf(thrown: unknown): unknown {
-  return isError(thrown) && 'code' in thrown ? thrown.code : undefined
 }
 
 const checksumBytes = 4
