@@ -101,7 +101,11 @@ export async function createLogOfRestored(
     }
   }
   const { log } = await openWriteAheadLog({
-    ...{ fileSystem, groupId, memberId, configuration, random },
+    fileSystem,
+    groupId,
+    memberId,
+    configuration,
+    random,
     directory: join(storage.directory, 'log'),
     applied: 0,
     retain: { entries: 0, bytes: 0 },

@@ -52,7 +52,9 @@ export async function forceNewCluster(
   const configuration = { ...changes.reduce(changedBy, before), index }
   await log.append({ snapshot: undefined, entries, hardState, configuration, mustSync: true })
   return {
-    ...{ ...recovered, hardState, configuration },
+    ...recovered,
+    hardState,
+    configuration,
     entries: [...recovered.entries, ...entries],
   }
 }

@@ -138,7 +138,9 @@ export class LeaderRequests {
   ): Promise<MemberId> {
     const { raft, conditions } = this.options
     await conditions.waitFor(({ leaderId }) => leaderId !== noMember && maySend(leaderId), {
-      ...{ signal, deadlineMs, timeoutCode: 'no-leader' },
+      signal,
+      deadlineMs,
+      timeoutCode: 'no-leader',
     })
     return raft.status().leaderId
   }
@@ -154,7 +156,9 @@ export class LeaderRequests {
     const { memberId, transport, conditions } = this.options
     conditions
       .waitFor((status) => status.leaderId !== noMember && status.leaderId !== leaderId, {
-        ...{ signal: attempt, deadlineMs, timeoutCode: 'no-leader' },
+        signal: attempt,
+        deadlineMs,
+        timeoutCode: 'no-leader',
       })
       .then(() => attempt.abort(new MetastoreError('not-leader')))
       .catch(() => {})

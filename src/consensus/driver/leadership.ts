@@ -137,7 +137,9 @@ export async function transferLeadership(to: MemberId, options: TransferOptions)
   onWork()
   const deadlineMs = clock.nowMs() + timeoutMs
   await conditions.waitFor((status) => isTransferred(status, to), {
-    ...{ signal, deadlineMs, timeoutCode: 'request-timed-out' },
+    signal,
+    deadlineMs,
+    timeoutCode: 'request-timed-out',
   })
 }
 

@@ -3,47 +3,27 @@ import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
 import { isError } from '../../base/realm.js'
 import {
   type Configuration,
-  isMember,
-  type LogPosition,
   type MemberChange,
   type MemberId,
   type MemberProgress,
-  type Message,
   noMember,
   type Raft,
   type Role,
 } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
-import { Applier, Membership } from './applier.js'
 import { type BootstrappedNode, bootstrap } from './bootstrap.js'
-import { ForwardedProposals } from './forwarded-proposals.js'
-import { LeaderHealth } from './leader-health.js'
-import { LeaderRequests, type RequestHandler } from './leader-requests.js'
-import { Elections, LeaderConditions, type RoleListener, RoleListeners } from './leadership.js'
-import { LogCompactor } from './log-compactor.js'
+import type { RequestHandler } from './leader-requests.js'
+import type { RoleListener } from './leadership.js'
+import { NodeComponents } from './node-components.js'
 import {
   type NodeSettings,
-  type ProposalLimits,
   type ProposeOptions,
   type RaftNodeOptions,
   type ReadIndexOptions,
   settingsOf,
   type WaitOptions,
 } from './options.js'
-import {
-  type Envelope,
-  isApplyingBehind,
-  isOverloaded,
-  ProposalEncoder,
-  Proposals,
-  proposalIdBytes,
-  proposalIdOf,
-} from './proposals.js'
-import { ForwardedReads, LinearizableReads } from './read-index.js'
-import { ReadyLoop } from './ready-loop.js'
-import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
-import { SnapshotSender } from './snapshots/snapshot-sender.js'
-import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
+import { type Envelope, isOverloaded, proposalIdBytes, proposalIdOf } from './proposals.js'
 
 /**
  * One member of a Raft group. Connects the Raft core to the WAL, the state machine and the peers.
@@ -245,10 +225,10 @@ export class RaftNode {
   }
 
   private start(): void {
-    const { loop, dispatcher, elections, leaderRequests, snapshotReceiver } = this.components
+    const { loop, elections, leaderRequests, snapshotReceiver } = this.components
     this.options.transport?.start({
       receive: (message) => {
-        loop.guard(() => dispatcher.receive(message))
+        loop.guard(() => this.components.receive(message))
         loop.schedule()
       },
       connected: (peer) => loop.guard(() => elections.connected(peer)),
@@ -317,6 +297,7 @@ export class RaftNode {
     if (this.stopped) return
     this.stopped = true
     this.components.loop.stop()
+    this.components.commitUpdates.stop()
     this.ticker.stop()
     this.components.roles.clear()
     const error = new MetastoreError('server-stopped')
@@ -365,206 +346,5 @@ export class Ticker {
   stop(): void {
     this.#stopped = true
     this.#timer?.cancel()
-  }
-}
-
-interface NodeEvents {
-  /** Called on a fatal error. */
-  readonly onFailure: (cause: unknown) => void
-  readonly onRemoved: () => void
-}
-
-type CommonOptions = ReturnType<typeof commonOptions>
-
-/** Creates and wires up a node's components. The node starts them. */
-class NodeComponents {
-  readonly proposals: Proposals
-  readonly reads: LinearizableReads
-  readonly roles = new RoleListeners()
-  readonly conditions: LeaderConditions
-  readonly elections: Elections
-  readonly health: LeaderHealth
-  readonly leaderRequests: LeaderRequests
-  readonly snapshotSender: SnapshotSender
-  readonly snapshotReceiver: SnapshotReceiver
-  readonly compactor: LogCompactor
-  readonly membership: Membership
-  readonly applier: Applier
-  readonly loop: ReadyLoop
-  readonly dispatcher: MessageDispatcher
-
-  constructor(
-    options: RaftNodeOptions,
-    settings: NodeSettings,
-    private readonly bootstrapped: BootstrappedNode,
-    events: NodeEvents,
-  ) {
-    const common = commonOptions(options, settings, bootstrapped, events)
-    const { memberId, raft, clock, run } = common
-    this.proposals = new Proposals({ ...common, encoder: new ProposalEncoder(memberId, run) })
-    this.reads = new LinearizableReads(common)
-    this.conditions = new LeaderConditions(raft, clock)
-    this.snapshotSender = this.createSnapshotSender(common)
-    this.snapshotReceiver = this.createSnapshotReceiver(common)
-    const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
-    this.compactor = new LogCompactor({ ...common, oldestNeededIndex })
-    this.membership = new Membership(common)
-    this.applier = this.createApplier(common)
-    const { proposals, reads, roles, conditions, snapshotSender, snapshotReceiver, applier } = this
-    const forwardedReads = new ForwardedReads(common)
-    const handOver = () => void this.elections.tryTransfer()
-    this.health = new LeaderHealth({ ...common, onDiskStalled: handOver })
-    this.loop = new ReadyLoop({
-      ...{ ...common, proposals, reads, forwardedReads, roles, conditions },
-      ...{ snapshotSender, snapshotReceiver, applier },
-      onSnapshotInstalled: (snapshot) => this.snapshotInstalled(snapshot),
-      onLogReplaced: () => this.membership.snapshotInstalled(),
-      onOutOfSpace: handOver,
-    })
-    this.elections = new Elections({ ...common, conditions, onWork: () => this.loop.schedule() })
-    this.leaderRequests = new LeaderRequests({ ...common, conditions, retryMs: settings.tickMs })
-    const forwardedProposals = new ForwardedProposals(common)
-    this.dispatcher = new MessageDispatcher({
-      ...{ ...common, proposals, forwardedProposals, reads, forwardedReads, health: this.health },
-    })
-  }
-
-  private createSnapshotSender(common: CommonOptions): SnapshotSender {
-    return new SnapshotSender({
-      ...common,
-      applied: () => (this.applier.isIdle ? this.applier.applied : undefined),
-      onEnded: () => this.loop.schedule(),
-    })
-  }
-
-  private createSnapshotReceiver(common: CommonOptions): SnapshotReceiver {
-    return new SnapshotReceiver({
-      ...common,
-      step: (request) => {
-        this.loop.guard(() => common.raft.step(request))
-        this.loop.schedule()
-      },
-      onStaged: () => this.loop.schedule(),
-    })
-  }
-
-  private createApplier(common: CommonOptions): Applier {
-    return new Applier({
-      ...common,
-      proposalOf: (entry) => this.proposals.proposalOf(entry),
-      applyConfigurationChanges: (entries) => this.membership.applyChanges(entries),
-      onApplied: ({ index, term }) => {
-        common.raft.applied(index)
-        this.proposals.appliedTo({ index, term })
-        this.reads.appliedTo(index)
-        this.compactor.afterApply({ index, term })
-        this.snapshotSender.startTransfers({ index, term })
-        this.loop.guard(() => this.loop.run())
-        this.membership.applied()
-      },
-      onIdle: () => {
-        if (this.snapshotReceiver.hasStaged) this.loop.schedule()
-      },
-    })
-  }
-
-  private snapshotInstalled({ index, term }: LogPosition): void {
-    this.bootstrapped.raft.applied(index)
-    this.applier.reset({ index, term })
-    this.reads.appliedTo(index)
-    this.proposals.snapshotInstalled(index)
-    this.compactor.snapshotInstalled({ index, term })
-  }
-}
-
-/** Options shared by several components. */
-function commonOptions(
-  options: RaftNodeOptions,
-  settings: NodeSettings,
-  bootstrapped: BootstrappedNode,
-  events: NodeEvents,
-) {
-  const { memberId, clock, transport, stateMachine, onDropped, onLeaderChange } = options
-  let lastId = 0
-  return {
-    ...settings,
-    ...bootstrapped,
-    ...events,
-    ...{ memberId, clock, transport, stateMachine, onDropped, onLeaderChange },
-    onBackgroundError: options.onBackgroundError ?? (() => {}),
-    limits: settings.proposalLimits,
-    timeoutMs: settings.requestTimeoutMs,
-    /** A random number for this run of the process. */
-    run: options.random.below(0x1_0000_0000),
-    /** Returns a new id for each ReadIndex round. */
-    nextId: () => ++lastId,
-  }
-}
-
-interface MessageDispatcherOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly proposals: Proposals
-  readonly forwardedProposals: ForwardedProposals
-  readonly reads: LinearizableReads
-  readonly forwardedReads: ForwardedReads
-  readonly health: LeaderHealth
-  readonly limits: ProposalLimits
-  readonly onDropped: RaftNodeOptions['onDropped']
-}
-
-/** Validates peer messages and dispatches them to the right component. */
-class MessageDispatcher {
-  constructor(private readonly options: MessageDispatcherOptions) {}
-
-  receive(message: PeerMessage): void {
-    if (this.isFromNonMember(message)) return
-    const problem = isNodeMessage(message)
-      ? this.handleNodeMessage(message)
-      : this.handleRaftMessage(message)
-    if (problem !== undefined) this.options.onDropped?.(message, problem)
-  }
-
-  /**
-   * Responses and node messages from non-members are ignored; they may come from a member that was
-   * just removed or added. Raft requests are accepted from any sender.
-   */
-  private isFromNonMember(message: PeerMessage): boolean {
-    const countsForMembers = isNodeMessage(message) || message.type.endsWith('-response')
-    return countsForMembers && !isMember(this.options.raft.configuration, message.from)
-  }
-
-  /** Returns why the message is invalid, or undefined. */
-  private handleNodeMessage(message: NodeMessage): string | undefined {
-    const { memberId, raft, proposals, forwardedProposals, reads, forwardedReads } = this.options
-    if (message.to !== memberId) return 'addressed to another member'
-    if (message.from === memberId) return 'sender and recipient are the same member'
-    switch (message.type) {
-      case 'proposals':
-        return forwardedProposals.receive(message)
-      case 'proposals-refused':
-        proposals.handleRejection(message)
-        return undefined
-      case 'read-index-request':
-        forwardedReads.start(message)
-        return undefined
-      case 'read-index-response':
-        reads.handleResponse(message, raft.status().applied)
-        return undefined
-      case 'process-heartbeat':
-        return 'process heartbeat sent to a Raft group'
-    }
-  }
-
-  /** Returns why the message is invalid, or undefined. */
-  private handleRaftMessage(message: Message): string | undefined {
-    if (message.type === 'snapshot-request') return 'snapshot request without snapshot data'
-    const { raft, limits, health } = this.options
-    const problem = raft.validate(message)
-    if (problem !== undefined) return problem
-    if (message.type === 'heartbeat-response') health.heartbeatAcknowledged(message.from)
-    const hasEntries = message.type === 'append-request' && message.entries.length > 0
-    if (!hasEntries || !isApplyingBehind(raft.logStatus, limits)) raft.step(message)
-    return undefined
   }
 }

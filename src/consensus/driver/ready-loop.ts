@@ -1,76 +1,107 @@
-import type { Clock, Timer } from '../../base/clock.js'
-import { hasCode, invariant } from '../../base/errors.js'
+import { hasCode, type MetastoreError } from '../../base/errors.js'
 import {
+  type Entry,
+  entriesLost,
   type LogPosition,
   type MemberId,
   type Message,
   noMember,
   type Raft,
+  type ReadState,
   type Ready,
+  type SnapshotMetadata,
   type SoftState,
 } from '../raft/index.js'
-import type { LogStorage } from '../wal/log-storage.js'
-import { type Applier, isSingleMember } from './applier.js'
-import type { LeaderConditions, RoleListeners } from './leadership.js'
-import type { RaftNodeOptions } from './options.js'
-import type { Proposals } from './proposals.js'
-import type { ForwardedReads, LinearizableReads } from './read-index.js'
-import type { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
-import type { SnapshotSender } from './snapshots/snapshot-sender.js'
-import type { Transport } from './transport.js'
+import type { PeerMessage, Transport } from './transport.js'
+
+/** What differs between the key-value group and a partition. {@link ReadyLoop} orders the calls. */
+export interface ReadyHost {
+  /** Called before a valid message is passed to Raft. Returns false to drop it. */
+  admits(message: Message): boolean
+  /** Passes queued requests to Raft. Called before each Ready is taken. */
+  submitWaiting?(): void
+  /** Passes a received snapshot to Raft, if one is waiting. Called when no Ready is pending. */
+  submitSnapshot?(): boolean
+
+  roleChanged(state: SoftState): void
+  leaderChanged(leaderId: MemberId, term: number): void
+  /** Starts a transfer for each `snapshot-request` and returns the remaining messages. */
+  sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[]
+  /** Replaces the state. Returns a promise if that is asynchronous. */
+  installSnapshot(snapshot: SnapshotMetadata): Promise<void> | undefined
+  /** Called once the state is replaced, before the log is. */
+  snapshotInstalled(snapshot: SnapshotMetadata): void
+  /** Writes the snapshot position, entries and hard state. Writes must complete in order. */
+  persist(ready: Ready): Promise<void>
+  /** Called once a snapshot has durably replaced the log. */
+  logReplaced?(): void
+  confirmReads(states: readonly ReadState[]): void
+  /** Applies committed entries, now or later, and reports them to `Raft.applied`. */
+  apply(entries: readonly Entry[]): void
+  /** Called with the followers that need entries that were compacted. */
+  snapshotsNeeded(members: readonly MemberId[]): void
+  readyProcessed?(ready: Ready): void
+
+  /** Called with an invalid message, which is dropped. */
+  dropped?(message: Message, problem: string): void
+  /** Called with a message that shows that the log has lost acknowledged entries. It is dropped. */
+  entriesLost?(message: Message): void
+  /** Called when a write failed because the disk is full. The write is never acknowledged. */
+  outOfSpace(error: MetastoreError): void
+  /** Called when the group cannot continue. */
+  failed(cause: unknown): void
+}
 
 interface ReadyLoopOptions {
   readonly memberId: MemberId
   readonly raft: Raft
-  readonly log: LogStorage
   readonly transport: Transport | undefined
-  readonly clock: Clock
-  readonly applier: Applier
-  readonly proposals: Proposals
-  readonly reads: LinearizableReads
-  readonly forwardedReads: ForwardedReads
-  readonly roles: RoleListeners
-  readonly conditions: LeaderConditions
-  readonly snapshotSender: SnapshotSender
-  readonly snapshotReceiver: SnapshotReceiver
-  readonly onLeaderChange: RaftNodeOptions['onLeaderChange']
-  /** Called after the state machine installs a snapshot from the leader. */
-  readonly onSnapshotInstalled: (snapshot: LogPosition) => void
-  /** Called after `onSnapshotInstalled`, once the log has also been durably replaced. */
-  readonly onLogReplaced: () => void
-  readonly defer: (callback: () => void) => void
-  /** Called when a write failed because the disk is full. */
-  readonly onOutOfSpace: () => void
-  /** Called on a fatal error. */
-  readonly onFailure: (cause: unknown) => void
+  readonly scheduler: ReadyScheduler
 }
 
 /**
- * Drives Raft: for each Ready, persists its entries, sends its messages and applies its committed
- * entries.
+ * Drives one Raft group: for each Ready, sends its messages, persists its entries and applies its
+ * committed entries. A process may have thousands, so it holds no timers or closures.
  */
 export class ReadyLoop {
-  private readonly commitUpdates: CommitUpdateTimer
-  private leaderId = noMember
-  private scheduled = false
-  private running = false
+  readonly #host: ReadyHost
+  readonly #memberId: MemberId
+  readonly #raft: Raft
+  readonly #transport: Transport | undefined
+  readonly #scheduler: ReadyScheduler
+  #leaderId = noMember
+  #scheduled = false
+  #running = false
   /** While a snapshot is being installed, no Ready is taken. */
-  private installing = false
-  private stopped = false
+  #installing = false
+  #stopped = false
 
-  constructor(private readonly options: ReadyLoopOptions) {
-    const { raft, clock } = options
-    this.commitUpdates = new CommitUpdateTimer(raft, clock, () => this.schedule())
+  constructor(host: ReadyHost, { memberId, raft, transport, scheduler }: ReadyLoopOptions) {
+    this.#host = host
+    this.#memberId = memberId
+    this.#raft = raft
+    this.#transport = transport
+    this.#scheduler = scheduler
   }
 
-  /** Runs `step` unless the node has stopped. Any exception is fatal. */
+  /** Runs `step` unless the loop has stopped. Any exception is fatal. */
   guard(step: () => void): void {
-    if (this.stopped) return
+    if (this.#stopped) return
     try {
       step()
     } catch (error) {
-      this.options.onFailure(error)
+      this.#host.failed(error)
     }
+  }
+
+  /** Passes a peer's message to Raft. Returns false if it was dropped. */
+  step(message: Message): boolean {
+    const problem = this.#raft.validate(message)
+    if (problem === entriesLost) this.#host.entriesLost?.(message)
+    else if (problem !== undefined) this.#host.dropped?.(message, problem)
+    if (problem !== undefined || !this.#host.admits(message)) return false
+    this.#raft.step(message)
+    return true
   }
 
   /**
@@ -78,203 +109,142 @@ export class ReadyLoop {
    * and one write.
    */
   schedule(): void {
-    if (this.scheduled || this.stopped) return
-    this.scheduled = true
-    this.options.defer(() => {
-      this.scheduled = false
-      this.guard(() => this.run())
-    })
+    if (this.#scheduled || this.#stopped) return
+    this.#scheduled = true
+    this.#scheduler.add(this)
   }
 
-  /** Processes all pending Readys. */
-  run(): void {
-    if (this.running || this.installing) return
-    const { applier, snapshotReceiver } = this.options
-    this.running = true
-    try {
-      this.processAll()
-      while (!this.stopped && !this.installing && applier.isIdle && snapshotReceiver.hasStaged) {
-        snapshotReceiver.submitStaged()
-        this.processAll()
-      }
-    } finally {
-      this.running = false
-    }
-  }
-
-  /** Idempotent. */
-  stop(): void {
-    this.stopped = true
-    this.commitUpdates.stop()
-  }
-
-  private processAll(): void {
-    this.submitWaiting()
-    while (!this.stopped && !this.installing && this.options.raft.hasReady()) {
-      this.process(this.options.raft.ready())
-      this.submitWaiting()
-    }
-  }
-
-  private submitWaiting(): void {
-    const { raft, proposals, reads } = this.options
-    if (proposals.hasWaiting) proposals.submit(raft)
-    if (reads.hasWaiting) reads.startRound(raft)
-  }
-
-  private process(ready: Ready): void {
-    const { transport, snapshotSender, snapshotReceiver } = this.options
-    const { softState, messages, snapshotTargets, snapshot } = ready
-    if (softState !== undefined) this.changeRole(softState)
-    if (messages.length > 0) transport?.send(snapshotSender.sendSnapshotsAmong(messages))
-    snapshotSender.request(snapshotTargets)
-    const install = snapshotReceiver.installerOf(snapshot)
-    if (install === undefined) this.storeAndApply(ready)
-    else this.install(ready, install)
-  }
-
-  private storeAndApply(ready: Ready): void {
-    const { reads, forwardedReads, applier } = this.options
-    this.store(ready)
-    for (const state of ready.readStates) {
-      if (!forwardedReads.confirm(state)) reads.confirm(state, applier.applied.index)
-    }
-    if (ready.committedEntries.length > 0) applier.push(ready.committedEntries)
-    this.commitUpdates.readyProcessed(ready.entries.length > 0)
-  }
-
-  /** Appends to the log, then sends the messages that depend on the write. */
-  private store({ snapshot, hardState, entries, messagesAfterPersist, mustSync }: Ready): void {
-    const isEmpty = snapshot === undefined && hardState === undefined && entries.length === 0
-    if (isEmpty && messagesAfterPersist.length === 0) return
-    const { log, snapshotReceiver, onLogReplaced } = this.options
-    const write = { snapshot, entries, hardState, configuration: undefined, mustSync }
-    const last = entries.at(-1) ?? snapshot
-    const finish = () => {
-      this.stored(last, messagesAfterPersist)
-      if (snapshot === undefined) return
-      snapshotReceiver.installed()
-      onLogReplaced()
-    }
-    log.append(write).then(() => this.guard(finish), this.storeFailed)
-  }
-
-  private stored(last: LogPosition | undefined, messages: readonly Message[]): void {
-    const { raft, memberId, transport } = this.options
-    const others: Message[] = []
-    if (last !== undefined) raft.persisted(last.index, last.term)
-    for (const message of messages) {
-      if (message.to === memberId) raft.step(message)
-      else others.push(message)
-    }
-    if (others.length > 0) transport?.send(others)
+  /** Called by the scheduler. */
+  runScheduled(): void {
+    this.#scheduled = false
     this.run()
   }
 
-  /**
-   * After a full disk, the member stores no entries until restarted, but keeps serving reads for as
-   * long as it can.
-   */
-  private readonly storeFailed = (error: unknown): void => {
-    const { raft, proposals, onOutOfSpace, onFailure } = this.options
-    if (!hasCode(error, 'no-space')) {
-      onFailure(error)
-      return
+  /** Processes all pending Readys. Any exception is fatal. */
+  run(): void {
+    if (this.#running || !this.#isActive) return
+    this.#running = true
+    try {
+      do this.#processAll()
+      while (this.#isActive && this.#host.submitSnapshot?.())
+    } catch (error) {
+      this.#host.failed(error)
+    } finally {
+      this.#running = false
     }
-    proposals.outOfSpace(error, raft.status().commit, isSingleMember(raft.configuration))
-    this.guard(onOutOfSpace)
   }
 
-  /**
-   * Installs a snapshot in the state machine, then replaces the log. After a crash between the two
-   * steps, recovery finds the log behind the state and replaces it.
-   */
-  private install(ready: Ready, install: () => Promise<void>): void {
-    const { snapshot } = ready
-    invariant(snapshot !== undefined, 'the Ready to install has a snapshot')
-    this.installing = true
-    const finish = () => {
-      this.installing = false
-      this.options.onSnapshotInstalled(snapshot)
-      this.storeAndApply(ready)
-      this.run()
-    }
-    install().then(() => this.guard(finish), this.options.onFailure)
-  }
-
-  private changeRole({ role, leaderId }: SoftState): void {
-    const { roles, proposals, reads, forwardedReads, raft, conditions } = this.options
-    const wasLeader = roles.current === 'leader'
-    proposals.leaderChanged(wasLeader)
-    if (wasLeader) forwardedReads.leadershipLost()
-    if (wasLeader && role !== 'leader') this.options.snapshotSender.leadershipLost()
-    reads.leaderChanged()
-    const { term } = raft.status()
-    roles.change(role, term)
-    conditions.check()
-    if (leaderId === this.leaderId) return
-    this.leaderId = leaderId
-    this.options.onLeaderChange?.(leaderId, term)
-  }
-}
-
-/** Maximum time to wait for new entries to carry the commit index. */
-const maxDelayMs = 5
-
-/**
- * Followers normally learn the commit index with the next entries. If none follow soon, this timer
- * sends it separately. Always sending it separately cost 20% of CPU time with one sequential
- * writer.
- */
-export class CommitUpdateTimer {
-  readonly #raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>
-  readonly #clock: Clock
-  readonly #onDue: () => void
-  #timer: Timer | undefined
-  #lastAppendMs = Number.NEGATIVE_INFINITY
-  #expectsEntries = false
-  #stopped = false
-
-  /** `onDue` is called when Raft has messages to send. */
-  constructor(
-    raft: Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate'>,
-    clock: Clock,
-    onDue: () => void,
-  ) {
-    this.#raft = raft
-    this.#clock = clock
-    this.#onDue = onDue
-  }
-
-  /** Called after every Ready. */
-  readyProcessed(hadEntries: boolean): void {
-    if (this.#stopped) return
-    if (hadEntries) {
-      const nowMs = this.#clock.nowMs()
-      this.#expectsEntries = nowMs - this.#lastAppendMs < maxDelayMs
-      this.#lastAppendMs = nowMs
-    }
-    if (this.#timer === undefined && this.#raft.commitUpdateDeferred) this.#sendOrWait()
+  /** Handles a failed write. A full disk is survivable; any other error is fatal. */
+  storageFailed(error: unknown): void {
+    if (hasCode(error, 'no-space')) this.#host.outOfSpace(error)
+    else this.#host.failed(error)
   }
 
   /** Idempotent. */
   stop(): void {
     this.#stopped = true
-    this.#timer?.cancel()
-    this.#timer = undefined
   }
 
-  /** Waits for more entries only if recent ones arrived in quick succession. */
-  #sendOrWait(): void {
-    const leftMs = this.#lastAppendMs + maxDelayMs - this.#clock.nowMs()
-    if (!this.#expectsEntries || leftMs <= 0) this.#raft.sendCommitUpdate()
-    else this.#timer = this.#clock.schedule(leftMs, () => this.#due())
+  get #isActive(): boolean {
+    return !this.#stopped && !this.#installing
   }
 
-  #due(): void {
-    this.#timer = undefined
-    if (!this.#raft.commitUpdateDeferred) return
-    this.#sendOrWait()
-    if (this.#timer === undefined) this.#onDue()
+  #processAll(): void {
+    this.#host.submitWaiting?.()
+    while (this.#isActive && this.#raft.hasReady()) {
+      this.#process(this.#raft.ready())
+      this.#host.submitWaiting?.()
+    }
+  }
+
+  #process(ready: Ready): void {
+    const { softState, messages, snapshot } = ready
+    if (softState !== undefined) this.#changeRole(softState)
+    if (messages.length > 0) this.#transport?.send(this.#host.sendSnapshotsAmong(messages))
+    if (snapshot === undefined) this.#persistAndApply(ready)
+    else this.#install(ready, snapshot)
+  }
+
+  #changeRole(state: SoftState): void {
+    this.#host.roleChanged(state)
+    if (state.leaderId === this.#leaderId) return
+    this.#leaderId = state.leaderId
+    this.#host.leaderChanged(state.leaderId, this.#raft.term)
+  }
+
+  /** Replaces the state before the log, so that a crash never leaves the log ahead of the state. */
+  #install(ready: Ready, snapshot: SnapshotMetadata): void {
+    const finish = () => {
+      this.#installing = false
+      this.#raft.applied(snapshot.index)
+      this.#host.snapshotInstalled(snapshot)
+      this.#persistAndApply(ready)
+      this.run()
+    }
+    this.#installing = true
+    const installing = this.#host.installSnapshot(snapshot)
+    if (installing === undefined) finish()
+    else {
+      installing.then(
+        () => this.guard(finish),
+        (error) => this.#host.failed(error),
+      )
+    }
+  }
+
+  #persistAndApply(ready: Ready): void {
+    const { readStates, committedEntries, snapshotTargets } = ready
+    this.#persist(ready)
+    if (readStates.length > 0) this.#host.confirmReads(readStates)
+    if (committedEntries.length > 0) this.#host.apply(committedEntries)
+    // A snapshot captured now is sent with the next Ready, before that one's entries are applied.
+    if (snapshotTargets.length > 0) this.#host.snapshotsNeeded(snapshotTargets)
+    this.#host.readyProcessed?.(ready)
+  }
+
+  /** Appends to the log, then sends the messages that depend on the write. */
+  #persist(ready: Ready): void {
+    const { snapshot, hardState, entries, messagesAfterPersist } = ready
+    const last = entries.at(-1) ?? snapshot
+    if (last === undefined && hardState === undefined && messagesAfterPersist.length === 0) return
+    const finish = () => {
+      this.#persisted(last, messagesAfterPersist)
+      if (snapshot !== undefined) this.#host.logReplaced?.()
+    }
+    this.#host.persist(ready).then(
+      () => this.guard(finish),
+      (error) => this.storageFailed(error),
+    )
+  }
+
+  #persisted(last: LogPosition | undefined, messages: readonly Message[]): void {
+    const others: Message[] = []
+    if (last !== undefined) this.#raft.persisted(last.index, last.term)
+    for (const message of messages) {
+      if (message.to === this.#memberId) this.#raft.step(message)
+      else others.push(message)
+    }
+    if (others.length > 0) this.#transport?.send(others)
+    this.run()
+  }
+}
+
+/** Runs all scheduled loops in one deferred callback, so that they can share a write. */
+export class ReadyScheduler {
+  readonly #defer: (callback: () => void) => void
+  #loops: ReadyLoop[] = []
+
+  constructor(defer: (callback: () => void) => void) {
+    this.#defer = defer
+  }
+
+  add(loop: ReadyLoop): void {
+    if (this.#loops.push(loop) === 1) this.#defer(this.#runAll)
+  }
+
+  readonly #runAll = (): void => {
+    const loops = this.#loops
+    this.#loops = []
+    for (const loop of loops) loop.runScheduled()
   }
 }

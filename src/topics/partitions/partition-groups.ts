@@ -1,10 +1,11 @@
 import type { Clock } from '../../base/clock.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/timers.js'
 import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
 import { Ticker } from '../../consensus/driver/raft-node.js'
+import { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
 import type { MemberId } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
 import { heartbeatGroupId, Presence } from './presence.js'
@@ -146,9 +147,7 @@ class Groups implements PartitionGroups {
   readonly #listeners = new Set<LeaderListener>()
   readonly #presence: Presence
   readonly #ticker: Ticker
-  readonly #defer: (callback: () => void) => void
-  /** Replicas with pending work. */
-  #scheduled = new Set<Replica>()
+  readonly #scheduler: ReadyScheduler
   /** Cached members that share a group with this one. */
   #peers: ReadonlySet<MemberId> | undefined
   #outOfSpace: MetastoreError | undefined
@@ -159,7 +158,9 @@ class Groups implements PartitionGroups {
     this.#options = options
     this.#storage = storage
     storage.attach((id) => this.#replicas.get(id))
-    this.#defer = options.defer ?? ((callback) => void setImmediate(callback))
+    this.#scheduler = new ReadyScheduler(
+      options.defer ?? ((callback) => void setImmediate(callback)),
+    )
     this.#presence = new Presence({
       memberId,
       transport: network.transport(heartbeatGroupId),
@@ -273,27 +274,31 @@ class Groups implements PartitionGroups {
   #newReplica({ id, replicas }: PartitionGroup, stored: StoredReplica): Replica {
     const { memberId, network, clock, dateMs, random } = this.#options
     return new Replica({
-      ...{ groupId: id, memberId, clock, dateMs, random, replicas, ...stored },
+      groupId: id,
+      memberId,
+      clock,
+      dateMs,
+      random,
+      replicas,
+      ...stored,
       store: (write) => this.#storage.append(id, write),
       transfers: this.#transfers,
       transport: network.transport(id),
       isPresent: (member) => this.#presence.has(member),
-      schedule: (replica) => this.#schedule(replica),
+      scheduler: this.#scheduler,
       onLeaderChange: (leaderId, term) => {
         for (const listener of this.#listeners) listener(id, leaderId, term)
       },
       onReplicasChange: () => {
         this.#peers = undefined
       },
-      onFailure: (error) => this.#failed(error),
+      onOutOfSpace: (error) => this.#retireAll(error),
+      onFailure: this.#options.onFatal,
     })
   }
 
-  #failed(error: unknown): void {
-    if (!hasCode(error, 'no-space')) {
-      this.#options.onFatal(error)
-      return
-    }
+  /** The log is shared, so a full disk affects every replica. */
+  #retireAll(error: MetastoreError): void {
     if (this.#outOfSpace !== undefined) return
     this.#outOfSpace = error
     this.#presence.leave()
@@ -330,16 +335,6 @@ class Groups implements PartitionGroups {
       excess -= replica.newBytes
       void replica.makeCheckpoint()
     }
-  }
-
-  #schedule(replica: Replica): void {
-    this.#scheduled.add(replica)
-    if (this.#scheduled.size > 1) return
-    this.#defer(() => {
-      const scheduled = this.#scheduled
-      this.#scheduled = new Set()
-      for (const each of scheduled) each.run()
-    })
   }
 
   #countPeers(): ReadonlySet<MemberId> {

@@ -246,12 +246,11 @@ export class Records {
     return isUnderWay && this.#store.endOffset === transfer.endOffset
   }
 
-  /** Commits the transfer and returns the state to persist. */
-  completeTransfer(): Buffer {
+  /** Commits the transfer. The caller then persists {@link state}. */
+  completeTransfer(): void {
     if (this.#transfer !== undefined) this.#takeSummary(this.#transfer.summary)
     this.#transfer = undefined
     this.#endOffset = this.#store.endOffset
-    return this.state
   }
 
   /** No-op if the transfer is no longer active. */

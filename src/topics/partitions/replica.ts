@@ -11,6 +11,11 @@ import type {
   WaitOptions,
 } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
+import {
+  type ReadyHost,
+  ReadyLoop,
+  type ReadyScheduler,
+} from '../../consensus/driver/ready-loop.js'
 import { isNodeMessage } from '../../consensus/driver/transport.js'
 import {
   defaultRaftLimits,
@@ -22,11 +27,13 @@ import {
   noMember,
   type ProposeResult,
   Raft,
+  type ReadState,
   type Ready,
   type Role,
   type SnapshotMetadata,
+  type SoftState,
 } from '../../consensus/raft/index.js'
-import type { GroupCheckpoint, GroupWrite } from '../../consensus/wal/shared-log.js'
+import type { GroupWrite } from '../../consensus/wal/shared-log.js'
 import { PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import {
@@ -76,10 +83,10 @@ export interface ReplicaOptions {
   /** Returns the Unix time in milliseconds. */
   readonly dateMs: () => number
   readonly random: Random
-  /** Defers {@link Replica.run} until the event loop has handled pending I/O. */
-  readonly schedule: (replica: Replica) => void
+  readonly scheduler: ReadyScheduler
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void
   readonly onReplicasChange: () => void
+  readonly onOutOfSpace: (error: MetastoreError) => void
   /** Called with the error when the replica cannot continue. */
   readonly onFailure: (error: unknown) => void
 }
@@ -120,10 +127,11 @@ export interface ReadOptions {
   readonly waitMs?: number | undefined
 }
 
-/** A partition replica, which drives Raft and stores the committed records. */
-export class Replica {
+/** A partition replica: a Raft group member whose state is the committed records. */
+export class Replica implements ReadyHost {
   readonly #options: ReplicaOptions
   readonly #raft: Raft
+  readonly #loop: ReadyLoop
   readonly #idleness: Idleness
   readonly #campaigns: Campaigns
   readonly #leadership: PartitionLeader
@@ -133,7 +141,6 @@ export class Replica {
     bytes: Number.POSITIVE_INFINITY,
   })
   readonly #sender: RecordSender
-  #leaderId = noMember
   #applied: LogPosition
   /** The last log index covered by the record store. */
   #checkpointIndex: number
@@ -146,17 +153,25 @@ export class Replica {
 
   constructor(options: ReplicaOptions) {
     const { memberId, checkpoint, random, clock, transport, isPresent, isNew } = options
-    const { hardState, entries, records, transfers: queue } = options
+    const { hardState, entries, records, transfers: queue, scheduler } = options
     this.#options = options
     this.#applied = checkpoint
     this.#checkpointIndex = checkpoint.index
     this.#raft = new Raft({
-      ...{ id: memberId, electionTicks, heartbeatTicks, random, preVote: true, checkQuorum: true },
-      ...{ configuration: checkpoint.configuration, hardState, applied: checkpoint.index },
+      id: memberId,
+      electionTicks,
+      heartbeatTicks,
+      random,
+      preVote: true,
+      checkQuorum: true,
+      configuration: checkpoint.configuration,
+      hardState,
+      applied: checkpoint.index,
       log: { previous: checkpoint, entries },
       limits: { ...defaultRaftLimits, maxUncommittedBytes: 32 * mebibyte },
     })
     const raft = this.#raft
+    this.#loop = new ReadyLoop(this, { memberId, raft, transport, scheduler })
     const send = (messages: readonly PeerMessage[]) => transport.send(messages)
     this.#idleness = new Idleness({ memberId, raft, isPresent, send })
     const greet = (to: MemberId) => {
@@ -165,20 +180,23 @@ export class Replica {
     this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
     this.#leadership = new PartitionLeader({ raft, clock, onWork: () => this.#wake() })
     transport.start({
-      receive: (message) => this.#guard(() => this.#receive(message)),
+      receive: (message) => this.#loop.guard(() => this.#receive(message)),
       connected: () => {},
       receiveSnapshot: (request, pieces) => this.#receiveRecords(request, pieces),
       handleRequest: async (_from, request) => handleReplicaRequest(request, records),
     })
     this.#sender = new RecordSender({
-      ...{ records, transport, clock, queue },
+      records,
+      transport,
+      clock,
+      queue,
       onEnded: (to, arrived) => {
-        this.#guard(() => raft.reportSnapshot(to, arrived))
-        options.schedule(this)
+        this.#loop.guard(() => raft.reportSnapshot(to, arrived))
+        this.#loop.schedule()
       },
     })
     this.#campaigns.start(isNew)
-    options.schedule(this)
+    this.#loop.schedule()
   }
 
   get replicas(): readonly MemberId[] {
@@ -206,7 +224,7 @@ export class Replica {
   /** Flushes new records to the store so that the log can be compacted. */
   makeCheckpoint(): Promise<void> {
     this.#checkpointing ??= this.#makeCheckpoint()
-      .catch((error: unknown) => this.#fail(error))
+      .catch((error: unknown) => this.#loop.storageFailed(error))
       .finally(() => {
         this.#checkpointing = undefined
       })
@@ -224,8 +242,17 @@ export class Replica {
       return { id, match, lag: lastIndex - match }
     })
     return {
-      ...{ role, leaderId, term, commit, applied, endOffset, firstOffset, sizeBytes },
-      ...{ replicas: this.replicas, followers, isRetired },
+      role,
+      leaderId,
+      term,
+      commit,
+      applied,
+      endOffset,
+      firstOffset,
+      sizeBytes,
+      replicas: this.replicas,
+      followers,
+      isRetired,
     }
   }
 
@@ -292,13 +319,13 @@ export class Replica {
 
   #wake(): void {
     this.#idleness.wake()
-    this.#options.schedule(this)
+    this.#loop.schedule()
   }
 
   tick(nowMs: number): void {
     if (this.#reads.count > 0) this.#reads.expire(nowMs)
     this.#leadership.conditions.check()
-    this.#guard(() => {
+    this.#loop.guard(() => {
       if (this.#idleness.isIdle) {
         this.#idleness.idleTick()
         return
@@ -307,34 +334,30 @@ export class Replica {
       this.#raft.tick()
       this.#campaigns.tick()
       this.#idleness.ticked()
-      this.#run()
+      this.#loop.run()
     })
   }
 
   /** Called when a peer process starts. */
   appeared(member: MemberId): void {
-    if (this.members.includes(member)) this.#guard(() => this.#idleness.wake())
+    if (this.members.includes(member)) this.#loop.guard(() => this.#idleness.wake())
   }
 
   /** Called when a peer process goes down. */
   gone(member: MemberId): void {
     if (!this.members.includes(member)) return
     this.#sender.stop(member)
-    this.#guard(() => {
+    this.#loop.guard(() => {
       if (this.#raft.status().leaderId === member) this.#leaderGone()
       else this.#idleness.memberGone()
-      this.#run()
+      this.#loop.run()
     })
-  }
-
-  /** Processes all pending Raft output. */
-  run(): void {
-    this.#guard(() => this.#run())
   }
 
   /** Leaves Raft as if crashed, but remains readable. */
   retire(error: MetastoreError): void {
     this.#retired = error
+    this.#loop.stop()
     for (const append of this.#appends) append.reject(error)
     this.#leadership.conditions.rejectAll(new MetastoreError('leader-changed'))
     this.#sender.stopAll()
@@ -344,6 +367,7 @@ export class Replica {
   async stop(): Promise<void> {
     if (this.#stopped) return
     this.#stopped = true
+    this.#loop.stop()
     const error = new MetastoreError('server-stopped')
     this.#appends.rejectAll(error)
     this.#reads.rejectAll(error)
@@ -354,86 +378,60 @@ export class Replica {
     await this.#checkpointing
   }
 
-  #guard(step: () => void): void {
-    if (this.#stopped || this.#retired !== undefined) return
-    try {
-      step()
-    } catch (error) {
-      this.#fail(error)
-    }
-  }
-
-  #fail(error: unknown): void {
-    if (!this.#stopped) this.#options.onFailure(error)
-  }
-
-  #receive(message: PeerMessage): void {
+  admits(message: Message): boolean {
     const raft = this.#raft
-    if (!isRaftMessage(message) || raft.validate(message) !== undefined) return
-    // A member requesting votes is no longer the leader.
-    const asksForVote = message.type === 'pre-vote-request' || message.type === 'vote-request'
-    if (asksForVote && message.from === raft.status().leaderId) raft.forgetLeader()
-    // A joining replica may be a former voter, and could elect a replica unaware of its own
-    // removal.
-    if (asksForVote && raft.configuration.voters.length === 0) return
+    if (message.type === 'pre-vote-request' || message.type === 'vote-request') {
+      // A member requesting votes is no longer the leader.
+      if (message.from === raft.status().leaderId) raft.forgetLeader()
+      // A joining replica may be a former voter, and could elect a replica unaware of its own
+      // removal.
+      return raft.configuration.voters.length > 0
+    }
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
-    if (hasEntries && this.newBytes > maxNewBytes) return
-    raft.step(message)
-    if (message.type === 'heartbeat-response') this.#campaigns.greeted(message.term)
-    this.#idleness.received(message)
-    this.#options.schedule(this)
+    return !hasEntries || this.newBytes <= maxNewBytes
   }
 
-  #run(): void {
-    while (!this.#stopped && this.#raft.hasReady()) this.#process(this.#raft.ready())
+  roleChanged({ role, leaderId }: SoftState): void {
+    if (leaderId !== noMember) this.#campaigns.leaderKnown()
+    if (role !== 'leader') this.#appends.leaderChanged()
+    this.#leadership.conditions.check()
   }
 
-  #process(ready: Ready): void {
-    const { softState, messages, snapshotTargets, committedEntries } = ready
-    if (softState !== undefined) this.#roleChanged(softState.role, softState.leaderId)
-    if (messages.length > 0) this.#send(messages)
-    this.#store(ready)
-    if (committedEntries.length > 0) this.#apply(committedEntries)
-    if (ready.readStates.length > 0) this.#leadership.confirmed(ready.readStates)
-    // The request is sent with the next Ready, before more entries are applied, so the records
-    // match its index.
-    for (const to of snapshotTargets) this.#raft.sendSnapshot(to, this.#captureApplied())
+  leaderChanged(leaderId: MemberId, term: number): void {
+    this.#options.onLeaderChange(leaderId, term)
   }
 
-  #send(messages: readonly Message[]): void {
+  sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
     this.#idleness.sent(messages)
     for (const message of messages) {
-      if (message.type !== 'snapshot-request') continue
-      this.#sender.start(message)
+      if (message.type === 'snapshot-request') this.#sender.start(message)
     }
-    this.#options.transport.send(messages.filter(({ type }) => type !== 'snapshot-request'))
+    return messages.filter(({ type }) => type !== 'snapshot-request')
   }
 
-  #store({ snapshot, hardState, entries, messagesAfterPersist, mustSync }: Ready): void {
-    const last = entries.at(-1) ?? snapshot
-    if (last === undefined && hardState === undefined && messagesAfterPersist.length === 0) return
-    const checkpoint = snapshot && this.#installRecords(snapshot)
-    const stored = () => {
-      const { memberId, transport } = this.#options
-      if (last !== undefined) this.#raft.persisted(last.index, last.term)
-      for (const message of messagesAfterPersist) {
-        if (message.to === memberId) this.#raft.step(message)
-      }
-      const others = messagesAfterPersist.filter(({ to }) => to !== memberId)
-      if (others.length > 0) transport.send(others)
-      this.#run()
-    }
-    const storing = this.#options.store({ checkpoint, entries, hardState, mustSync })
-    if (snapshot !== undefined) {
-      this.#installing = { stored: storing, firstOffset: this.#options.records.firstOffset }
-    }
-    storing.then(
-      () => this.#guard(stored),
-      (error: unknown) => this.#fail(error),
-    )
+  installSnapshot(): undefined {
+    this.#options.records.completeTransfer()
   }
 
-  #apply(entries: readonly Entry[]): void {
+  snapshotInstalled(snapshot: SnapshotMetadata): void {
+    this.#applied = snapshot
+    this.#checkpointIndex = snapshot.index
+    this.#replicasChanged()
+  }
+
+  persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {
+    const { records, store } = this.#options
+    const checkpoint = snapshot && { snapshot, state: records.state, replacesLog: true }
+    const stored = store({ checkpoint, entries, hardState, mustSync })
+    if (snapshot !== undefined) this.#installing = { stored, firstOffset: records.firstOffset }
+    return stored
+  }
+
+  confirmReads(states: readonly ReadState[]): void {
+    this.#leadership.confirmed(states)
+  }
+
+  apply(entries: readonly Entry[]): void {
     const { records } = this.#options
     for (const entry of entries) {
       if (entry.kind === 'configuration') {
@@ -452,6 +450,25 @@ export class Replica {
     for (const read of this.#reads) read.respond(undefined)
     const largest = Math.max(records.newBytes, records.removedBytes)
     if (largest >= checkpointBytes) void this.makeCheckpoint()
+  }
+
+  snapshotsNeeded(members: readonly MemberId[]): void {
+    for (const to of members) this.#raft.sendSnapshot(to, this.#captureApplied())
+  }
+
+  outOfSpace(error: MetastoreError): void {
+    if (!this.#stopped) this.#options.onOutOfSpace(error)
+  }
+
+  failed(cause: unknown): void {
+    if (!this.#stopped) this.#options.onFailure(cause)
+  }
+
+  #receive(message: PeerMessage): void {
+    if (!isRaftMessage(message) || !this.#loop.step(message)) return
+    if (message.type === 'heartbeat-response') this.#campaigns.greeted(message.term)
+    this.#idleness.received(message)
+    this.#loop.schedule()
   }
 
   /** Forgets a leader that was removed from the group. */
@@ -477,7 +494,7 @@ export class Replica {
     this.#checkpointIndex = snapshot.index
     const checkpoint = { snapshot, state, replacesLog: false }
     await store({ checkpoint, entries: [], hardState: undefined, mustSync: true })
-    this.#guard(() => this.#raft.compact(this.#compactIndex(before, snapshot.index)))
+    this.#loop.guard(() => this.#raft.compact(this.#compactIndex(before, snapshot.index)))
     if (!this.#stopped && firstOffset > 0) await records.giveBack(firstOffset)
   }
 
@@ -500,30 +517,12 @@ export class Replica {
     const install = () => {
       this.#raft.step(request)
       this.#idleness.received(request)
-      this.#run()
+      this.#loop.run()
     }
-    await receiveRecords(records, pieces, () => this.#guard(install))
+    await receiveRecords(records, pieces, () => this.#loop.guard(install))
     const { stored, firstOffset = 0 } = this.#installing ?? {}
     await stored
     await records.giveBack(firstOffset)
-  }
-
-  #installRecords(snapshot: SnapshotMetadata): GroupCheckpoint & { readonly replacesLog: true } {
-    const state = this.#options.records.completeTransfer()
-    this.#applied = snapshot
-    this.#checkpointIndex = snapshot.index
-    this.#raft.applied(snapshot.index)
-    this.#replicasChanged()
-    return { snapshot, state, replacesLog: true }
-  }
-
-  #roleChanged(role: Role, leaderId: MemberId): void {
-    if (leaderId !== noMember) this.#campaigns.leaderKnown()
-    if (role !== 'leader') this.#appends.leaderChanged()
-    this.#leadership.conditions.check()
-    if (leaderId === this.#leaderId) return
-    this.#leaderId = leaderId
-    this.#options.onLeaderChange(leaderId, this.#raft.term)
   }
 
   #nextRecords(waitMs: number, signal: CancelSignal | undefined): Promise<void> {

@@ -1,7 +1,7 @@
 import { abortable, CancelSource } from '../../../base/cancel-signal.js'
 import type { Clock } from '../../../base/clock.js'
 import { invariant, MetastoreError } from '../../../base/errors.js'
-import { noMember, type Raft, type SnapshotMetadata } from '../../raft/index.js'
+import { noMember, type Raft } from '../../raft/index.js'
 import type { RaftNodeOptions } from '../options.js'
 import type { RestoredState, StateMachine } from '../state-machine.js'
 import type { SnapshotRequest } from '../transport.js'
@@ -102,26 +102,16 @@ export class SnapshotReceiver {
     this.options.raft.step(request)
   }
 
-  /**
-   * Called with each Ready's snapshot. Returns a function that installs the submitted snapshot, or
-   * undefined if there is none. A Ready without a snapshot means that Raft did not need it.
-   */
-  installerOf(snapshot: SnapshotMetadata | undefined): (() => Promise<void>) | undefined {
-    const { submitted } = this
-    invariant(
-      submitted !== undefined || snapshot === undefined,
-      'Raft installs only submitted snapshots',
-    )
-    if (submitted === undefined || this.installing !== undefined) return undefined
-    if (snapshot === undefined) {
-      this.submitted = undefined
-      submitted.resolve()
-      return undefined
-    }
-    return () => {
-      this.installing = submitted.state.install()
-      return this.installing
-    }
+  /** Installs the submitted snapshot. Called when a Ready contains it. */
+  install(): Promise<void> {
+    invariant(this.submitted !== undefined, 'Raft installs only submitted snapshots')
+    this.installing = this.submitted.state.install()
+    return this.installing
+  }
+
+  /** Called after every Ready. Releases a submitted snapshot that Raft did not need. */
+  readyProcessed(): void {
+    if (this.submitted !== undefined && this.installing === undefined) this.installed()
   }
 
   /** Called once the snapshot is installed and has durably replaced the log. */

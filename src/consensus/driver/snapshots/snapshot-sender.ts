@@ -63,7 +63,6 @@ export class SnapshotSender {
 
   /** Starts transfers to these members, now or as soon as possible. */
   request(members: readonly MemberId[]): void {
-    if (members.length === 0) return
     for (const member of members) this.waiting.add(member)
     this.startTransfersIfIdle()
   }

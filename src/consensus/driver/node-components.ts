@@ -1,0 +1,289 @@
+import type { MetastoreError } from '../../base/errors.js'
+import {
+  type Entry,
+  entriesLost,
+  isMember,
+  type LogPosition,
+  type MemberId,
+  type Message,
+  type ReadState,
+  type Ready,
+  type SoftState,
+} from '../raft/index.js'
+import { Applier, isSingleMember, Membership } from './applier.js'
+import type { BootstrappedNode } from './bootstrap.js'
+import { CommitUpdateTimer } from './commit-updates.js'
+import { ForwardedProposals } from './forwarded-proposals.js'
+import { LeaderHealth } from './leader-health.js'
+import { LeaderRequests } from './leader-requests.js'
+import { Elections, LeaderConditions, RoleListeners } from './leadership.js'
+import { LogCompactor } from './log-compactor.js'
+import type { NodeSettings, RaftNodeOptions } from './options.js'
+import { isApplyingBehind, ProposalEncoder, Proposals } from './proposals.js'
+import { ForwardedReads, LinearizableReads } from './read-index.js'
+import { type ReadyHost, ReadyLoop, ReadyScheduler } from './ready-loop.js'
+import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
+import { SnapshotSender } from './snapshots/snapshot-sender.js'
+import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
+
+interface NodeEvents {
+  /** Called on a fatal error. */
+  readonly onFailure: (cause: unknown) => void
+  readonly onRemoved: () => void
+}
+
+type CommonOptions = ReturnType<typeof commonOptions>
+
+/** Wires up a node's components, and connects them to the Ready loop. The node starts them. */
+export class NodeComponents implements ReadyHost {
+  readonly proposals: Proposals
+  readonly reads: LinearizableReads
+  readonly roles = new RoleListeners()
+  readonly conditions: LeaderConditions
+  readonly elections: Elections
+  readonly health: LeaderHealth
+  readonly leaderRequests: LeaderRequests
+  readonly snapshotSender: SnapshotSender
+  readonly snapshotReceiver: SnapshotReceiver
+  readonly compactor: LogCompactor
+  readonly membership: Membership
+  readonly applier: Applier
+  readonly loop: ReadyLoop
+  readonly commitUpdates: CommitUpdateTimer
+  readonly #common: CommonOptions
+  readonly #forwardedProposals: ForwardedProposals
+  readonly #forwardedReads: ForwardedReads
+
+  constructor(
+    options: RaftNodeOptions,
+    settings: NodeSettings,
+    bootstrapped: BootstrappedNode,
+    events: NodeEvents,
+  ) {
+    const common = commonOptions(options, settings, bootstrapped, events)
+    const { memberId, raft, clock, run, transport, defer } = common
+    this.#common = common
+    this.proposals = new Proposals({ ...common, encoder: new ProposalEncoder(memberId, run) })
+    this.reads = new LinearizableReads(common)
+    this.conditions = new LeaderConditions(raft, clock)
+    this.snapshotSender = this.createSnapshotSender(common)
+    this.snapshotReceiver = this.createSnapshotReceiver(common)
+    const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
+    this.compactor = new LogCompactor({ ...common, oldestNeededIndex })
+    this.membership = new Membership(common)
+    this.applier = this.createApplier(common)
+    this.#forwardedReads = new ForwardedReads(common)
+    this.#forwardedProposals = new ForwardedProposals(common)
+    const onDiskStalled = () => void this.elections.tryTransfer()
+    this.health = new LeaderHealth({ ...common, onDiskStalled })
+    const scheduler = new ReadyScheduler(defer)
+    this.loop = new ReadyLoop(this, { memberId, raft, transport, scheduler })
+    const onWork = () => this.loop.schedule()
+    const { conditions } = this
+    this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
+    this.elections = new Elections({ ...common, conditions, onWork })
+    this.leaderRequests = new LeaderRequests({ ...common, conditions, retryMs: settings.tickMs })
+  }
+
+  /**
+   * Dispatches a peer's message. Responses and node messages from non-members are ignored; they may
+   * come from a member that was just removed or added. Raft requests are accepted from any sender.
+   */
+  receive(message: PeerMessage): void {
+    const membersOnly = isNodeMessage(message) || message.type.endsWith('-response')
+    if (membersOnly && !isMember(this.#common.raft.configuration, message.from)) return
+    if (isNodeMessage(message)) {
+      const problem = this.#handleNodeMessage(message)
+      if (problem !== undefined) this.dropped(message, problem)
+    } else if (message.type === 'snapshot-request') {
+      this.dropped(message, 'snapshot request without snapshot data')
+    } else this.loop.step(message)
+  }
+
+  admits(message: Message): boolean {
+    const { raft, limits } = this.#common
+    if (message.type === 'heartbeat-response') this.health.heartbeatAcknowledged(message.from)
+    const hasEntries = message.type === 'append-request' && message.entries.length > 0
+    return !hasEntries || !isApplyingBehind(raft.logStatus, limits)
+  }
+
+  submitWaiting(): void {
+    if (this.proposals.hasWaiting) this.proposals.submit(this.#common.raft)
+    if (this.reads.hasWaiting) this.reads.startRound(this.#common.raft)
+  }
+
+  submitSnapshot(): boolean {
+    if (!this.applier.isIdle || !this.snapshotReceiver.hasStaged) return false
+    this.snapshotReceiver.submitStaged()
+    return true
+  }
+
+  roleChanged({ role }: SoftState): void {
+    const wasLeader = this.roles.current === 'leader'
+    this.proposals.leaderChanged(wasLeader)
+    if (wasLeader) this.#forwardedReads.leadershipLost()
+    if (wasLeader && role !== 'leader') this.snapshotSender.leadershipLost()
+    this.reads.leaderChanged()
+    this.roles.change(role, this.#common.raft.term)
+    this.conditions.check()
+  }
+
+  leaderChanged(leaderId: MemberId, term: number): void {
+    this.#common.onLeaderChange?.(leaderId, term)
+  }
+
+  sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
+    return this.snapshotSender.sendSnapshotsAmong(messages)
+  }
+
+  /** After a crash before the log is replaced, recovery finds it behind the state and replaces it. */
+  installSnapshot(): Promise<void> {
+    return this.snapshotReceiver.install()
+  }
+
+  snapshotInstalled({ index, term }: LogPosition): void {
+    this.applier.reset({ index, term })
+    this.reads.appliedTo(index)
+    this.proposals.snapshotInstalled(index)
+    this.compactor.snapshotInstalled({ index, term })
+  }
+
+  persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {
+    const write = { snapshot, entries, hardState, configuration: undefined, mustSync }
+    return this.#common.log.append(write)
+  }
+
+  logReplaced(): void {
+    this.snapshotReceiver.installed()
+    this.membership.snapshotInstalled()
+  }
+
+  confirmReads(states: readonly ReadState[]): void {
+    for (const state of states) {
+      if (!this.#forwardedReads.confirm(state))
+        this.reads.confirm(state, this.applier.applied.index)
+    }
+  }
+
+  apply(entries: readonly Entry[]): void {
+    this.applier.push(entries)
+  }
+
+  snapshotsNeeded(members: readonly MemberId[]): void {
+    this.snapshotSender.request(members)
+  }
+
+  readyProcessed({ entries }: Ready): void {
+    this.snapshotReceiver.readyProcessed()
+    this.commitUpdates.readyProcessed(entries.length > 0)
+  }
+
+  dropped(message: PeerMessage, problem: string): void {
+    this.#common.onDropped?.(message, problem)
+  }
+
+  entriesLost(message: Message): void {
+    this.dropped(message, entriesLost)
+  }
+
+  /** The member stores no entries until restarted, but serves reads for as long as it can. */
+  outOfSpace(error: MetastoreError): void {
+    const { raft } = this.#common
+    this.proposals.outOfSpace(error, raft.status().commit, isSingleMember(raft.configuration))
+    this.loop.guard(() => void this.elections.tryTransfer())
+  }
+
+  failed(cause: unknown): void {
+    this.#common.onFailure(cause)
+  }
+
+  /** Returns why the message is invalid, or undefined. */
+  #handleNodeMessage(message: NodeMessage): string | undefined {
+    const { memberId, raft } = this.#common
+    if (message.to !== memberId) return 'addressed to another member'
+    if (message.from === memberId) return 'sender and recipient are the same member'
+    switch (message.type) {
+      case 'proposals':
+        return this.#forwardedProposals.receive(message)
+      case 'proposals-refused':
+        this.proposals.handleRejection(message)
+        return undefined
+      case 'read-index-request':
+        this.#forwardedReads.start(message)
+        return undefined
+      case 'read-index-response':
+        this.reads.handleResponse(message, raft.status().applied)
+        return undefined
+      case 'process-heartbeat':
+        return 'process heartbeat sent to a Raft group'
+    }
+  }
+
+  private createSnapshotSender(common: CommonOptions): SnapshotSender {
+    return new SnapshotSender({
+      ...common,
+      applied: () => (this.applier.isIdle ? this.applier.applied : undefined),
+      onEnded: () => this.loop.schedule(),
+    })
+  }
+
+  private createSnapshotReceiver(common: CommonOptions): SnapshotReceiver {
+    return new SnapshotReceiver({
+      ...common,
+      step: (request) => {
+        this.loop.guard(() => common.raft.step(request))
+        this.loop.schedule()
+      },
+      onStaged: () => this.loop.schedule(),
+    })
+  }
+
+  private createApplier(common: CommonOptions): Applier {
+    return new Applier({
+      ...common,
+      proposalOf: (entry) => this.proposals.proposalOf(entry),
+      applyConfigurationChanges: (entries) => this.membership.applyChanges(entries),
+      onApplied: ({ index, term }) => {
+        common.raft.applied(index)
+        this.proposals.appliedTo({ index, term })
+        this.reads.appliedTo(index)
+        this.compactor.afterApply({ index, term })
+        this.snapshotSender.startTransfers({ index, term })
+        this.loop.run()
+        this.membership.applied()
+      },
+      onIdle: () => {
+        if (this.snapshotReceiver.hasStaged) this.loop.schedule()
+      },
+    })
+  }
+}
+
+/** Options shared by several components. */
+function commonOptions(
+  options: RaftNodeOptions,
+  settings: NodeSettings,
+  bootstrapped: BootstrappedNode,
+  events: NodeEvents,
+) {
+  const { memberId, clock, transport, stateMachine, onDropped, onLeaderChange } = options
+  let lastId = 0
+  return {
+    ...settings,
+    ...bootstrapped,
+    ...events,
+    memberId,
+    clock,
+    transport,
+    stateMachine,
+    onDropped,
+    onLeaderChange,
+    onBackgroundError: options.onBackgroundError ?? (() => {}),
+    limits: settings.proposalLimits,
+    timeoutMs: settings.requestTimeoutMs,
+    /** A random number for this run of the process. */
+    run: options.random.below(0x1_0000_0000),
+    /** Returns a new id for each ReadIndex round. */
+    nextId: () => ++lastId,
+  }
+}
