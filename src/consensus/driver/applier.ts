@@ -54,92 +54,94 @@ interface ApplierOptions {
 
 /** Applies committed entries to the state machine in order, one batch at a time. */
 export class Applier {
-  private readonly queue: (readonly Entry[])[] = []
-  private busy = false
-  private stopped = false
+  readonly #options: ApplierOptions
+  readonly #queue: (readonly Entry[])[] = []
+  #busy = false
+  #stopped = false
   /** Whether an asynchronous apply or membership change is in progress. */
-  private calling = false
-  private last: LogPosition
-  private onStopped: (() => void)[] = []
+  #calling = false
+  #last: LogPosition
+  #onStopped: (() => void)[] = []
 
-  constructor(private readonly options: ApplierOptions) {
-    this.last = options.applied
+  constructor(options: ApplierOptions) {
+    this.#options = options
+    this.#last = options.applied
   }
 
   /** The last entry that the state machine has applied. */
   get applied(): LogPosition {
-    return this.last
+    return this.#last
   }
 
   /** Whether no entries are queued or being applied. */
   get isIdle(): boolean {
-    return !this.busy && !this.stopped
+    return !this.#busy && !this.#stopped
   }
 
   /** Resumes after a snapshot install. The applier must be idle. */
   reset(applied: LogPosition): void {
     invariant(this.isIdle, 'the applier is idle when the state is replaced')
-    this.last = applied
+    this.#last = applied
   }
 
   push(entries: readonly Entry[]): void {
     for (let start = 0; start < entries.length; start += maxBatchEntries) {
       const whole = entries.length <= maxBatchEntries
-      this.queue.push(whole ? entries : entries.slice(start, start + maxBatchEntries))
+      this.#queue.push(whole ? entries : entries.slice(start, start + maxBatchEntries))
     }
-    if (!this.busy) this.run()
+    if (!this.#busy) this.#run()
   }
 
   /** Drops queued entries and waits for the batch in progress. Idempotent. */
   stop(): Promise<void> {
-    this.stopped = true
-    this.queue.length = 0
+    this.#stopped = true
+    this.#queue.length = 0
     return new Promise((resolve) => {
-      if (this.calling) this.onStopped.push(resolve)
+      if (this.#calling) this.#onStopped.push(resolve)
       else resolve()
     })
   }
 
-  private run(): void {
-    const entries = this.queue.shift()
-    this.busy = entries !== undefined && !this.stopped
-    if (entries === undefined || this.stopped) return
-    if (entries.some(isConfigurationChange)) this.applyConfigurationChanges(entries)
-    else this.apply(entries)
+  #run(): void {
+    const entries = this.#queue.shift()
+    this.#busy = entries !== undefined && !this.#stopped
+    if (entries === undefined || this.#stopped) return
+    if (entries.some(isConfigurationChange)) this.#applyConfigurationChanges(entries)
+    else this.#apply(entries)
   }
 
-  private applyConfigurationChanges(entries: readonly Entry[]): void {
-    this.calling = true
-    this.options
+  #applyConfigurationChanges(entries: readonly Entry[]): void {
+    this.#calling = true
+    this.#options
       .applyConfigurationChanges(entries)
-      .finally(() => this.endCall())
+      .finally(() => this.#endCall())
       .then(
         () => {
-          if (!this.stopped) this.apply(entries)
+          if (!this.#stopped) this.#apply(entries)
         },
-        (error) => this.fail(entries, error),
+        (error) => this.#fail(entries, error),
       )
   }
 
-  private apply(entries: readonly Entry[]): void {
+  #apply(entries: readonly Entry[]): void {
     try {
-      const applying = this.withProposals(entries)
-      const outcome = this.options.stateMachine.apply(applying)
-      if (outcome === undefined) this.finish(applying)
-      else this.finishLater(applying, outcome)
+      const applying = this.#withProposals(entries)
+      const outcome = this.#options.stateMachine.apply(applying)
+      if (outcome === undefined) this.#finish(applying)
+      else this.#finishLater(applying, outcome)
     } catch (error) {
-      this.fail(entries, error)
+      this.#fail(entries, error)
     }
   }
 
-  private withProposals(entries: readonly Entry[]): AppliedEntry[] {
-    let expected = this.last.index
+  #withProposals(entries: readonly Entry[]): AppliedEntry[] {
+    let expected = this.#last.index
     return entries.map((entry) => {
       expected++
       invariant(entry.index === expected, 'entries are applied in order without gaps')
       const { attachment } = entry
       const proposal =
-        attachment instanceof PendingProposal ? attachment : this.options.proposalOf(entry)
+        attachment instanceof PendingProposal ? attachment : this.#options.proposalOf(entry)
       if (proposal === undefined) return new RemoteEntry(entry)
       proposal.index = entry.index
       proposal.term = entry.term
@@ -147,45 +149,45 @@ export class Applier {
     })
   }
 
-  private finishLater(applying: readonly AppliedEntry[], outcome: Promise<void>): void {
-    this.calling = true
+  #finishLater(applying: readonly AppliedEntry[], outcome: Promise<void>): void {
+    this.#calling = true
     outcome
-      .finally(() => this.endCall())
+      .finally(() => this.#endCall())
       .then(() => {
-        if (!this.stopped) this.finish(applying)
+        if (!this.#stopped) this.#finish(applying)
       })
-      .catch((error) => this.fail(applying, error))
+      .catch((error) => this.#fail(applying, error))
   }
 
-  private endCall(): void {
-    this.calling = false
-    for (const resolve of this.onStopped.splice(0)) resolve()
+  #endCall(): void {
+    this.#calling = false
+    for (const resolve of this.#onStopped.splice(0)) resolve()
   }
 
-  private finish(applied: readonly AppliedEntry[]): void {
-    const last = applied.at(-1) ?? this.last
-    const reached = this.options.stateMachine.appliedIndex === last.index
+  #finish(applied: readonly AppliedEntry[]): void {
+    const last = applied.at(-1) ?? this.#last
+    const reached = this.#options.stateMachine.appliedIndex === last.index
     invariant(reached, 'the state machine has applied the whole batch')
-    this.last = { index: last.index, term: last.term }
+    this.#last = { index: last.index, term: last.term }
     for (const entry of applied) {
       if (!(entry instanceof PendingProposal)) continue
       entry.releasePayload()
       if (entry.settled) continue
       entry.reject(new MetastoreError('invariant-violated', 'the state machine did not respond'))
     }
-    this.options.onApplied(this.last)
-    this.busy = this.queue.length > 0
-    if (this.busy) this.options.defer(() => this.run())
-    else this.options.onIdle()
+    this.#options.onApplied(this.#last)
+    this.#busy = this.#queue.length > 0
+    if (this.#busy) this.#options.defer(() => this.#run())
+    else this.#options.onIdle()
   }
 
-  private fail(entries: readonly { readonly index: number }[], cause: unknown): void {
-    this.queue.length = 0
-    this.stopped = true
+  #fail(entries: readonly { readonly index: number }[], cause: unknown): void {
+    this.#queue.length = 0
+    this.#stopped = true
     const range = `${entries.at(0)?.index} to ${entries.at(-1)?.index}`
     const code = cause instanceof MetastoreError ? cause.code : 'invariant-violated'
     const message = `applying entries ${range} failed: ${messageOf(cause)}`
-    this.options.onFailure(new MetastoreError(code, message, { cause }))
+    this.#options.onFailure(new MetastoreError(code, message, { cause }))
   }
 }
 
@@ -203,14 +205,16 @@ interface MembershipOptions {
 
 /** Applies membership changes and detects this member's removal. */
 export class Membership {
+  readonly #options: MembershipOptions
   /** The latest durable configuration. Updated before the state machine applies the change. */
   configuration: Configuration
-  private wasMember: boolean
-  private removed = false
+  #wasMember: boolean
+  #removed = false
 
-  constructor(private readonly options: MembershipOptions) {
+  constructor(options: MembershipOptions) {
+    this.#options = options
     this.configuration = options.raft.configuration
-    this.wasMember = isMember(this.configuration, options.memberId)
+    this.#wasMember = isMember(this.configuration, options.memberId)
   }
 
   /**
@@ -218,15 +222,15 @@ export class Membership {
    * durable. After a crash, the state machine must not be ahead of a change that the log has lost.
    */
   async applyChanges(entries: readonly Entry[]): Promise<void> {
-    const { raft, log } = this.options
+    const { raft, log } = this.#options
     let configuration: Configuration = raft.configuration
     for (const entry of entries) {
       if (entry.kind !== 'configuration') continue
       configuration = raft.applyConfigurationChange(entry)
       // After a crash, the stored configuration may be newer than the entries being replayed.
-      this.wasMember ||= this.removesThisMember(entry)
+      this.#wasMember ||= this.#removesThisMember(entry)
     }
-    this.update(configuration)
+    this.#update(configuration)
     await log.append({
       snapshot: undefined,
       entries: [],
@@ -239,25 +243,25 @@ export class Membership {
 
   /** Called when the state machine has applied the entries given to {@link applyChanges}. */
   applied(): void {
-    if (this.removed) this.options.onRemoved()
+    if (this.#removed) this.#options.onRemoved()
   }
 
   /** Called when a snapshot has replaced state, log and configuration. */
   snapshotInstalled(): void {
-    this.configuration = this.options.raft.configuration
-    this.update(this.configuration)
+    this.configuration = this.#options.raft.configuration
+    this.#update(this.configuration)
     this.applied()
   }
 
-  private removesThisMember({ data }: Entry): boolean {
-    const { memberId } = this.options
+  #removesThisMember({ data }: Entry): boolean {
+    const { memberId } = this.#options
     return decodeChange(data).changes.some(({ kind, id }) => kind === 'remove' && id === memberId)
   }
 
-  private update(configuration: Configuration): void {
-    const isStillMember = isMember(configuration, this.options.memberId)
-    this.removed ||= this.wasMember && !isStillMember
-    this.wasMember = isStillMember
+  #update(configuration: Configuration): void {
+    const isStillMember = isMember(configuration, this.#options.memberId)
+    this.#removed ||= this.#wasMember && !isStillMember
+    this.#wasMember = isStillMember
   }
 }
 

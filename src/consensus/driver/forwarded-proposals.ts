@@ -27,34 +27,36 @@ interface ProposalIds {
  * Without that guarantee, no reply is sent.
  */
 export class ForwardedProposals {
-  private readonly duplicates = new DuplicateFilter()
+  readonly #options: ForwardedProposalsOptions
+  readonly #duplicates = new DuplicateFilter()
   /** The term at startup. Proposals accepted before the restart are not remembered. */
-  private readonly startTerm: number
+  readonly #startTerm: number
   /** The highest term seen in a message. */
-  private seenTerm: number
+  #seenTerm: number
 
-  constructor(private readonly options: ForwardedProposalsOptions) {
-    this.startTerm = options.raft.status().term
-    this.seenTerm = this.startTerm
+  constructor(options: ForwardedProposalsOptions) {
+    this.#options = options
+    this.#startTerm = options.raft.status().term
+    this.#seenTerm = this.#startTerm
   }
 
   /** Handles a message. Returns why it is invalid, or undefined. */
   receive(message: ProposalsMessage): string | undefined {
     const ids = idsOf(message)
     if (ids === undefined) return 'proposal IDs do not match the sender'
-    const { term, role } = this.options.raft.status()
+    const { term, role } = this.#options.raft.status()
     if (message.term > term) return 'addressed to the leader of a later term'
-    if (!this.isFirst(message, ids)) return undefined
+    if (!this.#isFirst(message, ids)) return undefined
     const leads = role === 'leader' && message.term === term
-    const problem = leads ? this.validate(message) : undefined
+    const problem = leads ? this.#validate(message) : undefined
     if (problem !== undefined) return problem
-    const rejection = leads ? this.propose(message) : 'no-leader'
-    if (rejection !== undefined) this.reject(message, ids, rejection)
+    const rejection = leads ? this.#propose(message) : 'no-leader'
+    if (rejection !== undefined) this.#reject(message, ids, rejection)
     return undefined
   }
 
-  private validate({ payloads }: ProposalsMessage): string | undefined {
-    const { stateMachine } = this.options
+  #validate({ payloads }: ProposalsMessage): string | undefined {
+    const { stateMachine } = this.#options
     for (const payload of payloads) {
       const problem = stateMachine.validate?.(payloadOf(asBuffer(payload)))
       if (problem !== undefined) return problem
@@ -63,15 +65,15 @@ export class ForwardedProposals {
   }
 
   /** Whether the message is guaranteed not to be a duplicate. */
-  private isFirst({ from, term }: ProposalsMessage, { run, counters }: ProposalIds): boolean {
-    if (term <= this.startTerm || term < this.seenTerm) return false
-    if (term > this.seenTerm) this.duplicates.clear()
-    this.seenTerm = term
-    return this.duplicates.isFirst(`${from}/${run}`, counters[0] ?? 0)
+  #isFirst({ from, term }: ProposalsMessage, { run, counters }: ProposalIds): boolean {
+    if (term <= this.#startTerm || term < this.#seenTerm) return false
+    if (term > this.#seenTerm) this.#duplicates.clear()
+    this.#seenTerm = term
+    return this.#duplicates.isFirst(`${from}/${run}`, counters[0] ?? 0)
   }
 
-  private propose({ payloads }: ProposalsMessage): RejectionReason | undefined {
-    const { raft, limits } = this.options
+  #propose({ payloads }: ProposalsMessage): RejectionReason | undefined {
+    const { raft, limits } = this.#options
     if (isOverloaded(raft.logStatus, limits)) return 'too-many-requests'
     const { outcome } = raft.propose(
       payloads.map((data) => ({ data })),
@@ -81,12 +83,12 @@ export class ForwardedProposals {
     return outcome === 'too-much-uncommitted' ? 'too-many-requests' : 'no-leader'
   }
 
-  private reject(
+  #reject(
     { from }: ProposalsMessage,
     { run, counters }: ProposalIds,
     reason: RejectionReason,
   ): void {
-    const { memberId, transport } = this.options
+    const { memberId, transport } = this.#options
     transport?.send([
       { type: 'proposals-refused', from: memberId, to: from, run, counters, reason },
     ])
@@ -125,31 +127,31 @@ interface Sender {
  * the window is dropped as a duplicate.
  */
 export class DuplicateFilter {
-  private readonly senders = new Map<string, Sender>()
+  readonly #senders = new Map<string, Sender>()
 
   isFirst(name: string, number: number): boolean {
-    const sender = this.sender(name, number)
+    const sender = this.#sender(name, number)
     if (!isAfter(number, sender.floor) || sender.seen.has(number)) return false
     sender.seen.add(number)
-    if (sender.seen.size > maxRemembered) this.raiseFloor(sender)
+    if (sender.seen.size > maxRemembered) this.#raiseFloor(sender)
     return true
   }
 
   clear(): void {
-    this.senders.clear()
+    this.#senders.clear()
   }
 
-  private sender(name: string, number: number): Sender {
-    const known = this.senders.get(name)
+  #sender(name: string, number: number): Sender {
+    const known = this.#senders.get(name)
     if (known !== undefined) return known
-    const [oldest] = this.senders.keys()
-    if (this.senders.size === maxSenders && oldest !== undefined) this.senders.delete(oldest)
+    const [oldest] = this.#senders.keys()
+    if (this.#senders.size === maxSenders && oldest !== undefined) this.#senders.delete(oldest)
     const sender = { floor: (number - 0x4000_0000) >>> 0, seen: new Set<number>() }
-    this.senders.set(name, sender)
+    this.#senders.set(name, sender)
     return sender
   }
 
-  private raiseFloor(sender: Sender): void {
+  #raiseFloor(sender: Sender): void {
     const { floor, seen } = sender
     const ahead = [...seen].sort((left, right) => ((left - floor) >>> 0) - ((right - floor) >>> 0))
     for (const number of ahead.slice(0, maxRemembered / 2)) {

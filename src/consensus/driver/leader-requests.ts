@@ -42,28 +42,31 @@ interface ForwardedRequest {
 
 /** Forwards requests to the leader, and handles them when this member is the leader. */
 export class LeaderRequests {
-  private handler: RequestHandler | undefined
-  private readonly forwarded = new Set<CancelSource>()
-  private handledCount = 0
-  private closed = false
+  readonly #options: LeaderRequestsOptions
+  #handler: RequestHandler | undefined
+  readonly #forwarded = new Set<CancelSource>()
+  #handledCount = 0
+  #closed = false
 
-  constructor(private readonly options: LeaderRequestsOptions) {}
+  constructor(options: LeaderRequestsOptions) {
+    this.#options = options
+  }
 
   setHandler(handler: RequestHandler): void {
-    this.handler = handler
+    this.#handler = handler
   }
 
   /** See {@link RaftNode.forwardToLeader}. */
   async forward(payload: Buffer, options: WaitOptions): Promise<Buffer> {
-    const { clock } = this.options
-    const { signal, timeoutMs = this.options.timeoutMs } = options
-    if (this.closed) throw new MetastoreError('server-stopped')
+    const { clock } = this.#options
+    const { signal, timeoutMs = this.#options.timeoutMs } = options
+    if (this.#closed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw readCanceledError(signal.reason)
     const deadlineMs = clock.nowMs() + timeoutMs
     const run = async (source: CancelSource) => {
       const request = { payload, source, leaderId: noMember, deadlineMs, wasSent: false }
       try {
-        return await this.sendUntilDeadline(request)
+        return await this.#sendUntilDeadline(request)
       } catch (error) {
         const mayBeApplied = options.isWrite === true && request.wasSent
         throw mayBeApplied && hasCode(error, 'no-leader')
@@ -76,53 +79,53 @@ export class LeaderRequests {
 
   /** Handles a local or forwarded request. */
   async handle(request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const { handler } = this
-    if (handler === undefined || this.closed || this.options.raft.status().role !== 'leader') {
+    const handler = this.#handler
+    if (handler === undefined || this.#closed || this.#options.raft.status().role !== 'leader') {
       throw new MetastoreError('not-leader')
     }
-    if (this.handledCount >= maxHandledRequests) throw new MetastoreError('too-many-requests')
-    this.handledCount++
+    if (this.#handledCount >= maxHandledRequests) throw new MetastoreError('too-many-requests')
+    this.#handledCount++
     try {
       return await handler(request, signal)
     } finally {
-      this.handledCount--
+      this.#handledCount--
     }
   }
 
   /** Cancels all forwarded requests. Idempotent. */
   close(): void {
-    this.closed = true
-    for (const source of this.forwarded) source.abort(new MetastoreError('server-stopped'))
+    this.#closed = true
+    for (const source of this.#forwarded) source.abort(new MetastoreError('server-stopped'))
   }
 
-  private async sendUntilDeadline(request: ForwardedRequest): Promise<Buffer> {
+  async #sendUntilDeadline(request: ForwardedRequest): Promise<Buffer> {
     const { source, deadlineMs } = request
-    const { clock } = this.options
+    const { clock } = this.#options
     const timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
       const isInFlight = request.leaderId !== noMember
       source.abort(new MetastoreError(isInFlight ? 'request-timed-out' : 'no-leader'))
     })
-    this.forwarded.add(source)
+    this.#forwarded.add(source)
     try {
-      return await this.sendToLeaders(request)
+      return await this.#sendToLeaders(request)
     } finally {
       timer.cancel()
-      this.forwarded.delete(source)
+      this.#forwarded.delete(source)
     }
   }
 
   /** Retries the request across leader changes until it is handled. */
-  private async sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
-    const { clock, retryMs } = this.options
+  async #sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
+    const { clock, retryMs } = this.#options
     let rejectedBy = noMember
     let retryAtMs = 0
     while (true) {
       const maySend = (leaderId: MemberId) => leaderId !== rejectedBy || clock.nowMs() >= retryAtMs
-      request.leaderId = await this.waitForLeader(maySend, request)
+      request.leaderId = await this.#waitForLeader(maySend, request)
       request.wasSent = true
       try {
         const { source } = request
-        return await withLinkedSource(source, (attempt) => this.sendOnce(request, attempt))
+        return await withLinkedSource(source, (attempt) => this.#sendOnce(request, attempt))
       } catch (error) {
         if (request.source.aborted || !hasCode(error, 'not-leader', 'no-leader')) throw error
       }
@@ -132,11 +135,11 @@ export class LeaderRequests {
     }
   }
 
-  private async waitForLeader(
+  async #waitForLeader(
     maySend: (leaderId: MemberId) => boolean,
     { source: signal, deadlineMs }: ForwardedRequest,
   ): Promise<MemberId> {
-    const { raft, conditions } = this.options
+    const { raft, conditions } = this.#options
     await conditions.waitFor(({ leaderId }) => leaderId !== noMember && maySend(leaderId), {
       signal,
       deadlineMs,
@@ -149,11 +152,11 @@ export class LeaderRequests {
    * Sends the request to the current leader. Aborts as soon as the leader changes, since a crashed
    * leader would never respond.
    */
-  private async sendOnce(
+  async #sendOnce(
     { payload, leaderId, deadlineMs }: ForwardedRequest,
     attempt: CancelSource,
   ): Promise<Buffer> {
-    const { memberId, transport, conditions } = this.options
+    const { memberId, transport, conditions } = this.#options
     conditions
       .waitFor((status) => status.leaderId !== noMember && status.leaderId !== leaderId, {
         signal: attempt,

@@ -28,19 +28,21 @@ interface ElectionsOptions {
 
 /** Starts the first election early, and transfers leadership. */
 export class Elections {
-  private readonly reached = new Set<MemberId>()
-  private mayAdvanceTicks: boolean
+  readonly #options: ElectionsOptions
+  readonly #reached = new Set<MemberId>()
+  #mayAdvanceTicks: boolean
   /** Whether this is the group's first election and this member is the voter with the lowest ID. */
-  private campaignsFirst = false
+  #campaignsFirst = false
 
-  constructor(private readonly options: ElectionsOptions) {
-    this.reached.add(options.memberId)
-    this.mayAdvanceTicks = options.initialElectionTickAdvance
+  constructor(options: ElectionsOptions) {
+    this.#options = options
+    this.#reached.add(options.memberId)
+    this.#mayAdvanceTicks = options.initialElectionTickAdvance
   }
 
   /** A single voter campaigns immediately. */
   start(): void {
-    const { raft, memberId } = this.options
+    const { raft, memberId } = this.#options
     const { voters, votersOutgoing } = raft.configuration
     const isSingleVoter = voters.length === 1 && votersOutgoing.length === 0
     if (isSingleVoter && voters[0] === memberId) raft.campaign()
@@ -53,17 +55,17 @@ export class Elections {
    * timeouts as a fallback.
    */
   connected(peer: MemberId): void {
-    if (!this.mayAdvanceTicks) return
-    this.reached.add(peer)
-    const { memberId, raft, electionTicks, heartbeatTicks, onWork } = this.options
+    if (!this.#mayAdvanceTicks) return
+    this.#reached.add(peer)
+    const { memberId, raft, electionTicks, heartbeatTicks, onWork } = this.#options
     const { voters, votersOutgoing } = raft.configuration
-    if (!this.reachesMajority(voters) || !this.reachesMajority(votersOutgoing)) return
-    this.mayAdvanceTicks = false
+    if (!this.#reachesMajority(voters) || !this.#reachesMajority(votersOutgoing)) return
+    this.#mayAdvanceTicks = false
     const { term, lastIndex, leaderId } = raft.status()
     if (leaderId !== noMember) return
     const isNewGroup = term === 0 && lastIndex === 0
-    this.campaignsFirst = isNewGroup && voters.every((voter) => voter >= memberId)
-    if (this.campaignsFirst) raft.campaign()
+    this.#campaignsFirst = isNewGroup && voters.every((voter) => voter >= memberId)
+    if (this.#campaignsFirst) raft.campaign()
     const ticks = electionTicks - 1 - (isNewGroup ? 0 : heartbeatTicks)
     for (let tick = 0; tick < ticks && raft.status().role === 'follower'; tick++) raft.tick()
     onWork()
@@ -74,16 +76,16 @@ export class Elections {
    * may have missed them. This does not start a new term.
    */
   tick(): void {
-    if (!this.campaignsFirst) return
-    const { raft } = this.options
+    if (!this.#campaignsFirst) return
+    const { raft } = this.#options
     const { term, role } = raft.status()
     if (term === 0 && role === 'pre-candidate') raft.campaign()
-    else this.campaignsFirst = false
+    else this.#campaignsFirst = false
   }
 
   transfer(to: MemberId, options: WaitOptions): Promise<void> {
-    const { signal, timeoutMs = this.options.timeoutMs } = options
-    return transferLeadership(to, { ...this.options, signal, timeoutMs })
+    const { signal, timeoutMs = this.#options.timeoutMs } = options
+    return transferLeadership(to, { ...this.#options, signal, timeoutMs })
   }
 
   /**
@@ -91,7 +93,7 @@ export class Elections {
    * non-leaders.
    */
   async tryTransfer(): Promise<void> {
-    const { raft, tickMs, electionTicks } = this.options
+    const { raft, tickMs, electionTicks } = this.#options
     if (raft.status().role !== 'leader') return
     const to = chooseSuccessor(raft.progress(), raft.configuration.voters)?.id
     if (to === undefined) return
@@ -99,8 +101,8 @@ export class Elections {
     await this.transfer(to, { timeoutMs: tickMs * electionTicks }).catch(() => {})
   }
 
-  private reachesMajority(voters: readonly MemberId[]): boolean {
-    const reached = voters.filter((voter) => this.reached.has(voter)).length
+  #reachesMajority(voters: readonly MemberId[]): boolean {
+    const reached = voters.filter((voter) => this.#reached.has(voter)).length
     return voters.length === 0 || reached > voters.length / 2
   }
 }
@@ -164,53 +166,58 @@ interface ConditionOptions {
 }
 
 class ConditionWaiter extends PendingRequest<void> {
+  readonly #options: ConditionOptions
+
   constructor(
     owner: PendingRequests<ConditionWaiter>,
     readonly condition: Condition,
-    private readonly options: ConditionOptions,
+    options: ConditionOptions,
     fulfill: () => void,
     fail: (error: Error) => void,
   ) {
     super(owner, 0, options.deadlineMs, options.signal, fulfill, fail)
+    this.#options = options
   }
 
   override expire(): void {
-    this.reject(new MetastoreError(this.options.timeoutCode))
+    this.reject(new MetastoreError(this.#options.timeoutCode))
   }
 }
 
 /** Tracks callers waiting for a leadership condition. */
 export class LeaderConditions {
-  private readonly pending = new PendingRequests<ConditionWaiter>({
+  readonly #raft: Raft
+  readonly #clock: Clock
+  readonly #pending = new PendingRequests<ConditionWaiter>({
     count: maxWaiters,
     bytes: Number.POSITIVE_INFINITY,
   })
 
-  constructor(
-    private readonly raft: Raft,
-    private readonly clock: Clock,
-  ) {}
+  constructor(raft: Raft, clock: Clock) {
+    this.#raft = raft
+    this.#clock = clock
+  }
 
   async waitFor(condition: Condition, options: ConditionOptions): Promise<void> {
     const { signal } = options
     const rejection = signal?.aborted
       ? readCanceledError(signal.reason)
-      : this.pending.admissionError(0)
+      : this.#pending.admissionError(0)
     if (rejection !== undefined) throw rejection
-    const outcome = condition(this.raft.status())
+    const outcome = condition(this.#raft.status())
     if (outcome instanceof MetastoreError) throw outcome
     if (outcome) return
     await new Promise<void>((fulfill, fail) => {
-      this.pending.add(new ConditionWaiter(this.pending, condition, options, fulfill, fail))
+      this.#pending.add(new ConditionWaiter(this.#pending, condition, options, fulfill, fail))
     })
   }
 
   /** Called on every tick and on every role or leader change. */
   check(): void {
-    if (this.pending.count === 0) return
-    this.pending.expire(this.clock.nowMs())
-    const status = this.raft.status()
-    for (const waiter of this.pending) {
+    if (this.#pending.count === 0) return
+    this.#pending.expire(this.#clock.nowMs())
+    const status = this.#raft.status()
+    for (const waiter of this.#pending) {
       const outcome = waiter.condition(status)
       if (outcome instanceof MetastoreError) waiter.reject(outcome)
       else if (outcome) waiter.respond()
@@ -218,7 +225,7 @@ export class LeaderConditions {
   }
 
   rejectAll(error: MetastoreError): void {
-    this.pending.rejectAll(error)
+    this.#pending.rejectAll(error)
   }
 }
 
@@ -226,26 +233,26 @@ export type RoleListener = (role: Role, term: number) => void
 
 /** Notifies listeners of role changes. */
 export class RoleListeners {
-  private readonly listeners = new Set<RoleListener>()
-  private role: Role = 'follower'
+  readonly #listeners = new Set<RoleListener>()
+  #role: Role = 'follower'
 
   get current(): Role {
-    return this.role
+    return this.#role
   }
 
   /** Calls `listener` on every role change. Returns an unsubscribe function. */
   add(listener: RoleListener): () => void {
-    this.listeners.add(listener)
-    return () => void this.listeners.delete(listener)
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
   }
 
   change(role: Role, term: number): void {
-    if (this.role === role) return
-    this.role = role
-    for (const listener of this.listeners) listener(role, term)
+    if (this.#role === role) return
+    this.#role = role
+    for (const listener of this.#listeners) listener(role, term)
   }
 
   clear(): void {
-    this.listeners.clear()
+    this.#listeners.clear()
   }
 }

@@ -25,108 +25,112 @@ interface LogCompactorOptions {
  * machine.
  */
 export class LogCompactor {
+  readonly #options: LogCompactorOptions
   /** The state is persisted outside the log up to this index. */
-  private durableIndex = 0
-  private compactedIndex = 0
-  private appendedAtSnapshot = 0
-  private lastSnapshotBytes: number
-  private saving: Promise<void> | undefined
-  private stopped = false
+  #durableIndex = 0
+  #compactedIndex = 0
+  #appendedAtSnapshot = 0
+  #lastSnapshotBytes: number
+  #saving: Promise<void> | undefined
+  #stopped = false
 
-  constructor(private readonly options: LogCompactorOptions) {
-    this.lastSnapshotBytes = options.lastSnapshotBytes
+  constructor(options: LogCompactorOptions) {
+    this.#options = options
+    this.#lastSnapshotBytes = options.lastSnapshotBytes
     const { stateMachine } = options
     if (stateMachine.persistence === 'in-memory') return
-    stateMachine.onDurable((index) => this.advanceDurable(index))
+    stateMachine.onDurable((index) => this.#advanceDurable(index))
   }
 
   /** Called after each batch is applied. */
   afterApply(applied: LogPosition): void {
-    const { raft, log, retention, oldestNeededIndex } = this.options
+    const { raft, log, retention, oldestNeededIndex } = this.#options
     const isSingle = isSingleMember(raft.configuration)
     const { index } = applied
     const compactIndex = retention.advance(index, log.appendedBytes, isSingle, oldestNeededIndex())
     if (compactIndex !== undefined) {
       raft.compact(compactIndex)
-      this.compactStorage()
+      this.#compactStorage()
     }
-    if (this.snapshotIsDue) this.startSnapshot(applied)
+    if (this.#snapshotIsDue) this.#startSnapshot(applied)
   }
 
   /** Called after a snapshot from the leader replaces the state and the log. */
   snapshotInstalled({ index }: LogPosition): void {
-    const { log, snapshots, retention } = this.options
+    const { log, snapshots, retention } = this.#options
     retention.restart(index, log.appendedBytes)
-    this.appendedAtSnapshot = log.appendedBytes
+    this.#appendedAtSnapshot = log.appendedBytes
     if (snapshots === undefined) return
-    this.lastSnapshotBytes = snapshots.newestBytes
-    this.advanceDurable(snapshots.compactIndex)
+    this.#lastSnapshotBytes = snapshots.newestBytes
+    this.#advanceDurable(snapshots.compactIndex)
   }
 
   /** Cancels a snapshot that is being written. Idempotent. */
   async stop(): Promise<void> {
-    this.stopped = true
-    await this.saving
+    this.#stopped = true
+    await this.#saving
   }
 
-  private get snapshotIsDue(): boolean {
-    const { snapshots, snapshotThresholdBytes, log } = this.options
-    if (snapshots === undefined || this.saving !== undefined || this.stopped) return false
-    const newBytes = log.appendedBytes - this.appendedAtSnapshot
-    return newBytes > Math.max(snapshotThresholdBytes, this.lastSnapshotBytes)
+  get #snapshotIsDue(): boolean {
+    const { snapshots, snapshotThresholdBytes, log } = this.#options
+    if (snapshots === undefined || this.#saving !== undefined || this.#stopped) return false
+    const newBytes = log.appendedBytes - this.#appendedAtSnapshot
+    return newBytes > Math.max(snapshotThresholdBytes, this.#lastSnapshotBytes)
   }
 
-  private startSnapshot(applied: LogPosition): void {
-    this.appendedAtSnapshot = this.options.log.appendedBytes
-    const capture = this.options.stateMachine.capture()
-    const { configuration } = this.options.raft
-    this.saving = this.save(capture, { ...applied, configuration })
+  #startSnapshot(applied: LogPosition): void {
+    this.#appendedAtSnapshot = this.#options.log.appendedBytes
+    const capture = this.#options.stateMachine.capture()
+    const { configuration } = this.#options.raft
+    this.#saving = this.#save(capture, { ...applied, configuration })
       .catch((error) => {
         // On a full disk the log is kept instead. The next snapshot may succeed.
-        if (!isNoSpace(error) && !this.stopped) this.options.onFailure(error)
+        if (!isNoSpace(error) && !this.#stopped) this.#options.onFailure(error)
       })
       .finally(() => {
         capture.close()
-        this.saving = undefined
+        this.#saving = undefined
       })
   }
 
-  private async save(capture: SnapshotCapture, metadata: SnapshotMetadata): Promise<void> {
-    const { snapshots } = this.options
+  async #save(capture: SnapshotCapture, metadata: SnapshotMetadata): Promise<void> {
+    const { snapshots } = this.#options
     if (snapshots === undefined) return
     const stoppable = {
       index: capture.index,
-      chunks: this.untilStopped(capture.chunks),
+      chunks: this.#untilStopped(capture.chunks),
       close: () => {},
     }
-    this.lastSnapshotBytes = await snapshots.save(stoppable, metadata)
-    this.advanceDurable(snapshots.compactIndex)
+    this.#lastSnapshotBytes = await snapshots.save(stoppable, metadata)
+    this.#advanceDurable(snapshots.compactIndex)
   }
 
-  private async *untilStopped(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  async *#untilStopped(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
-      if (this.stopped) throw new Error('the node is shutting down')
+      if (this.#stopped) throw new Error('the node is shutting down')
       yield chunk
     }
   }
 
-  private advanceDurable(index: number): void {
-    this.durableIndex = index
-    this.compactStorage()
+  #advanceDurable(index: number): void {
+    this.#durableIndex = index
+    this.#compactStorage()
   }
 
   /**
    * Compacts the on-disk log, retaining entries that followers may need so that they survive a
    * restart.
    */
-  private compactStorage(): void {
-    const { raft, log, retention } = this.options
+  #compactStorage(): void {
+    const { raft, log, retention } = this.#options
     const isSingle = isSingleMember(raft.configuration)
-    const index = isSingle ? this.durableIndex : Math.min(this.durableIndex, retention.compactIndex)
-    if (this.stopped || index <= this.compactedIndex) return
-    this.compactedIndex = index
+    const index = isSingle
+      ? this.#durableIndex
+      : Math.min(this.#durableIndex, retention.compactIndex)
+    if (this.#stopped || index <= this.#compactedIndex) return
+    this.#compactedIndex = index
     log.compact(index).catch((error) => {
-      if (!this.stopped) this.options.onFailure(error)
+      if (!this.#stopped) this.#options.onFailure(error)
     })
   }
 }

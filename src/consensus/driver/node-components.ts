@@ -66,12 +66,12 @@ export class NodeComponents implements ReadyHost {
     this.proposals = new Proposals({ ...common, encoder: new ProposalEncoder(memberId, run) })
     this.reads = new LinearizableReads(common)
     this.conditions = new LeaderConditions(raft, clock)
-    this.snapshotSender = this.createSnapshotSender(common)
-    this.snapshotReceiver = this.createSnapshotReceiver(common)
+    this.snapshotSender = this.#createSnapshotSender(common)
+    this.snapshotReceiver = this.#createSnapshotReceiver(common)
     const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
     this.compactor = new LogCompactor({ ...common, oldestNeededIndex })
     this.membership = new Membership(common)
-    this.applier = this.createApplier(common)
+    this.applier = this.#createApplier(common)
     this.#forwardedReads = new ForwardedReads(common)
     this.#forwardedProposals = new ForwardedProposals(common)
     const onDiskStalled = () => void this.elections.tryTransfer()
@@ -219,7 +219,7 @@ export class NodeComponents implements ReadyHost {
     }
   }
 
-  private createSnapshotSender(common: CommonOptions): SnapshotSender {
+  #createSnapshotSender(common: CommonOptions): SnapshotSender {
     return new SnapshotSender({
       ...common,
       applied: () => (this.applier.isIdle ? this.applier.applied : undefined),
@@ -227,7 +227,7 @@ export class NodeComponents implements ReadyHost {
     })
   }
 
-  private createSnapshotReceiver(common: CommonOptions): SnapshotReceiver {
+  #createSnapshotReceiver(common: CommonOptions): SnapshotReceiver {
     return new SnapshotReceiver({
       ...common,
       step: (request) => {
@@ -238,7 +238,7 @@ export class NodeComponents implements ReadyHost {
     })
   }
 
-  private createApplier(common: CommonOptions): Applier {
+  #createApplier(common: CommonOptions): Applier {
     return new Applier({
       ...common,
       proposalOf: (entry) => this.proposals.proposalOf(entry),

@@ -42,30 +42,32 @@ interface ProposalsOptions {
  * twice.
  */
 export class Proposals {
-  private readonly pending: PendingRequests<PendingProposal>
-  private readonly inFlight = new InFlightProposals()
-  private waiting: PendingProposal[] = []
+  readonly #options: ProposalsOptions
+  readonly #pending: PendingRequests<PendingProposal>
+  readonly #inFlight = new InFlightProposals()
+  #waiting: PendingProposal[] = []
   /** Set when the leader rejects proposals. Forwarding resumes on the next tick. */
-  private paused = false
-  private appliedTerm = 0
+  #paused = false
+  #appliedTerm = 0
   /** Number of proposals that failed for lack of a leader or timed out. */
   failedCount = 0
 
-  constructor(private readonly options: ProposalsOptions) {
-    this.pending = new PendingRequests(options.limits)
+  constructor(options: ProposalsOptions) {
+    this.#options = options
+    this.#pending = new PendingRequests(options.limits)
   }
 
   /** Number of pending proposals. */
   get count(): number {
-    return this.pending.count
+    return this.#pending.count
   }
 
   get hasWaiting(): boolean {
-    return this.waiting.length > 0
+    return this.#waiting.length > 0
   }
 
   add(envelope: Envelope, attachment: unknown, options: ProposeOptions): Promise<unknown> {
-    return this.admit(envelope, attachment, options, (proposal) => this.waiting.push(proposal))
+    return this.#admit(envelope, attachment, options, (proposal) => this.#waiting.push(proposal))
   }
 
   /**
@@ -79,13 +81,13 @@ export class Proposals {
     attachment: unknown,
     options: ProposeOptions,
   ): Promise<unknown> {
-    return this.admit(envelope, attachment, options, (proposal) => {
+    return this.#admit(envelope, attachment, options, (proposal) => {
       const { term, role } = raft.status()
       if (!proposal.mayBeSubmitted(term, role === 'leader')) {
         proposal.reject(new MetastoreError('not-leader'))
         return
       }
-      const { data: context } = this.encode(proposal)
+      const { data: context } = this.#encode(proposal)
       const result = raft.proposeConfigurationChange(
         { changes, transition: 'auto', context },
         proposal,
@@ -100,7 +102,7 @@ export class Proposals {
   }
 
   /** Creates a proposal and passes it to `submit`, unless a limit is exceeded. */
-  private admit(
+  #admit(
     envelope: Envelope,
     attachment: unknown,
     options: ProposeOptions,
@@ -109,10 +111,13 @@ export class Proposals {
     const { signal } = options
     const rejection = signal?.aborted
       ? writeCanceledError(signal.reason)
-      : this.pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
+      : this.#pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
     if (rejection !== undefined) return Promise.reject(rejection)
-    const timeoutMs = Math.min(options.timeoutMs ?? this.options.timeoutMs, this.options.timeoutMs)
-    const nowMs = this.options.clock.nowMs()
+    const timeoutMs = Math.min(
+      options.timeoutMs ?? this.#options.timeoutMs,
+      this.#options.timeoutMs,
+    )
+    const nowMs = this.#options.clock.nowMs()
     return new Promise((fulfill, fail) => {
       const proposal = new PendingProposal(
         this,
@@ -124,7 +129,7 @@ export class Proposals {
         fulfill,
         fail,
       )
-      this.pending.add(proposal)
+      this.#pending.add(proposal)
       submit(proposal)
     })
   }
@@ -137,50 +142,50 @@ export class Proposals {
     const { role, term, leaderId, leadTransferee } = raft.status()
     const leads = role === 'leader'
     const batch: PendingProposal[] = []
-    for (const proposal of this.waiting) {
+    for (const proposal of this.#waiting) {
       if (proposal.settled) continue
       if (proposal.mayBeSubmitted(term, leads)) batch.push(proposal)
       else proposal.reject(new MetastoreError('not-leader'))
     }
-    this.waiting = []
+    this.#waiting = []
     if (batch.length === 0) return
-    const canSubmit = leads ? leadTransferee === noMember : leaderId !== noMember && !this.paused
-    if (!canSubmit) this.waiting = batch
-    else if (leads) this.propose(batch, raft)
-    else this.forward(batch, leaderId, term)
+    const canSubmit = leads ? leadTransferee === noMember : leaderId !== noMember && !this.#paused
+    if (!canSubmit) this.#waiting = batch
+    else if (leads) this.#propose(batch, raft)
+    else this.#forward(batch, leaderId, term)
   }
 
   /** Looks up the proposal for a committed entry that has no attachment. */
   proposalOf(entry: Entry): PendingProposal | undefined {
-    if (this.inFlight.isEmpty) return undefined
-    const counter = this.options.encoder.ownCounter(proposalDataOf(entry))
-    return counter === undefined ? undefined : this.inFlight.get(counter)
+    if (this.#inFlight.isEmpty) return undefined
+    const counter = this.#options.encoder.ownCounter(proposalDataOf(entry))
+    return counter === undefined ? undefined : this.#inFlight.get(counter)
   }
 
   appliedTo({ index, term }: LogPosition): void {
     const { count } = this
-    this.inFlight.appliedTo(index)
+    this.#inFlight.appliedTo(index)
     this.failedCount += count - this.count
-    if (term === this.appliedTerm) return
-    this.appliedTerm = term
-    const lost = this.inFlight.takeForwardedBefore(term)
+    if (term === this.#appliedTerm) return
+    this.#appliedTerm = term
+    const lost = this.#inFlight.takeForwardedBefore(term)
     for (const proposal of lost) proposal.resetToWaiting()
-    this.waiting = lost.concat(this.waiting)
+    this.#waiting = lost.concat(this.#waiting)
   }
 
   /** Called after a snapshot replaces the state and the log up to `index`. */
   snapshotInstalled(index: number): void {
-    this.inFlight.snapshotInstalled(index)
+    this.#inFlight.snapshotInstalled(index)
   }
 
   /** The leader did not append these proposals, and ignores all copies of the message. */
   handleRejection({ from, run, counters, reason }: Rejection): void {
-    if (run !== this.options.encoder.run) return
+    if (run !== this.#options.encoder.run) return
     const returned: PendingProposal[] = []
     for (const counter of counters) {
-      const proposal = this.inFlight.get(counter)
+      const proposal = this.#inFlight.get(counter)
       if (proposal === undefined || proposal.forwardedTo !== from) continue
-      this.inFlight.delete(proposal)
+      this.#inFlight.delete(proposal)
       if (reason === 'too-many-requests') {
         proposal.reject(new MetastoreError(reason))
       } else {
@@ -188,29 +193,29 @@ export class Proposals {
         returned.push(proposal)
       }
     }
-    this.paused ||= returned.length > 0
-    this.waiting = returned.concat(this.waiting)
+    this.#paused ||= returned.length > 0
+    this.#waiting = returned.concat(this.#waiting)
   }
 
   /**
    * Whether the new leader has the submitted proposals is unknown until its entries are applied.
    */
   leaderChanged(wasLeader: boolean): void {
-    this.paused = false
+    this.#paused = false
     const appended: PendingProposal[] = []
-    for (const proposal of this.pending) {
+    for (const proposal of this.#pending) {
       if (!proposal.isSubmitted) continue
       const isInOwnLog = wasLeader && proposal.forwardedTo === noMember
       if (isInOwnLog && !proposal.leaderFailed) appended.push(proposal)
       proposal.leaderFailed = true
     }
-    if (appended.length > 0) this.inFlight.addAppended(appended)
+    if (appended.length > 0) this.#inFlight.addAppended(appended)
   }
 
   /** Rejects unsubmitted proposals, which will never take effect. */
   rejectWaiting(error: MetastoreError): void {
-    for (const proposal of this.waiting) proposal.reject(error)
-    this.waiting = []
+    for (const proposal of this.#waiting) proposal.reject(error)
+    this.#waiting = []
   }
 
   /**
@@ -218,10 +223,10 @@ export class Proposals {
    * followers, so only a single-member group can guarantee that they failed.
    */
   outOfSpace(error: MetastoreError, commit: number, isSingleMember: boolean): void {
-    this.pending.rejectFurther(error)
+    this.#pending.rejectFurther(error)
     this.rejectWaiting(error)
     const unknown = isSingleMember ? error : new MetastoreError('leader-failed')
-    for (const proposal of this.pending) {
+    for (const proposal of this.#pending) {
       const isCommitted = proposal.index > 0 && proposal.index <= commit
       if (!isCommitted) proposal.reject(unknown)
     }
@@ -229,25 +234,25 @@ export class Proposals {
 
   /** Called on every tick. */
   expire(nowMs: number): void {
-    this.paused = false
+    this.#paused = false
     const { count } = this
-    this.pending.expire(nowMs)
+    this.#pending.expire(nowMs)
     this.failedCount += count - this.count
   }
 
   rejectAll(error: MetastoreError): void {
-    this.pending.rejectAll(error)
-    this.waiting = []
+    this.#pending.rejectAll(error)
+    this.#waiting = []
   }
 
   /** Called by a proposal when it is settled. */
   delete(proposal: PendingProposal): void {
-    this.pending.delete(proposal)
-    if (!this.inFlight.isEmpty) this.inFlight.delete(proposal)
+    this.#pending.delete(proposal)
+    if (!this.#inFlight.isEmpty) this.#inFlight.delete(proposal)
   }
 
-  private propose(batch: PendingProposal[], raft: Raft): void {
-    const result = raft.propose(batch.map((proposal) => this.encode(proposal)))
+  #propose(batch: PendingProposal[], raft: Raft): void {
+    const result = raft.propose(batch.map((proposal) => this.#encode(proposal)))
     const { outcome } = result
     if (outcome === 'accepted') {
       let index = result.firstIndex
@@ -257,20 +262,20 @@ export class Proposals {
         proposal.submitted()
       }
     } else if (outcome === 'not-leader' || outcome === 'transferring') {
-      this.waiting = batch
+      this.#waiting = batch
     } else {
       this.failedCount += batch.length
       for (const proposal of batch) proposal.reject(new MetastoreError('too-many-requests'))
     }
   }
 
-  private forward(batch: PendingProposal[], to: MemberId, term: number): void {
-    const { memberId: from, transport } = this.options
+  #forward(batch: PendingProposal[], to: MemberId, term: number): void {
+    const { memberId: from, transport } = this.#options
     const messages: NodeMessage[] = []
     let payloads: Uint8Array[] = []
     let bytes = 0
     for (const proposal of batch) {
-      const { data } = this.encode(proposal)
+      const { data } = this.#encode(proposal)
       if (payloads.length === maxMessageCount || bytes + data.length > maxMessageBytes) {
         if (payloads.length > 0) messages.push({ type: 'proposals', from, to, term, payloads })
         payloads = []
@@ -281,14 +286,14 @@ export class Proposals {
       proposal.forwardedTo = to
       proposal.forwardedTerm = term
       proposal.submitted()
-      this.inFlight.add(proposal)
+      this.#inFlight.add(proposal)
     }
     messages.push({ type: 'proposals', from, to, term, payloads })
     transport?.send(messages)
   }
 
-  private encode(proposal: PendingProposal): Proposal {
-    const { encoder } = this.options
+  #encode(proposal: PendingProposal): Proposal {
+    const { encoder } = this.#options
     const data = encoder.encode(proposal.envelope)
     proposal.counter = encoder.counter
     return { data, attachment: proposal }
@@ -314,6 +319,7 @@ const submitShare = 5 / 7
 
 /** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
 export class PendingProposal extends PendingRequest<unknown> implements AppliedEntry {
+  readonly #timeoutMs: number
   /** The local log index if appended as leader; later, the index at which it was committed. */
   index = 0
   term = 0
@@ -330,15 +336,15 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   /** Set if the leader it was submitted to has stepped down, in which case it may be lost. */
   leaderFailed = false
   envelope: Envelope
-  private readonly submitDeadlineMs: number
-  private readonly onlyInTerm: number | undefined
+  readonly #submitDeadlineMs: number
+  readonly #onlyInTerm: number | undefined
 
   constructor(
     owner: PendingRequestOwner,
     envelope: Envelope,
     public attachment: unknown,
     nowMs: number,
-    private readonly timeoutMs: number,
+    timeoutMs: number,
     options: ProposeOptions,
     fulfill: (value: unknown) => void,
     fail: (error: Error) => void,
@@ -346,8 +352,9 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     const submitDeadlineMs = nowMs + timeoutMs * submitShare
     const sizeBytes = envelope.bytes.length + proposalOverheadBytes
     super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
-    this.submitDeadlineMs = submitDeadlineMs
-    this.onlyInTerm = options.onlyInTerm
+    this.#submitDeadlineMs = submitDeadlineMs
+    this.#onlyInTerm = options.onlyInTerm
+    this.#timeoutMs = timeoutMs
     this.envelope = envelope
   }
 
@@ -363,14 +370,14 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   /** Whether the caller's `onlyInTerm` restriction, if any, allows submission. */
   mayBeSubmitted(term: number, leads: boolean): boolean {
-    const only = this.onlyInTerm
+    const only = this.#onlyInTerm
     return only === undefined || (leads && only === term)
   }
 
   /** Marks the proposal as submitted and waiting to be committed and applied. */
   submitted(): void {
     this.isSubmitted = true
-    this.deadlineMs = this.submitDeadlineMs + this.timeoutMs * (1 - submitShare)
+    this.deadlineMs = this.#submitDeadlineMs + this.#timeoutMs * (1 - submitShare)
   }
 
   /** Requeues a proposal that the leader rejected or lost. */
@@ -382,7 +389,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     this.forwardedTo = noMember
     this.forwardedTerm = undefined
     this.leaderFailed = false
-    this.deadlineMs = this.submitDeadlineMs
+    this.deadlineMs = this.#submitDeadlineMs
   }
 
   protected override canceledError(reason: unknown): MetastoreError {
@@ -400,36 +407,36 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
  * forwarded or this member lost leadership. They are looked up by counter.
  */
 class InFlightProposals {
-  private readonly byCounter = new Map<number, PendingProposal>()
+  readonly #byCounter = new Map<number, PendingProposal>()
   /** Proposals appended locally while this member was the leader, in log order. */
-  private appended: PendingProposal[] = []
+  #appended: PendingProposal[] = []
 
   get isEmpty(): boolean {
-    return this.byCounter.size === 0
+    return this.#byCounter.size === 0
   }
 
   get(counter: number): PendingProposal | undefined {
-    return this.byCounter.get(counter)
+    return this.#byCounter.get(counter)
   }
 
   add(proposal: PendingProposal): void {
-    this.byCounter.set(proposal.counter, proposal)
+    this.#byCounter.set(proposal.counter, proposal)
   }
 
   /** Adds the proposals that this member appended before losing leadership. */
   addAppended(proposals: readonly PendingProposal[]): void {
     for (const proposal of proposals) this.add(proposal)
-    const open = this.appended.filter(({ settled }) => !settled)
-    this.appended = open.concat(proposals).sort((left, right) => left.index - right.index)
+    const open = this.#appended.filter(({ settled }) => !settled)
+    this.#appended = open.concat(proposals).sort((left, right) => left.index - right.index)
   }
 
   delete(proposal: PendingProposal): void {
-    if (this.byCounter.get(proposal.counter) === proposal) this.byCounter.delete(proposal.counter)
+    if (this.#byCounter.get(proposal.counter) === proposal) this.#byCounter.delete(proposal.counter)
   }
 
   /** A proposal is lost if a later leader's entry is applied at its index. */
   appliedTo(index: number): void {
-    this.rejectAppended(index, 'leader-changed')
+    this.#rejectAppended(index, 'leader-changed')
   }
 
   /**
@@ -437,7 +444,7 @@ class InFlightProposals {
    * proposals forwarded in earlier terms are lost.
    */
   takeForwardedBefore(term: number): PendingProposal[] {
-    const lost = [...this.byCounter.values()].filter(
+    const lost = [...this.#byCounter.values()].filter(
       ({ forwardedTerm = term }) => forwardedTerm < term,
     )
     for (const proposal of lost) this.delete(proposal)
@@ -446,15 +453,15 @@ class InFlightProposals {
 
   /** These proposals may have taken effect, since a snapshot does not list its entries. */
   snapshotInstalled(index: number): void {
-    this.rejectAppended(index, 'request-timed-out')
-    for (const proposal of this.byCounter.values()) proposal.forwardedTerm = undefined
+    this.#rejectAppended(index, 'request-timed-out')
+    for (const proposal of this.#byCounter.values()) proposal.forwardedTerm = undefined
   }
 
-  private rejectAppended(index: number, code: ErrorCode): void {
+  #rejectAppended(index: number, code: ErrorCode): void {
     while (true) {
-      const [oldest] = this.appended
+      const [oldest] = this.#appended
       if (oldest === undefined || oldest.index > index) return
-      this.appended.shift()
+      this.#appended.shift()
       oldest.reject(new MetastoreError(code))
     }
   }
@@ -489,24 +496,26 @@ export interface ProposalId {
 
 /** Prefixes each payload with its proposal ID. */
 export class ProposalEncoder {
+  readonly #memberId: MemberId
   /** The last proposal's counter. Wraps at 32 bits. */
   counter = 0
-  private readonly id = Buffer.alloc(proposalIdBytes)
+  readonly #id = Buffer.alloc(proposalIdBytes)
 
   constructor(
-    private readonly memberId: MemberId,
+    memberId: MemberId,
     /** A random number chosen at startup. */
     readonly run: number,
   ) {
-    this.id.writeBigUInt64LE(memberId, 0)
-    this.id.writeUInt32LE(run, 8)
+    this.#memberId = memberId
+    this.#id.writeBigUInt64LE(memberId, 0)
+    this.#id.writeUInt32LE(run, 8)
   }
 
   /** Writes the next ID into the envelope and returns it as entry data. */
   encode({ bytes }: Envelope): Buffer {
     this.counter = (this.counter + 1) >>> 0
-    this.id.writeUInt32LE(this.counter, 12)
-    bytes.set(this.id, 0)
+    this.#id.writeUInt32LE(this.counter, 12)
+    bytes.set(this.#id, 0)
     return bytes
   }
 
@@ -516,7 +525,7 @@ export class ProposalEncoder {
   ownCounter(data: Uint8Array): number | undefined {
     const buffer = asBuffer(data)
     if (buffer.length <= proposalIdBytes || buffer.readUInt32LE(8) !== this.run) return undefined
-    return buffer.readBigUInt64LE(0) === this.memberId ? buffer.readUInt32LE(12) : undefined
+    return buffer.readBigUInt64LE(0) === this.#memberId ? buffer.readUInt32LE(12) : undefined
   }
 }
 

@@ -38,30 +38,32 @@ export class RaftNode {
   static async open(options: RaftNodeOptions): Promise<RaftNode> {
     const settings = settingsOf(options)
     const node = new RaftNode(options, settings, await bootstrap(options, settings))
-    node.start()
+    node.#start()
     return node
   }
 
-  private readonly raft: Raft
-  private readonly log: LogStorage
-  private readonly components: NodeComponents
-  private readonly ticker: Ticker
-  private stopped = false
-  private closing: Promise<void> | undefined
+  readonly #settings: NodeSettings
+  readonly #raft: Raft
+  readonly #log: LogStorage
+  readonly #components: NodeComponents
+  readonly #ticker: Ticker
+  #stopped = false
+  #closing: Promise<void> | undefined
 
   private constructor(
     private readonly options: RaftNodeOptions,
-    private readonly settings: NodeSettings,
+    settings: NodeSettings,
     bootstrapped: BootstrappedNode,
   ) {
-    this.raft = bootstrapped.raft
-    this.log = bootstrapped.log
-    this.components = new NodeComponents(options, settings, bootstrapped, {
-      onFailure: (cause) => this.fail(cause),
+    this.#settings = settings
+    this.#raft = bootstrapped.raft
+    this.#log = bootstrapped.log
+    this.#components = new NodeComponents(options, settings, bootstrapped, {
+      onFailure: (cause) => this.#fail(cause),
       onRemoved: () => this.stopAfterRemoval(),
     })
-    const { loop } = this.components
-    this.ticker = new Ticker(options.clock, settings.tickMs, () => loop.guard(() => this.tick()))
+    const { loop } = this.#components
+    this.#ticker = new Ticker(options.clock, settings.tickMs, () => loop.guard(() => this.#tick()))
   }
 
   /**
@@ -75,12 +77,12 @@ export class RaftNode {
    */
   propose(envelope: Envelope, attachment: unknown, options: ProposeOptions = {}): Promise<unknown> {
     invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
-    if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    if (isOverloaded(this.raft.logStatus, this.settings.proposalLimits)) {
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    if (isOverloaded(this.#raft.logStatus, this.#settings.proposalLimits)) {
       return Promise.reject(new MetastoreError('too-many-requests'))
     }
-    const result = this.components.proposals.add(envelope, attachment, options)
-    this.components.loop.schedule()
+    const result = this.#components.proposals.add(envelope, attachment, options)
+    this.#components.loop.schedule()
     return result
   }
 
@@ -89,9 +91,9 @@ export class RaftNode {
    * subsequent read is linearizable.
    */
   readIndex(options: ReadIndexOptions = {}): Promise<void> {
-    if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    const result = this.components.reads.add(options)
-    this.components.loop.schedule()
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    const result = this.#components.reads.add(options)
+    this.#components.loop.schedule()
     return result
   }
 
@@ -103,8 +105,8 @@ export class RaftNode {
    * elected, `request-timed-out`, `server-stopped`, or the signal's reason.
    */
   async transferLeadership(to: MemberId, options: WaitOptions = {}): Promise<void> {
-    if (this.closing !== undefined) throw new MetastoreError('server-stopped')
-    await this.components.elections.transfer(to, options)
+    if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
+    await this.#components.elections.transfer(to, options)
   }
 
   /**
@@ -115,7 +117,7 @@ export class RaftNode {
    * `server-stopped`, or the signal's reason.
    */
   forwardToLeader(request: Buffer, options: WaitOptions = {}): Promise<Buffer> {
-    return this.components.leaderRequests.forward(request, options)
+    return this.#components.leaderRequests.forward(request, options)
   }
 
   /**
@@ -123,32 +125,32 @@ export class RaftNode {
    * `not-leader`.
    */
   onForwardedRequest(handler: RequestHandler): void {
-    this.components.leaderRequests.setHandler(handler)
+    this.#components.leaderRequests.setHandler(handler)
   }
 
   /** The node's current state. The term and leader are never guessed. */
   status(): RaftStatus {
     const { memberId: nodeId } = this.options
-    if (this.stopped) {
+    if (this.#stopped) {
       return { nodeId, term: 0, leaderId: noMember, state: 'unknown', applied: 0, commit: 0 }
     }
-    const { term, leaderId, role, applied, commit } = this.raft.status()
+    const { term, leaderId, role, applied, commit } = this.#raft.status()
     return { nodeId, term, leaderId, state: role, applied, commit }
   }
 
   /** The current term. */
   get term(): number {
-    return this.stopped ? 0 : this.raft.term
+    return this.#stopped ? 0 : this.#raft.term
   }
 
   /** A clock that stops while this member is the leader but cannot serve linearizable requests. */
   get servingClock(): Clock {
-    return this.components.health.clock
+    return this.#components.health.clock
   }
 
   /** Index of the last local log entry, committed or not. */
   get lastIndex(): number {
-    return this.raft.logStatus.lastIndex
+    return this.#raft.logStatus.lastIndex
   }
 
   /**
@@ -166,21 +168,21 @@ export class RaftNode {
     options: ProposeOptions = {},
   ): Promise<unknown> {
     invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
-    if (this.closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    const { proposals, loop } = this.components
-    const result = proposals.addChange(this.raft, changes, envelope, attachment, options)
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    const { proposals, loop } = this.#components
+    const result = proposals.addChange(this.#raft, changes, envelope, attachment, options)
     loop.schedule()
     return result
   }
 
   /** Replication progress of the other members. Empty unless this member is the leader. */
   get followers(): readonly MemberProgress[] {
-    return this.stopped ? [] : this.raft.progress()
+    return this.#stopped ? [] : this.#raft.progress()
   }
 
   /** The group's membership as of the last locally applied entry. */
   get configuration(): Configuration {
-    return this.components.membership.configuration
+    return this.#components.membership.configuration
   }
 
   /**
@@ -188,7 +190,7 @@ export class RaftNode {
    * follower's progress (on the leader) and the unapplied proposals in the log.
    */
   hasTakenPart(id: MemberId): boolean {
-    const { raft } = this
+    const raft = this.#raft
     if (raft.progress().some((other) => other.id === id && other.match > 0)) return true
     return raft.entriesAfter(raft.logStatus.applied).some(({ kind, data }) => {
       return kind === 'normal' && proposalIdOf(data)?.memberId === id
@@ -197,21 +199,21 @@ export class RaftNode {
 
   /** Counts of pending proposals, and of those that failed for lack of a leader or timed out. */
   get proposalCounts(): { readonly pending: number; readonly failed: number } {
-    const { count, failedCount } = this.components.proposals
+    const { count, failedCount } = this.#components.proposals
     return { pending: count, failed: failedCount }
   }
 
   /** Number of pending proposals and reads. */
   get pendingCount(): number {
-    return this.components.proposals.count + this.components.reads.count
+    return this.#components.proposals.count + this.#components.reads.count
   }
 
   /**
    * Calls `listener` with the current role and on every change. Returns a function that removes it.
    */
   onRoleChange(listener: RoleListener): () => void {
-    const end = this.components.roles.add(listener)
-    if (!this.stopped) listener(this.components.roles.current, this.raft.status().term)
+    const end = this.#components.roles.add(listener)
+    if (!this.#stopped) listener(this.#components.roles.current, this.#raft.status().term)
     return end
   }
 
@@ -220,73 +222,74 @@ export class RaftNode {
    * pending requests with `server-stopped`, and closes the log. Idempotent.
    */
   close(): Promise<void> {
-    this.closing ??= this.shutDown()
-    return this.closing
+    this.#closing ??= this.#shutDown()
+    return this.#closing
   }
 
-  private start(): void {
-    const { loop, elections, leaderRequests, snapshotReceiver } = this.components
+  #start(): void {
+    const { loop, elections, leaderRequests, snapshotReceiver } = this.#components
     this.options.transport?.start({
       receive: (message) => {
-        loop.guard(() => this.components.receive(message))
+        loop.guard(() => this.#components.receive(message))
         loop.schedule()
       },
       connected: (peer) => loop.guard(() => elections.connected(peer)),
       receiveSnapshot: (...snapshot) => snapshotReceiver.receive(...snapshot),
       handleRequest: (_from, request, signal) => leaderRequests.handle(request, signal),
     })
-    this.ticker.start()
+    this.#ticker.start()
     loop.guard(() => {
       elections.start()
       loop.run()
     })
   }
 
-  private tick(): void {
+  #tick(): void {
     const nowMs = this.options.clock.nowMs()
-    this.components.proposals.expire(nowMs)
-    this.components.reads.expire(nowMs)
-    this.raft.tick()
-    this.components.elections.tick()
-    this.components.health.tick()
-    this.components.snapshotSender.tick(nowMs)
-    this.components.snapshotReceiver.tick(nowMs)
-    this.components.conditions.check()
-    this.components.loop.run()
+    this.#components.proposals.expire(nowMs)
+    this.#components.reads.expire(nowMs)
+    this.#raft.tick()
+    this.#components.elections.tick()
+    this.#components.health.tick()
+    this.#components.snapshotSender.tick(nowMs)
+    this.#components.snapshotReceiver.tick(nowMs)
+    this.#components.conditions.check()
+    this.#components.loop.run()
   }
 
+  /** This and `options` are not `#private`, because planted bugs in the simulator use them. */
   private stopAfterRemoval(): void {
-    if (this.stopped) return
+    if (this.#stopped) return
     this.halt()
     this.close().catch(() => {})
     this.options.onRemoved?.()
   }
 
-  private fail(cause: unknown): void {
-    if (this.stopped) return
+  #fail(cause: unknown): void {
+    if (this.#stopped) return
     const error = isError(cause) ? cause : new Error(messageOf(cause))
     this.halt()
     this.close().catch(() => {})
     this.options.onFatal?.(error)
   }
 
-  private async shutDown(): Promise<void> {
-    this.components.proposals.rejectWaiting(new MetastoreError('server-stopped'))
-    if (this.leadsFollowers) await this.components.elections.tryTransfer()
+  async #shutDown(): Promise<void> {
+    this.#components.proposals.rejectWaiting(new MetastoreError('server-stopped'))
+    if (this.#leadsFollowers) await this.#components.elections.tryTransfer()
     this.halt()
     const snapshots = [
-      this.components.snapshotSender.close(),
-      this.components.snapshotReceiver.close(),
+      this.#components.snapshotSender.close(),
+      this.#components.snapshotReceiver.close(),
     ]
-    await this.components.applier.stop()
-    await this.components.compactor.stop()
+    await this.#components.applier.stop()
+    await this.#components.compactor.stop()
     await this.options.transport?.close()
     await Promise.all(snapshots)
-    await this.log.close()
+    await this.#log.close()
   }
 
-  private get leadsFollowers(): boolean {
-    return !this.stopped && this.raft.progress().length > 0
+  get #leadsFollowers(): boolean {
+    return !this.#stopped && this.#raft.progress().length > 0
   }
 
   /**
@@ -294,17 +297,17 @@ export class RaftNode {
    * {@link close}.
    */
   halt(): void {
-    if (this.stopped) return
-    this.stopped = true
-    this.components.loop.stop()
-    this.components.commitUpdates.stop()
-    this.ticker.stop()
-    this.components.roles.clear()
+    if (this.#stopped) return
+    this.#stopped = true
+    this.#components.loop.stop()
+    this.#components.commitUpdates.stop()
+    this.#ticker.stop()
+    this.#components.roles.clear()
     const error = new MetastoreError('server-stopped')
-    this.components.proposals.rejectAll(error)
-    this.components.reads.rejectAll(error)
-    this.components.conditions.rejectAll(error)
-    this.components.leaderRequests.close()
+    this.#components.proposals.rejectAll(error)
+    this.#components.reads.rejectAll(error)
+    this.#components.conditions.rejectAll(error)
+    this.#components.leaderRequests.close()
   }
 }
 
@@ -325,20 +328,23 @@ export interface RaftStatus {
  * one late tick instead of a burst, which would look like a lost leader.
  */
 export class Ticker {
+  readonly #clock: Clock
+  readonly #tickMs: number
+  readonly #onTick: () => void
   #timer: Timer | undefined
   #stopped = false
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly tickMs: number,
-    private readonly onTick: () => void,
-  ) {}
+  constructor(clock: Clock, tickMs: number, onTick: () => void) {
+    this.#clock = clock
+    this.#tickMs = tickMs
+    this.#onTick = onTick
+  }
 
   start(): void {
-    this.#timer = this.clock.schedule(this.tickMs, () => {
+    this.#timer = this.#clock.schedule(this.#tickMs, () => {
       if (this.#stopped) return
       this.start()
-      this.onTick()
+      this.#onTick()
     })
   }
 

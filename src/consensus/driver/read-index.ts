@@ -34,84 +34,88 @@ interface LinearizableReadsOptions {
  * confirm newer reads.
  */
 export class LinearizableReads {
-  private readonly pending = new PendingRequests<PendingRead>({
+  readonly #options: LinearizableReadsOptions
+  readonly #pending = new PendingRequests<PendingRead>({
     count: maxPendingReads,
     bytes: Number.POSITIVE_INFINITY,
   })
-  private waiting: PendingRead[] = []
-  private round: PendingRead[] = []
+  #waiting: PendingRead[] = []
+  #round: PendingRead[] = []
+  // Not `#private`, because a planted bug in the simulator reads it.
   private roundId = 0
   /** Ticks since the request to the leader. Undefined if this member runs the round itself. */
-  private ticksSinceRequest: number | undefined
-  private confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
+  #ticksSinceRequest: number | undefined
+  #confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
 
-  constructor(private readonly options: LinearizableReadsOptions) {}
+  constructor(options: LinearizableReadsOptions) {
+    this.#options = options
+  }
 
   /** Number of pending reads. */
   get count(): number {
-    return this.pending.count
+    return this.#pending.count
   }
 
   get hasWaiting(): boolean {
-    return this.waiting.length > 0
+    return this.#waiting.length > 0
   }
 
   add({ signal, timeoutMs: requestedMs }: ReadIndexOptions): Promise<void> {
     const rejection = signal?.aborted
       ? readCanceledError(signal.reason)
-      : this.pending.admissionError(0)
+      : this.#pending.admissionError(0)
     if (rejection !== undefined) return Promise.reject(rejection)
-    const timeoutMs = Math.min(requestedMs ?? this.options.timeoutMs, this.options.timeoutMs)
-    const deadlineMs = this.options.clock.nowMs() + timeoutMs
+    const timeoutMs = Math.min(requestedMs ?? this.#options.timeoutMs, this.#options.timeoutMs)
+    const deadlineMs = this.#options.clock.nowMs() + timeoutMs
     return new Promise((fulfill, fail) => {
-      const read = new PendingRequest<void>(this.pending, 0, deadlineMs, signal, fulfill, fail)
-      this.pending.add(read)
-      this.waiting.push(read)
+      const read = new PendingRequest<void>(this.#pending, 0, deadlineMs, signal, fulfill, fail)
+      this.#pending.add(read)
+      this.#waiting.push(read)
     })
   }
 
   /** Starts a round for the waiting reads, unless one is in progress or no leader is known. */
   startRound(raft: Raft): void {
-    if (this.waiting.length === 0 || this.round.length > 0) return
-    const id = this.options.nextId()
+    if (this.#waiting.length === 0 || this.#round.length > 0) return
+    const id = this.#options.nextId()
     const ownRound = raft.readIndex(id)
-    if (!ownRound && !this.askLeader(raft, id)) {
-      this.waiting = this.waiting.filter(isPending)
+    if (!ownRound && !this.#askLeader(raft, id)) {
+      this.#waiting = this.#waiting.filter(isPending)
       return
     }
     this.roundId = id
-    this.ticksSinceRequest = ownRound ? undefined : 0
-    this.round = this.waiting
-    this.waiting = []
+    this.#ticksSinceRequest = ownRound ? undefined : 0
+    this.#round = this.#waiting
+    this.#waiting = []
   }
 
   /** Called with the leader's response to a follower. */
   handleResponse({ run, requestId, index }: ReadIndexResponse, applied: number): void {
-    if (run !== this.options.run || this.ticksSinceRequest === undefined) return
+    if (run !== this.#options.run || this.#ticksSinceRequest === undefined) return
     this.confirm({ requestId, index }, applied)
   }
 
   /** Called when a round was confirmed. */
   confirm({ requestId, index }: ReadState, applied: number): void {
     if (requestId !== this.roundId) return
-    this.confirmed.push({ index, reads: this.round })
-    this.endRound()
+    this.#confirmed.push({ index, reads: this.#round })
+    this.#endRound()
     this.appliedTo(applied)
   }
 
   appliedTo(applied: number): void {
-    while (this.confirmed.length > 0) {
-      const [oldest] = this.confirmed
+    while (this.#confirmed.length > 0) {
+      const [oldest] = this.#confirmed
       if (oldest === undefined || oldest.index > applied) return
-      this.confirmed.shift()
+      this.#confirmed.shift()
       for (const read of oldest.reads) read.respond()
     }
   }
 
   /** Abandons the round. Its reads wait for the next leader. */
   leaderChanged(): void {
-    this.waiting = this.round.concat(this.waiting)
-    this.endRound()
+    this.#waiting = this.#round.concat(this.#waiting)
+    this.#endRound()
   }
 
   /**
@@ -119,34 +123,34 @@ export class LinearizableReads {
    * time.
    */
   expire(nowMs: number): void {
-    this.pending.expire(nowMs)
-    if (this.waiting.length > 0) this.waiting = this.waiting.filter(isPending)
-    if (this.ticksSinceRequest !== undefined) {
-      this.ticksSinceRequest += 1
-      if (this.ticksSinceRequest >= this.options.electionTicks) this.leaderChanged()
+    this.#pending.expire(nowMs)
+    if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter(isPending)
+    if (this.#ticksSinceRequest !== undefined) {
+      this.#ticksSinceRequest += 1
+      if (this.#ticksSinceRequest >= this.#options.electionTicks) this.leaderChanged()
     }
-    if (this.confirmed.length === 0) return
-    this.confirmed = this.confirmed
+    if (this.#confirmed.length === 0) return
+    this.#confirmed = this.#confirmed
       .map(({ index, reads }) => ({ index, reads: reads.filter(isPending) }))
       .filter(({ reads }) => reads.length > 0)
   }
 
   rejectAll(error: MetastoreError): void {
-    this.pending.rejectAll(error)
-    this.waiting = []
-    this.endRound()
-    this.confirmed = []
+    this.#pending.rejectAll(error)
+    this.#waiting = []
+    this.#endRound()
+    this.#confirmed = []
   }
 
-  private endRound(): void {
-    this.round = []
+  #endRound(): void {
+    this.#round = []
     this.roundId = 0
-    this.ticksSinceRequest = undefined
+    this.#ticksSinceRequest = undefined
   }
 
   /** Asks the leader to run a round. Returns false if no leader is known. */
-  private askLeader(raft: Raft, requestId: number): boolean {
-    const { memberId, run, transport } = this.options
+  #askLeader(raft: Raft, requestId: number): boolean {
+    const { memberId, run, transport } = this.#options
     const { role, leaderId } = raft.status()
     if (role === 'leader' || leaderId === noMember || transport === undefined) return false
     const address = { from: memberId, to: leaderId }
@@ -171,15 +175,18 @@ interface ForwardedReadsOptions {
 
 /** ReadIndex rounds run on behalf of other members. Raft limits their number. */
 export class ForwardedReads {
-  private readonly rounds = new Map<number, ReadIndexRequest>()
+  readonly #options: ForwardedReadsOptions
+  readonly #rounds = new Map<number, ReadIndexRequest>()
 
-  constructor(private readonly options: ForwardedReadsOptions) {}
+  constructor(options: ForwardedReadsOptions) {
+    this.#options = options
+  }
 
   /** A no-op on non-leaders; the follower will retry. */
   start(request: ReadIndexRequest): void {
-    const { raft, nextId } = this.options
+    const { raft, nextId } = this.#options
     const id = nextId()
-    if (raft.readIndex(id)) this.rounds.set(id, request)
+    if (raft.readIndex(id)) this.#rounds.set(id, request)
   }
 
   /**
@@ -187,16 +194,16 @@ export class ForwardedReads {
    * forwarded one.
    */
   confirm({ requestId: id, index }: ReadState): boolean {
-    const request = this.rounds.get(id)
+    const request = this.#rounds.get(id)
     if (request === undefined) return false
-    this.rounds.delete(id)
-    const { memberId, transport } = this.options
+    this.#rounds.delete(id)
+    const { memberId, transport } = this.#options
     const { from: to, run, requestId } = request
     transport?.send([{ type: 'read-index-response', from: memberId, to, run, requestId, index }])
     return true
   }
 
   leadershipLost(): void {
-    this.rounds.clear()
+    this.#rounds.clear()
   }
 }

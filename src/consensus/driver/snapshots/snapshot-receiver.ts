@@ -43,15 +43,18 @@ interface Staged {
  * otherwise a member slower than the leader's timeout would never catch up.
  */
 export class SnapshotReceiver {
-  private current: IncomingSnapshot | undefined
+  readonly #options: SnapshotReceiverOptions
+  #current: IncomingSnapshot | undefined
   /** Cancels the request queued behind the current one. */
-  private waiting: CancelSource | undefined
-  private staged: Staged | undefined
-  private submitted: Staged | undefined
-  private installing: Promise<void> | undefined
-  private stopped = false
+  #waiting: CancelSource | undefined
+  #staged: Staged | undefined
+  #submitted: Staged | undefined
+  #installing: Promise<void> | undefined
+  #stopped = false
 
-  constructor(private readonly options: SnapshotReceiverOptions) {}
+  constructor(options: SnapshotReceiverOptions) {
+    this.#options = options
+  }
 
   /** See {@link PeerReceiver.receiveSnapshot}. */
   async receive(
@@ -59,80 +62,81 @@ export class SnapshotReceiver {
     chunks: AsyncIterable<Buffer>,
     onProgress: () => void = () => {},
   ): Promise<void> {
-    const { raft, clock } = this.options
+    const { raft, clock } = this.#options
     const problem = raft.validate(request)
     if (problem !== undefined) {
-      this.options.onDropped?.(request, problem)
+      this.#options.onDropped?.(request, problem)
       throw new MetastoreError('malformed-message', `snapshot rejected: ${problem}`)
     }
-    while (this.current !== undefined) await this.waitForCurrent(this.current, request, onProgress)
-    if (this.stopped) throw new MetastoreError('server-stopped')
+    while (this.#current !== undefined)
+      await this.#waitForCurrent(this.#current, request, onProgress)
+    if (this.#stopped) throw new MetastoreError('server-stopped')
     const { term, commit } = raft.status()
     if (request.term < term || request.snapshot.index <= commit) {
-      this.options.step(request)
+      this.#options.step(request)
       await chunks[Symbol.asyncIterator]().return?.()
       if (request.term < term) throw new MetastoreError('leader-changed')
       return
     }
     const incoming = new IncomingSnapshot(request, clock, onProgress)
-    this.current = incoming
-    const processing = this.process(incoming, chunks)
+    this.#current = incoming
+    const processing = this.#process(incoming, chunks)
     incoming.ended = processing.catch(() => {})
     await processing
   }
 
   /** Called on every tick. Reports progress to the sender. */
   tick(nowMs: number): void {
-    this.current?.tick(nowMs)
+    this.#current?.tick(nowMs)
   }
 
   /** Whether a snapshot can be submitted to Raft. */
   get hasStaged(): boolean {
-    return this.staged !== undefined && this.requestOf(this.staged) !== undefined
+    return this.#staged !== undefined && this.#requestOf(this.#staged) !== undefined
   }
 
   /** Submits the staged snapshot to Raft. Called when nothing is being applied or installed. */
   submitStaged(): void {
-    const { staged } = this
-    const request = staged === undefined ? undefined : this.requestOf(staged)
+    const staged = this.#staged
+    const request = staged === undefined ? undefined : this.#requestOf(staged)
     if (staged === undefined || request === undefined) return
-    this.staged = undefined
+    this.#staged = undefined
     staged.incoming.isSubmitted = true
-    this.submitted = staged
-    this.options.raft.step(request)
+    this.#submitted = staged
+    this.#options.raft.step(request)
   }
 
   /** Installs the submitted snapshot. Called when a Ready contains it. */
   install(): Promise<void> {
-    invariant(this.submitted !== undefined, 'Raft installs only submitted snapshots')
-    this.installing = this.submitted.state.install()
-    return this.installing
+    invariant(this.#submitted !== undefined, 'Raft installs only submitted snapshots')
+    this.#installing = this.#submitted.state.install()
+    return this.#installing
   }
 
   /** Called after every Ready. Releases a submitted snapshot that Raft did not need. */
   readyProcessed(): void {
-    if (this.submitted !== undefined && this.installing === undefined) this.installed()
+    if (this.#submitted !== undefined && this.#installing === undefined) this.installed()
   }
 
   /** Called once the snapshot is installed and has durably replaced the log. */
   installed(): void {
-    this.submitted?.resolve()
-    this.submitted = undefined
-    this.installing = undefined
+    this.#submitted?.resolve()
+    this.#submitted = undefined
+    this.#installing = undefined
   }
 
   /** Cancels any unsubmitted snapshot and waits for pending work. Idempotent. */
   async close(): Promise<void> {
-    this.stopped = true
+    this.#stopped = true
     const error = new MetastoreError('server-stopped')
-    if (this.current !== undefined) this.cancel(this.current, error)
-    await this.installing?.catch(() => {})
-    this.submitted?.reject(error)
-    await this.current?.ended
+    if (this.#current !== undefined) this.#cancel(this.#current, error)
+    await this.#installing?.catch(() => {})
+    this.#submitted?.reject(error)
+    await this.#current?.ended
   }
 
   /** Resolves when the current snapshot has finished and the new request can proceed. */
-  private async waitForCurrent(
+  async #waitForCurrent(
     current: IncomingSnapshot,
     request: SnapshotRequest,
     onProgress: () => void,
@@ -140,19 +144,19 @@ export class SnapshotReceiver {
     const superseded = new MetastoreError('leader-changed')
     if (request.term < current.request.term) throw superseded
     if (!current.isComplete) {
-      this.cancel(current, superseded)
+      this.#cancel(current, superseded)
       await current.ended
       return
     }
-    this.waiting?.abort(superseded)
+    this.#waiting?.abort(superseded)
     const waiting = new CancelSource()
-    this.waiting = waiting
+    this.#waiting = waiting
     current.onProgress = onProgress
     await abortable(current.ended, waiting)
-    this.waiting = undefined
-    const { commit } = this.options.raft.status()
+    this.#waiting = undefined
+    const { commit } = this.#options.raft.status()
     const installed = current.request.snapshot.index <= commit
-    if (!installed || this.stopped || request.snapshot.index <= commit) return
+    if (!installed || this.#stopped || request.snapshot.index <= commit) return
     // The leader then probes for the missing entries, which are usually still in its log.
     const message = 'snapshot rejected: another snapshot was just installed'
     throw new MetastoreError('leader-changed', message)
@@ -163,38 +167,35 @@ export class SnapshotReceiver {
    * stale terms, but the snapshot is committed and valid under any later leader, so it is
    * attributed to the current one. If this member is the leader, Raft ignores it.
    */
-  private requestOf({ incoming: { request } }: Staged): SnapshotRequest | undefined {
-    const { id, term, leaderId } = this.options.raft.status()
+  #requestOf({ incoming: { request } }: Staged): SnapshotRequest | undefined {
+    const { id, term, leaderId } = this.#options.raft.status()
     if (request.term >= term || leaderId === id) return request
     return leaderId === noMember ? undefined : { ...request, term, from: leaderId }
   }
 
-  private cancel(incoming: IncomingSnapshot, error: MetastoreError): void {
+  #cancel(incoming: IncomingSnapshot, error: MetastoreError): void {
     if (incoming.isSubmitted) return
     incoming.source.abort(error)
-    if (this.staged?.incoming !== incoming) return
-    this.staged.reject(error)
-    this.staged = undefined
+    if (this.#staged?.incoming !== incoming) return
+    this.#staged.reject(error)
+    this.#staged = undefined
   }
 
-  private async process(incoming: IncomingSnapshot, chunks: AsyncIterable<Buffer>): Promise<void> {
+  async #process(incoming: IncomingSnapshot, chunks: AsyncIterable<Buffer>): Promise<void> {
     let state: RestoredState | undefined
     try {
       const decoded = decodeSnapshotStream(incoming.request.snapshot, incoming.received(chunks))
-      state = await this.stage(incoming, decoded)
+      state = await this.#stage(incoming, decoded)
       incoming.noteProgress()
-      await this.waitForInstallation(incoming, state)
+      await this.#waitForInstallation(incoming, state)
     } finally {
       await state?.discard()
-      this.current = undefined
+      this.#current = undefined
     }
   }
 
-  private async stage(
-    incoming: IncomingSnapshot,
-    chunks: AsyncIterable<Buffer>,
-  ): Promise<RestoredState> {
-    const { stateMachine, snapshots } = this.options
+  async #stage(incoming: IncomingSnapshot, chunks: AsyncIterable<Buffer>): Promise<RestoredState> {
+    const { stateMachine, snapshots } = this.#options
     const { snapshot } = incoming.request
     const { index, term } = snapshot
     if (snapshots === undefined) {
@@ -225,11 +226,11 @@ export class SnapshotReceiver {
   }
 
   /** Stages the snapshot and resolves once it is installed or no longer needed. */
-  private waitForInstallation(incoming: IncomingSnapshot, state: RestoredState): Promise<void> {
+  #waitForInstallation(incoming: IncomingSnapshot, state: RestoredState): Promise<void> {
     if (incoming.source.aborted) throw incoming.source.reason
     return new Promise((resolve, reject) => {
-      this.staged = { incoming, state, resolve, reject }
-      this.options.onStaged()
+      this.#staged = { incoming, state, resolve, reject }
+      this.#options.onStaged()
     })
   }
 }
@@ -244,6 +245,7 @@ const maxStepMs = 600_000
 
 /** A snapshot that is being received. */
 class IncomingSnapshot {
+  readonly #clock: Clock
   /** Aborts when the snapshot is canceled. */
   readonly source = new CancelSource()
   /** Whether all chunks have arrived, after which the sender is no longer needed. */
@@ -252,27 +254,28 @@ class IncomingSnapshot {
   isSubmitted = false
   ended: Promise<void> = Promise.resolve()
   /** When the last chunk or step completed. Undefined while waiting for the sender. */
-  private progressAtMs: number | undefined
-  private reportedAtMs: number
+  #progressAtMs: number | undefined
+  #reportedAtMs: number
 
   /** `onProgress` reports progress to the waiting sender. */
   constructor(
     readonly request: SnapshotRequest,
-    private readonly clock: Clock,
+    clock: Clock,
     public onProgress: () => void,
   ) {
-    this.reportedAtMs = clock.nowMs()
+    this.#clock = clock
+    this.#reportedAtMs = clock.nowMs()
   }
 
   noteProgress(): void {
-    this.progressAtMs = this.clock.nowMs()
+    this.#progressAtMs = this.#clock.nowMs()
   }
 
   tick(nowMs: number): void {
-    const { progressAtMs } = this
+    const progressAtMs = this.#progressAtMs
     if (progressAtMs === undefined || nowMs - progressAtMs >= maxStepMs) return
-    if (nowMs - this.reportedAtMs < reportIntervalMs) return
-    this.reportedAtMs = nowMs
+    if (nowMs - this.#reportedAtMs < reportIntervalMs) return
+    this.#reportedAtMs = nowMs
     this.onProgress()
   }
 
@@ -290,7 +293,7 @@ class IncomingSnapshot {
     try {
       for (;;) {
         if (source.aborted) throw source.reason
-        this.progressAtMs = undefined
+        this.#progressAtMs = undefined
         const { done, value } = await Promise.race([iterator.next(), aborted])
         this.noteProgress()
         if (done === true) {

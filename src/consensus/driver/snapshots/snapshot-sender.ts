@@ -40,15 +40,17 @@ interface Transfer {
 
 /** Sends snapshots from the leader: at most one per follower and {@link maxTransfers} in total. */
 export class SnapshotSender {
-  private readonly waiting = new Set<MemberId>()
-  private readonly transfers = new Map<MemberId, Transfer>()
-  private readonly retryAtMs = new Map<MemberId, number>()
-  private readonly pending = new Set<Promise<void>>()
-  private readonly recovering: RecoveringFollowers
-  private stopped = false
+  readonly #options: SnapshotSenderOptions
+  readonly #waiting = new Set<MemberId>()
+  readonly #transfers = new Map<MemberId, Transfer>()
+  readonly #retryAtMs = new Map<MemberId, number>()
+  readonly #pending = new Set<Promise<void>>()
+  readonly #recovering: RecoveringFollowers
+  #stopped = false
 
-  constructor(private readonly options: SnapshotSenderOptions) {
-    this.recovering = new RecoveringFollowers(options.raft)
+  constructor(options: SnapshotSenderOptions) {
+    this.#options = options
+    this.#recovering = new RecoveringFollowers(options.raft)
   }
 
   /**
@@ -56,35 +58,35 @@ export class SnapshotSender {
    * retained from there.
    */
   get oldestNeededIndex(): number {
-    let oldest = this.recovering.oldestNeededIndex
-    for (const { capture } of this.transfers.values()) oldest = Math.min(oldest, capture.index)
+    let oldest = this.#recovering.oldestNeededIndex
+    for (const { capture } of this.#transfers.values()) oldest = Math.min(oldest, capture.index)
     return oldest
   }
 
   /** Starts transfers to these members, now or as soon as possible. */
   request(members: readonly MemberId[]): void {
-    for (const member of members) this.waiting.add(member)
-    this.startTransfersIfIdle()
+    for (const member of members) this.#waiting.add(member)
+    this.#startTransfersIfIdle()
   }
 
   /** Called between apply batches. `applied` is the last applied entry. */
   startTransfers(applied: LogPosition): void {
-    if (this.waiting.size === 0 || this.stopped) return
-    const nowMs = this.options.clock.nowMs()
-    for (const to of this.waiting) {
-      if (this.transfers.size >= maxTransfers) return
-      if (this.transfers.has(to) || nowMs < (this.retryAtMs.get(to) ?? 0)) continue
-      this.waiting.delete(to)
-      if (this.isNeeded(to)) this.startTransfer(to, applied, nowMs)
+    if (this.#waiting.size === 0 || this.#stopped) return
+    const nowMs = this.#options.clock.nowMs()
+    for (const to of this.#waiting) {
+      if (this.#transfers.size >= maxTransfers) return
+      if (this.#transfers.has(to) || nowMs < (this.#retryAtMs.get(to) ?? 0)) continue
+      this.#waiting.delete(to)
+      if (this.#isNeeded(to)) this.#startTransfer(to, applied, nowMs)
     }
   }
 
   /** Starts sending the snapshot for each `snapshot-request` and returns the remaining messages. */
   sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
-    if (this.transfers.size === 0) return messages
+    if (this.#transfers.size === 0) return messages
     const others: Message[] = []
     for (const message of messages) {
-      if (message.type === 'snapshot-request') this.send(message)
+      if (message.type === 'snapshot-request') this.#send(message)
       else others.push(message)
     }
     return others
@@ -92,87 +94,85 @@ export class SnapshotSender {
 
   /** Called on every tick. Cancels stalled transfers and starts queued ones. */
   tick(nowMs: number): void {
-    for (const { source, progressAtMs } of this.transfers.values()) {
+    for (const { source, progressAtMs } of this.#transfers.values()) {
       if (nowMs - progressAtMs < progressTimeoutMs) continue
       source.abort(new MetastoreError('request-timed-out'))
     }
-    this.recovering.tick(nowMs)
-    this.startTransfersIfIdle()
+    this.#recovering.tick(nowMs)
+    this.#startTransfersIfIdle()
   }
 
   /** Cancels all transfers. */
   leadershipLost(): void {
-    this.waiting.clear()
-    this.retryAtMs.clear()
-    this.recovering.clear()
+    this.#waiting.clear()
+    this.#retryAtMs.clear()
+    this.#recovering.clear()
     const reason = new MetastoreError('leader-changed')
-    for (const { source } of this.transfers.values()) source.abort(reason)
+    for (const { source } of this.#transfers.values()) source.abort(reason)
   }
 
   /** Cancels all transfers and waits for them to finish. Idempotent. */
   async close(): Promise<void> {
-    this.stopped = true
+    this.#stopped = true
     this.leadershipLost()
-    await Promise.all(this.pending)
+    await Promise.all(this.#pending)
   }
 
-  private startTransfersIfIdle(): void {
-    const applied = this.waiting.size === 0 ? undefined : this.options.applied()
+  #startTransfersIfIdle(): void {
+    const applied = this.#waiting.size === 0 ? undefined : this.#options.applied()
     if (applied !== undefined) this.startTransfers(applied)
   }
 
-  private isNeeded(to: MemberId): boolean {
-    return this.options.raft.progress().some(({ id, state }) => id === to && state === 'snapshot')
+  #isNeeded(to: MemberId): boolean {
+    return this.#options.raft.progress().some(({ id, state }) => id === to && state === 'snapshot')
   }
 
-  private startTransfer(to: MemberId, { index, term }: LogPosition, nowMs: number): void {
-    const { raft, stateMachine } = this.options
+  #startTransfer(to: MemberId, { index, term }: LogPosition, nowMs: number): void {
+    const { raft, stateMachine } = this.#options
     const capture = stateMachine.capture()
     const source = new CancelSource()
-    this.transfers.set(to, { term: raft.status().term, capture, source, progressAtMs: nowMs })
+    this.#transfers.set(to, { term: raft.status().term, capture, source, progressAtMs: nowMs })
     raft.sendSnapshot(to, { index, term, configuration: raft.configuration })
   }
 
-  private send(request: SnapshotRequest): void {
-    const transfer = this.transfers.get(request.to)
+  #send(request: SnapshotRequest): void {
+    const transfer = this.#transfers.get(request.to)
     if (transfer === undefined || transfer.capture.index !== request.snapshot.index) return
-    const pending = this.carryOut(request, transfer).finally(() => this.pending.delete(pending))
-    this.pending.add(pending)
+    const pending = this.#carryOut(request, transfer).finally(() => this.#pending.delete(pending))
+    this.#pending.add(pending)
   }
 
-  private async carryOut(request: SnapshotRequest, transfer: Transfer): Promise<void> {
-    const { transport, onBackgroundError, clock } = this.options
+  async #carryOut(request: SnapshotRequest, transfer: Transfer): Promise<void> {
+    const { transport, onBackgroundError, clock } = this.#options
     const { to, snapshot } = request
     let arrived = false
     try {
       const encoded = encodeSnapshotStream(snapshot, transfer.capture.chunks)
-      const chunks = this.withProgress(transfer, encoded)
+      const chunks = this.#withProgress(transfer, encoded)
       await transport?.sendSnapshot(request, chunks, transfer.source, () => {
         transfer.progressAtMs = clock.nowMs()
       })
       arrived = true
     } catch (error) {
-      this.retryAtMs.set(to, clock.nowMs() + retryDelayMs)
-      if (!this.stopped) onBackgroundError(`sending a snapshot to member ${to.toString(16)}`, error)
+      this.#retryAtMs.set(to, clock.nowMs() + retryDelayMs)
+      if (!this.#stopped)
+        onBackgroundError(`sending a snapshot to member ${to.toString(16)}`, error)
     } finally {
       transfer.capture.close()
-      this.transfers.delete(to)
+      this.#transfers.delete(to)
     }
-    if (this.stopped) return
-    if (this.options.raft.status().term === transfer.term) {
-      this.options.raft.reportSnapshot(to, arrived)
-      if (arrived) this.recovering.add(to, snapshot.index, clock.nowMs())
+    if (this.#stopped) return
+    if (this.#options.raft.status().term === transfer.term) {
+      this.#options.raft.reportSnapshot(to, arrived)
+      if (arrived) this.#recovering.add(to, snapshot.index, clock.nowMs())
     }
-    this.options.onEnded()
+    this.#options.onEnded()
   }
 
-  private async *withProgress(
-    transfer: Transfer,
-    chunks: AsyncIterable<Buffer>,
-  ): AsyncGenerator<Buffer> {
+  async *#withProgress(transfer: Transfer, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       if (transfer.source.aborted) throw transfer.source.reason
-      transfer.progressAtMs = this.options.clock.nowMs()
+      transfer.progressAtMs = this.#options.clock.nowMs()
       yield chunk
     }
   }
@@ -194,16 +194,19 @@ interface RecoveringFollower {
  * retention, and dropping them would force another snapshot.
  */
 class RecoveringFollowers {
-  private readonly members = new Map<MemberId, RecoveringFollower>()
+  readonly #raft: Raft
+  readonly #members = new Map<MemberId, RecoveringFollower>()
 
-  constructor(private readonly raft: Raft) {}
+  constructor(raft: Raft) {
+    this.#raft = raft
+  }
 
   /** The oldest index that any of these followers needs, or Infinity. */
   get oldestNeededIndex(): number {
     let oldest = Number.POSITIVE_INFINITY
-    if (this.members.size === 0) return oldest
-    for (const { id, match } of this.raft.progress()) {
-      const follower = this.members.get(id)
+    if (this.#members.size === 0) return oldest
+    for (const { id, match } of this.#raft.progress()) {
+      const follower = this.#members.get(id)
       if (follower === undefined || match >= follower.targetIndex) continue
       oldest = Math.min(oldest, Math.max(match, follower.matchIndex))
     }
@@ -211,8 +214,8 @@ class RecoveringFollowers {
   }
 
   add(member: MemberId, matchIndex: number, nowMs: number): void {
-    const targetIndex = this.raft.status().lastIndex
-    this.members.set(member, { matchIndex, progressAtMs: nowMs, targetIndex })
+    const targetIndex = this.#raft.status().lastIndex
+    this.#members.set(member, { matchIndex, progressAtMs: nowMs, targetIndex })
   }
 
   /**
@@ -220,22 +223,22 @@ class RecoveringFollowers {
    * snapshot.
    */
   tick(nowMs: number): void {
-    if (this.members.size === 0) return
-    const { lastIndex } = this.raft.status()
-    const progress = new Map(this.raft.progress().map((one) => [one.id, one]))
-    for (const [id, follower] of this.members) {
+    if (this.#members.size === 0) return
+    const { lastIndex } = this.#raft.status()
+    const progress = new Map(this.#raft.progress().map((one) => [one.id, one]))
+    for (const [id, follower] of this.#members) {
       const { match = 0, state = 'snapshot' } = progress.get(id) ?? {}
       if (match > follower.matchIndex) {
         follower.matchIndex = match
         follower.progressAtMs = nowMs
       }
       const stalled = nowMs - follower.progressAtMs >= recoveryTimeoutMs
-      if (state === 'snapshot' || stalled || match >= follower.targetIndex) this.members.delete(id)
+      if (state === 'snapshot' || stalled || match >= follower.targetIndex) this.#members.delete(id)
       follower.targetIndex = lastIndex
     }
   }
 
   clear(): void {
-    this.members.clear()
+    this.#members.clear()
   }
 }

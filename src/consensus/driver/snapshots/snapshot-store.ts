@@ -50,14 +50,17 @@ export interface StagedSnapshot {
 
 /** The snapshot files of a member. Only one call of each method may be pending. */
 export class SnapshotStore {
+  readonly #options: SnapshotStoreOptions
   /** Errors for the newer, corrupt snapshots that {@link load} skipped. */
   readonly damaged: MetastoreError[] = []
   /** The indexes of the snapshots, oldest first. */
-  private indexes: number[] = []
-  private newestSize = 0
-  private publishing: Promise<void> = Promise.resolve()
+  #indexes: number[] = []
+  #newestSize = 0
+  #publishing: Promise<void> = Promise.resolve()
 
-  private constructor(private readonly options: SnapshotStoreOptions) {}
+  private constructor(options: SnapshotStoreOptions) {
+    this.#options = options
+  }
 
   /** Also removes incomplete files left by a crash. */
   static async open(options: SnapshotStoreOptions): Promise<SnapshotStore> {
@@ -67,7 +70,7 @@ export class SnapshotStore {
     for (const name of [temporaryName, receivedName]) await fileSystem.remove(join(directory, name))
     for (const name of await fileSystem.list(directory)) {
       const [, hex] = namePattern.exec(name) ?? []
-      if (hex !== undefined) store.indexes.push(Number.parseInt(hex, 16))
+      if (hex !== undefined) store.#indexes.push(Number.parseInt(hex, 16))
     }
     return store
   }
@@ -77,13 +80,13 @@ export class SnapshotStore {
    * two.
    */
   get compactIndex(): number {
-    const { indexes } = this
+    const indexes = this.#indexes
     return indexes.length < retainedCount ? 0 : (indexes.at(-retainedCount) ?? 0)
   }
 
   /** Size of the most recently published snapshot, or 0. */
   get newestBytes(): number {
-    return this.newestSize
+    return this.#newestSize
   }
 
   /**
@@ -94,11 +97,11 @@ export class SnapshotStore {
   async load(
     restore: (source: SnapshotSource) => Promise<void>,
   ): Promise<LoadedSnapshot | undefined> {
-    for (const index of this.indexes.toReversed()) {
-      const path = this.pathOf(index)
+    for (const index of this.#indexes.toReversed()) {
+      const path = this.#pathOf(index)
       try {
-        const loaded = await this.loadFile(path, restore)
-        this.indexes = this.indexes.filter((older) => older <= index)
+        const loaded = await this.#loadFile(path, restore)
+        this.#indexes = this.#indexes.filter((older) => older <= index)
         return loaded
       } catch (error) {
         if (!hasCode(error, 'data-corrupt')) throw error
@@ -116,14 +119,14 @@ export class SnapshotStore {
    * @throws MetastoreError `no-space`: nothing has changed; `disk-failed`
    */
   async save(capture: SnapshotCapture, metadata: SnapshotMetadata): Promise<number> {
-    const { fileSystem, directory, groupId, memberId } = this.options
+    const { fileSystem, directory, groupId, memberId } = this.#options
     const path = join(directory, temporaryName)
     let sizeBytes = 0
     try {
       await fileSystem.remove(path)
       const header = { ...metadata, groupId, memberId, fromPeer: false }
-      sizeBytes = await this.write(path, capture.chunks, header)
-      await this.publish(path, metadata.index, sizeBytes)
+      sizeBytes = await this.#write(path, capture.chunks, header)
+      await this.#publish(path, metadata.index, sizeBytes)
     } catch (error) {
       await fileSystem.remove(path).catch(() => {})
       throw creationFailed(`creating a snapshot in ${directory}`, error)
@@ -137,44 +140,49 @@ export class SnapshotStore {
    * removed
    */
   async stage(metadata: SnapshotMetadata, chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
-    const { fileSystem, directory, groupId, memberId } = this.options
+    const { fileSystem, directory, groupId, memberId } = this.#options
     const path = join(directory, receivedName)
     const discard = () => fileSystem.remove(path)
     let sizeBytes = 0
     try {
       await discard()
-      sizeBytes = await this.write(path, chunks, { ...metadata, groupId, memberId, fromPeer: true })
+      sizeBytes = await this.#write(path, chunks, {
+        ...metadata,
+        groupId,
+        memberId,
+        fromPeer: true,
+      })
     } catch (error) {
       await discard().catch(() => {})
       throw creationFailed(`storing a snapshot in ${directory}`, error)
     }
     return {
-      load: (restore) => this.loadFile(path, restore),
-      publish: () => this.publish(path, metadata.index, sizeBytes),
+      load: (restore) => this.#loadFile(path, restore),
+      publish: () => this.#publish(path, metadata.index, sizeBytes),
       discard,
     }
   }
 
   /** Serialized, so that one publish cannot remove the file that another just created. */
-  private publish(from: string, index: number, sizeBytes: number): Promise<void> {
-    const { fileSystem, directory } = this.options
-    const published = this.publishing.then(async () => {
-      await fileSystem.rename(from, this.pathOf(index))
+  #publish(from: string, index: number, sizeBytes: number): Promise<void> {
+    const { fileSystem, directory } = this.#options
+    const published = this.#publishing.then(async () => {
+      await fileSystem.rename(from, this.#pathOf(index))
       await fileSystem.syncDirectory(directory)
-      const others = this.indexes.filter((other) => other !== index)
-      this.indexes = [...others, index].sort((left, right) => left - right)
-      this.newestSize = sizeBytes
-      await this.removeOld()
+      const others = this.#indexes.filter((other) => other !== index)
+      this.#indexes = [...others, index].sort((left, right) => left - right)
+      this.#newestSize = sizeBytes
+      await this.#removeOld()
     })
-    this.publishing = published.catch(() => {})
+    this.#publishing = published.catch(() => {})
     return published
   }
 
-  private async loadFile(
+  async #loadFile(
     path: string,
     restore: (source: SnapshotSource) => Promise<void>,
   ): Promise<LoadedSnapshot> {
-    const { fileSystem, groupId, memberId } = this.options
+    const { fileSystem, groupId, memberId } = this.#options
     const reader = await SnapshotReader.open(fileSystem, path)
     try {
       const { header } = reader
@@ -190,12 +198,12 @@ export class SnapshotStore {
     }
   }
 
-  private async write(
+  async #write(
     path: string,
     chunks: AsyncIterable<Buffer>,
     header: SnapshotHeader,
   ): Promise<number> {
-    const handle = await this.options.fileSystem.open(path, 'create')
+    const handle = await this.#options.fileSystem.open(path, 'create')
     try {
       const file = new SequentialFile(handle)
       const bytes = encodeSnapshotHeader(header)
@@ -216,10 +224,10 @@ export class SnapshotStore {
     }
   }
 
-  private async removeOld(): Promise<void> {
-    const { fileSystem, directory } = this.options
-    this.indexes = this.indexes.slice(-retainedCount)
-    const keep = this.indexes.map((index) => this.pathOf(index))
+  async #removeOld(): Promise<void> {
+    const { fileSystem, directory } = this.#options
+    this.#indexes = this.#indexes.slice(-retainedCount)
+    const keep = this.#indexes.map((index) => this.#pathOf(index))
     for (const name of await fileSystem.list(directory)) {
       const path = join(directory, name)
       if (namePattern.test(name) && !keep.includes(path)) await fileSystem.remove(path)
@@ -227,30 +235,36 @@ export class SnapshotStore {
     await fileSystem.syncDirectory(directory)
   }
 
-  private pathOf(index: number): string {
-    return join(this.options.directory, `${index.toString(16).padStart(16, '0')}.snapshot`)
+  #pathOf(index: number): string {
+    return join(this.#options.directory, `${index.toString(16).padStart(16, '0')}.snapshot`)
   }
 }
 
 class SequentialFile {
+  readonly #handle: FileHandle
   position = 0
 
-  constructor(private readonly handle: FileHandle) {}
+  constructor(handle: FileHandle) {
+    this.#handle = handle
+  }
 
   async write(bytes: Buffer): Promise<void> {
-    await this.handle.write(bytes, this.position)
+    await this.#handle.write(bytes, this.position)
     this.position += bytes.length
   }
 }
 
 /** Reads and verifies a snapshot file. The caller must close it. */
 export class SnapshotReader {
+  readonly #path: string
+  readonly #handle: FileHandle
+
   /** @throws MetastoreError `data-corrupt` with file and offset; `data-directory-unusable` */
   static async open(fileSystem: FileSystem, path: string): Promise<SnapshotReader> {
     const handle = await fileSystem.open(path, 'read')
     try {
       const reader = new SnapshotReader(path, handle, await handle.size())
-      await reader.readHeader()
+      await reader.#readHeader()
       return reader
     } catch (error) {
       await handle.close()
@@ -259,73 +273,75 @@ export class SnapshotReader {
     }
   }
 
-  private readonly file: BufferedFileReader
-  private position = 0
+  readonly #file: BufferedFileReader
+  #position = 0
   /** Checks the frames after the header. */
-  private chain = new ChecksumChain(0)
-  private read: SnapshotHeader | undefined
+  #chain = new ChecksumChain(0)
+  #read: SnapshotHeader | undefined
 
   private constructor(
-    private readonly path: string,
-    private readonly handle: FileHandle,
+    path: string,
+    handle: FileHandle,
     readonly sizeBytes: number,
   ) {
-    this.file = new BufferedFileReader(handle, sizeBytes)
+    this.#path = path
+    this.#handle = handle
+    this.#file = new BufferedFileReader(handle, sizeBytes)
   }
 
   get header(): SnapshotHeader {
-    if (this.read === undefined) throw this.corrupt('missing header')
-    return this.read
+    if (this.#read === undefined) throw this.#corrupt('missing header')
+    return this.#read
   }
 
   get source(): SnapshotSource {
     const { index, term } = this.header
-    return { index, term, chunks: this.chunks() }
+    return { index, term, chunks: this.#chunks() }
   }
 
   /** Idempotent. */
   close(): Promise<void> {
-    return this.handle.close()
+    return this.#handle.close()
   }
 
-  private async readHeader(): Promise<void> {
-    const bytes = await this.frame((whole) => {
+  async #readHeader(): Promise<void> {
+    const bytes = await this.#frame((whole) => {
       const { header: frame, checksum } = frameHeader(whole, 0)
-      this.chain = new ChecksumChain(checksum)
+      this.#chain = new ChecksumChain(checksum)
       return frame
     })
-    this.read = decodeSnapshotHeader(bytes)
+    this.#read = decodeSnapshotHeader(bytes)
   }
 
-  private async *chunks(): AsyncGenerator<Buffer> {
+  async *#chunks(): AsyncGenerator<Buffer> {
     for (;;) {
-      const remaining = this.sizeBytes - this.position
-      const header = await this.file.read(this.position, frameHeaderBytes)
-      if (header.length < frameHeaderBytes) throw this.corrupt('unexpected end of file')
+      const remaining = this.sizeBytes - this.#position
+      const header = await this.#file.read(this.#position, frameHeaderBytes)
+      if (header.length < frameHeaderBytes) throw this.#corrupt('unexpected end of file')
       if (header.readUInt32LE(0) === 0) {
-        const found = await this.file.read(this.position, endFrameBytes)
-        const isValid = found.equals(this.chain.end()) && remaining === endFrameBytes
-        if (!isValid) throw this.corrupt('end frame does not match the data')
+        const found = await this.#file.read(this.#position, endFrameBytes)
+        const isValid = found.equals(this.#chain.end()) && remaining === endFrameBytes
+        if (!isValid) throw this.#corrupt('end frame does not match the data')
         return
       }
-      yield await this.frame((chunk) => this.chain.header(chunk))
+      yield await this.#frame((chunk) => this.#chain.header(chunk))
     }
   }
 
   /** Returns the next frame's data. `headerOf` computes the expected header. */
-  private async frame(headerOf: (bytes: Buffer) => Buffer): Promise<Buffer> {
-    const header = await this.file.read(this.position, frameHeaderBytes)
-    if (header.length < frameHeaderBytes) throw this.corrupt('unexpected end of file')
+  async #frame(headerOf: (bytes: Buffer) => Buffer): Promise<Buffer> {
+    const header = await this.#file.read(this.#position, frameHeaderBytes)
+    if (header.length < frameHeaderBytes) throw this.#corrupt('unexpected end of file')
     const length = header.readUInt32LE(0)
-    if (length > maxChunkBytes) throw this.corrupt('frame length is too large')
-    const bytes = await this.file.read(this.position + frameHeaderBytes, length)
-    if (!headerOf(bytes).equals(header)) throw this.corrupt('checksum mismatch')
-    this.position += frameHeaderBytes + length
+    if (length > maxChunkBytes) throw this.#corrupt('frame length is too large')
+    const bytes = await this.#file.read(this.#position + frameHeaderBytes, length)
+    if (!headerOf(bytes).equals(header)) throw this.#corrupt('checksum mismatch')
+    this.#position += frameHeaderBytes + length
     return bytes
   }
 
-  private corrupt(reason: string): MetastoreError {
-    return corruptSnapshot(this.path, this.position, reason)
+  #corrupt(reason: string): MetastoreError {
+    return corruptSnapshot(this.#path, this.#position, reason)
   }
 }
 
