@@ -47,11 +47,17 @@ export class Bootstrap {
    * Does not modify the disk.
    * @throws MetastoreError `configuration-invalid`, `data-directory-unusable`
    */
-  static async inspect(configuration: MemberConfiguration, disk: MemberDisk): Promise<Bootstrap> {
+  static async inspect(
+    configuration: MemberConfiguration,
+    disk: MemberDisk,
+    version?: string,
+  ): Promise<Bootstrap> {
     const { dataDirectory, walDirectory } = configuration
     const configured = configuredIdentity(configuration)
     const options =
-      dataDirectory === undefined ? undefined : { disk, dataDirectory, walDirectory, configured }
+      dataDirectory === undefined
+        ? undefined
+        : { disk, dataDirectory, walDirectory, configured, version }
     const known = options === undefined ? undefined : await DataDirectory.inspect(options)
     const storage = disk.logStorage
     const hasData =

@@ -154,6 +154,8 @@ export interface MemberTuning {
   /** Number of keys that a request processes before yielding. */
   readonly keysPerTurn?: number | undefined
   readonly requestTimeoutMs?: number | undefined
+  /** The preloaded module, since importing it on first use would take real time. */
+  readonly partitions?: typeof import('../topics/partitions/index.js') | undefined
   /** Observes or alters the partitions when they are opened. */
   readonly wrapPartitions?: ((groups: PartitionGroups) => PartitionGroups) | undefined
 }

@@ -9,6 +9,7 @@ import type {
   MemberIdentity,
 } from './data-directory/data-directory.js'
 import type { MemberTls } from './environment.js'
+import { findCluster } from './join.js'
 import { migrateData } from './migrations/index.js'
 import { openMemberStore } from './open-store.js'
 import { PeerHost, peerConnectionOptions } from './peer-host.js'
@@ -44,7 +45,7 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
     ...(configuration.listenPeerUrls ?? []),
   ])
   signal?.throwIfAborted()
-  const found = await Bootstrap.inspect(configuration, disk)
+  const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
   const tls = await openTls(startup)
   const { bootstrap, members } = await joinIfNew(startup, found, tls, discardsData)
   const { identity, hasData } = bootstrap
@@ -55,6 +56,7 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   if (!bootstrap.mustAskPeers) directory = await bootstrap.openDirectory(logger)
   if (hasData && directory !== undefined) await migrate(startup, directory)
   logStart(startup, { bootstrap, members })
+  let isOpen = false
   const peers = await PeerHost.open({
     configuration,
     environment,
@@ -63,7 +65,7 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
     hasData,
     work,
     tls: tls.peers,
-    onRemoved: () => fatalErrors.report(removedError(configuration, identity, hasData)),
+    onRemoved: () => fatalErrors.report(removedError(configuration, identity, hasData || isOpen)),
   })
   cleanup.defer(() => peers.close())
   if (bootstrap.mustAskPeers) {
@@ -87,6 +89,7 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
     onFatal,
   })
   cleanup.defer(() => store.close())
+  isOpen = true
   await directory?.minVersion.settled()
   const backups = configuration.backups && work
   const statuses = new ProcessStatuses({
@@ -120,7 +123,6 @@ async function joinIfNew(
     return { bootstrap, members: identity.founders }
   }
   const tls = () => (peerTls === undefined ? {} : peerConnectionOptions(configuration, peerTls))
-  const { findCluster } = await import('./join.js')
   const found = await findCluster(configuration, { clock, network, tls, signal })
   if (discardsData) await bootstrap.discardData()
   return { bootstrap: bootstrap.joining(found.identity), members: found.members }

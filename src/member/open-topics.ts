@@ -31,7 +31,8 @@ async function openPartitions(
 ): Promise<PartitionGroups> {
   const { clock, random, tuning } = environment
   const logger = environment.logger.with({ caller: 'member/open-topics.ts' })
-  const { openPartitionGroups } = await import('../topics/partitions/index.js')
+  const { openPartitionGroups } =
+    tuning?.partitions ?? (await import('../topics/partitions/index.js'))
   const groups = await openPartitionGroups({
     memberId: identity.memberId,
     network: peers,

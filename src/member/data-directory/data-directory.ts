@@ -12,6 +12,8 @@ import { MinVersion } from './min-version.js'
 import { rejectNewerData } from './version-check.js'
 
 export interface DataDirectoryOptions {
+  /** The release that opens the directory. Default: this one. */
+  readonly version?: string | undefined
   readonly disk: MemberDisk
   /** Absolute path. */
   readonly dataDirectory: string
@@ -93,7 +95,7 @@ export class DataDirectory {
       await withReason(spec, async () => {
         const entries = await entriesOf(spec)
         if (entries === undefined || entries.includes(discardedName)) return
-        await rejectNewerData(spec.disk.fileSystem, spec)
+        await rejectNewerData(spec.disk.fileSystem, spec, options.version)
       })
     }
   }

@@ -37,8 +37,9 @@ interface CheckedDirectory {
 export async function rejectNewerData(
   files: FileSystem,
   directory: CheckedDirectory,
+  version: string = metastoreVersion,
 ): Promise<void> {
-  const check = new VersionCheck(files, directory)
+  const check = new VersionCheck(files, directory, version)
   check.release(await readMinVersion(files, directory.path))
   await check.level()
   await check.snapshots()
@@ -50,16 +51,18 @@ class VersionCheck {
   readonly #files: FileSystem
   readonly #path: string
   readonly #place: string
+  readonly #version: string
 
-  constructor(files: FileSystem, { path, role }: CheckedDirectory) {
+  constructor(files: FileSystem, { path, role }: CheckedDirectory, version: string) {
+    this.#version = version
     this.#files = files
     this.#path = path
     this.#place = `${role} ${path}`
   }
 
   release(required: string | undefined): void {
-    if (required === undefined || !isOlder(metastoreVersion, required)) return
-    const problem = `needs metastore ${excerpt(required)} or later, and this is ${metastoreVersion}`
+    if (required === undefined || !isOlder(this.#version, required)) return
+    const problem = `needs metastore ${excerpt(required)} or later, and this is ${this.#version}`
     throw new MetastoreError('program-too-old', `${this.#place}: ${problem}`)
   }
 
