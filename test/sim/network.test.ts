@@ -5,6 +5,7 @@ import type { PeerReceiver, SnapshotRequest } from '../../src/consensus/driver/i
 import { configurationOf } from '../../src/consensus/raft/index.js'
 import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedNetwork } from './world/network.js'
+import { SimulatedPeers } from './world/peers.js'
 import { SimulatedProcess } from './world/process.js'
 
 const request: SnapshotRequest = {
@@ -28,7 +29,15 @@ test('a member that is not listening yet rejects requests and snapshots, as on a
   const clock = new SimulatedClock()
   const network = new SimulatedNetwork(clock, seededRandom(1))
   const [one, other] = [1n, 2n].map((id) => {
-    return network.transport(id, new SimulatedProcess(clock, Number(id)))
+    const process = new SimulatedProcess(clock, Number(id))
+    const peers = new Map([1n, 2n].map((peer) => [peer, [`http://m${peer}:2380`]]))
+    const host = new SimulatedPeers(network, `m${id}`, process, {
+      memberId: id,
+      clusterId: 1n,
+      peers,
+    })
+    void host.listen({ port: 2380 })
+    return host.transport(1n)
   })
   if (one === undefined || other === undefined) throw new Error('expected two members')
   one.start(receiver)

@@ -39,6 +39,13 @@ export class ConfigurationModel {
     return [...voters].filter((id) => before.learners.has(id))
   }
 
+  wasRemoved(member: bigint): boolean {
+    const last = this.versions.findLastIndex(
+      ({ voters, learners }) => voters.has(member) || learners.has(member),
+    )
+    return last >= 0 && last < this.versions.length - 1
+  }
+
   /**
    * Whether the voters selected by `has` form a quorum for a member that has applied up to
    * `applied` and may be about to apply the next change.

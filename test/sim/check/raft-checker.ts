@@ -58,6 +58,11 @@ export class RaftChecker {
     this.members = new ConfigurationModel(founders)
   }
 
+  /** Whether the member's removal is committed. */
+  wasRemoved(member: bigint): boolean {
+    return this.members.wasRemoved(member)
+  }
+
   /** Starts observing every core in the process. Returns a function that stops it. */
   watchAll(onBroken: (error: unknown) => void): () => void {
     const guarded = (check: () => void) => {

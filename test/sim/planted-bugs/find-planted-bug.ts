@@ -29,6 +29,8 @@ const plainScenario = {
   losesDisk: false,
   stallsDisks: false,
   failsReads: false,
+  writesBackups: false,
+  disturbsBootstrap: false,
   shutdownGraceMs: undefined,
 }
 

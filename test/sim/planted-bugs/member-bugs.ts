@@ -8,9 +8,11 @@ import {
   Raft,
 } from '../../../src/consensus/raft/index.js'
 import { RaftState } from '../../../src/consensus/raft/raft-state.js'
+import { MinVersion } from '../../../src/member/data-directory/min-version.js'
 import { type ApplyOutcome, KeyValueState, Rejection } from '../../../src/store/mvcc/index.js'
 import { coreOf } from '../check/core-of.js'
-import { patch } from '../check/patch.js'
+import { patch, patchAll } from '../check/patch.js'
+import { SimulatedPeers } from '../world/peers.js'
 import type { PlantedBug } from './planted-bug.js'
 
 type Propose = (this: Raft, change: ConfigurationChange, attachment?: unknown) => ChangeResult
@@ -60,9 +62,10 @@ export const memberBugs: readonly PlantedBug[] = [
     members: 3,
     scenario,
     inject: () =>
-      patch<() => void>(RaftNode.prototype, 'stopAfterRemoval', () => {
-        return () => {}
-      }),
+      patchAll(
+        () => patch<() => void>(RaftNode.prototype, 'stopAfterRemoval', () => () => {}),
+        () => patch<() => void>(SimulatedPeers.prototype, 'reportRemoval', () => () => {}),
+      ),
   },
   {
     name: 'promoted without data',
@@ -93,19 +96,23 @@ export const memberBugs: readonly PlantedBug[] = [
       snapshotThresholdBytes: 1024 ** 3,
     },
     inject: () =>
-      patch<Apply>(KeyValueState.prototype, 'apply', (apply) => {
-        return function (index, term, command) {
-          try {
-            return apply.call(this, index, term, command)
-          } catch (error) {
-            if (!hasCode(error, 'program-too-old')) throw error
-            apply.call(this, index, term, undefined)
-            return {
-              response: new Rejection('unimplemented'),
-              eventCount: 0,
-            } satisfies Partial<ApplyOutcome>
-          }
-        }
-      }),
+      patchAll(
+        () => patch<() => Promise<void>>(MinVersion.prototype, 'raise', () => async () => {}),
+        () =>
+          patch<Apply>(KeyValueState.prototype, 'apply', (apply) => {
+            return function (index, term, command) {
+              try {
+                return apply.call(this, index, term, command)
+              } catch (error) {
+                if (!hasCode(error, 'program-too-old')) throw error
+                apply.call(this, index, term, undefined)
+                return {
+                  response: new Rejection('unimplemented'),
+                  eventCount: 0,
+                } satisfies Partial<ApplyOutcome>
+              }
+            }
+          }),
+      ),
   },
 ]

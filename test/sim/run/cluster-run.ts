@@ -5,20 +5,21 @@ import {
   type RaftNodeOptions,
   type StateMachine,
 } from '../../../src/consensus/driver/index.js'
+import { ProcessRequest } from '../../../src/wire/index.js'
 import { AppliedLog } from '../check/applied-log.js'
 import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'
 import { RaftChecker } from '../check/raft-checker.js'
 import { checkStrictSerializability } from '../check/strict-serializability.js'
 import { SimulatedClock } from '../simulated-clock.js'
+import { processGroupId } from '../world/endpoint.js'
 import { SimulatedNetwork } from '../world/network.js'
 import { Administrator } from './administrator.js'
 import { Client } from './client.js'
 import { ClientWorld } from './client-world.js'
-import { CorruptionChecks } from './corruption-checks.js'
 import { DiskLoss } from './disk-loss.js'
 import { DiskStalls } from './disk-stalls.js'
-import { type Serving, SimulatedMember } from './member.js'
+import { initialIdOf, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
 import { RecoveryCheck } from './recovery-check.js'
@@ -26,6 +27,9 @@ import { Roster } from './roster.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { Trace } from './trace.js'
 import { Watcher } from './watcher.js'
+
+/** An undisturbed member opens its Raft node within this time. */
+const bootstrapMs = 5000
 
 export interface RunOptions {
   readonly members?: number | undefined
@@ -49,6 +53,7 @@ export interface RunCounts {
   readonly denied: number
   readonly membersChanged: number
   readonly hashesCompared: number
+  readonly backups: number
   readonly simulatedMs: number
 }
 
@@ -63,12 +68,12 @@ export class ClusterRun {
   private readonly appliedLog: AppliedLog
   private readonly history: History
   private readonly leases: LeaseChecker
-  private readonly members: SimulatedMember[]
+  private readonly members: SimulatedMember[] = []
   private readonly roster: Roster
   private readonly watchers: Watcher[] = []
   private readonly world: ClientWorld
   private readonly nemesis: Nemesis
-  private readonly corruptionChecks: CorruptionChecks
+  private hashesCompared = 0
   private failure: unknown
   private snapshots = 0
   /** The number of clients still running. */
@@ -88,45 +93,35 @@ export class ClusterRun {
     const broken = (error: unknown) => this.break(error)
     this.network = new SimulatedNetwork(clock, random)
     const { network } = this
-    this.raft = new RaftChecker(scenario.members)
+    this.raft = new RaftChecker(scenario.members.map(initialIdOf))
     this.leases = new LeaseChecker(nowMs, scenario.driftPerThousand)
     this.appliedLog = new AppliedLog(nowMs, (applied) => this.leases.happened(applied))
     this.history = new History(this.appliedLog)
-    const processEnded = (member: bigint) => {
-      this.raft.ended(member)
-      network.processEnded(member)
-    }
-    const anyDiskFaulty = () => this.members.some(({ diskFaulty }) => diskFaulty)
-    const serves = (member: bigint, serving: Serving) => {
-      if (scenario.checksCorruption) this.corruptionChecks.start(member, serving)
-    }
-    const shared = { scenario, clock, random, network, note, broken }
-    const newMember = (id: bigint) => {
-      const engine = scenario.engines[scenario.members.indexOf(id)] ?? 'own'
-      const pauses = (durationMs: number) => this.nemesis.pauses(id, durationMs)
-      return new SimulatedMember(id, engine, {
-        ...shared,
-        serves,
-        pauses,
-        processEnded,
-        anyDiskFaulty,
-      })
-    }
-    this.members = scenario.members.map(newMember)
-    this.roster = new Roster({ members: this.members, newMember, broken })
     const { members, history, appliedLog, leases } = this
+    const shared = { scenario, clock, random, network, members, note, broken }
+    this.nemesis = new Nemesis(shared)
+    const newMember = (name: string, id: bigint) =>
+      new SimulatedMember(name, id, {
+        ...shared,
+        pauses: (member, durationMs) => this.nemesis.pauses(member, durationMs),
+        processEnded: (member) => this.raft.ended(member),
+        wasRemoved: (member) => this.raft.wasRemoved(member),
+      })
+    members.push(...scenario.members.map((name) => newMember(name, initialIdOf(name))))
+    this.roster = new Roster({ members, newMember, broken })
     this.world = new ClientWorld(
       ...([clock, random, scenario, members, history, appliedLog, leases, note] as const),
       (life) => this.begin(life),
     )
-    this.corruptionChecks = new CorruptionChecks(this.world, broken)
-    this.nemesis = new Nemesis({ ...shared, members })
     network.onSent = (message) => {
       this.guard(() => this.raft.sent(message))
       this.nemesis.sent(message)
     }
     network.onSnapshot = () => this.snapshots++
-    network.onDelivered = ({ type, from, to }) => note(`${type} ${from}>${to}`)
+    network.onDelivered = ({ type }, from, to) => note(`${type} ${from}>${to}`)
+    network.onHandled = (groupId, request) => {
+      if (groupId === processGroupId && ProcessRequest.decode(request).hashKv) this.hashesCompared++
+    }
   }
 
   /** Throws on any violation. */
@@ -149,13 +144,14 @@ export class ClusterRun {
       answered: operations.filter(({ answer }) => answer !== undefined).length,
       revisions: this.appliedLog.state.revision,
       elections: this.raft.elections,
-      lives: this.members.reduce((sum, { lives }) => sum + lives, 0),
+      lives: this.roster.all.reduce((sum, { machine }) => sum + machine.lives, 0),
       snapshots: this.snapshots,
       watchEvents: this.watchers.reduce((sum, { seen }) => sum + seen, 0),
       leasesExpired: this.leases.expired,
       denied: operations.filter(({ error }) => hasCode(error, 'permission-denied')).length,
       membersChanged: this.world.membersChanged,
-      hashesCompared: this.corruptionChecks.answered,
+      hashesCompared: this.hashesCompared,
+      backups: this.roster.all.reduce((sum, { backupsSaved }) => sum + backupsSaved, 0),
       simulatedMs: Math.round(this.clock.nowMs()),
     }
   }
@@ -163,10 +159,13 @@ export class ClusterRun {
   private async suffer(): Promise<void> {
     const { scenario, world, nemesis } = this
     for (const member of this.members) member.start()
+    if (!scenario.disturbsBootstrap) {
+      await this.until(() => this.members.every(({ node }) => node !== undefined), bootstrapMs)
+    }
     for (let at = 1; at <= scenario.clients; at++) this.beginAsking(new Client(world, `c${at}`))
     if (scenario.auth) this.beginAsking(new Administrator(world))
     if (scenario.changesMembers) this.beginAsking(new Operator(world, this.roster))
-    else if (scenario.losesDisk) this.beginAsking(new DiskLoss(world, this.roster))
+    else if (scenario.losesDisk) this.beginAsking(new DiskLoss(world))
     for (let at = 1; at <= scenario.watchers; at++) {
       const watcher = new Watcher(world, `w${at}`, (error) => this.break(error))
       this.watchers.push(watcher)
@@ -231,10 +230,12 @@ export class ClusterRun {
   private watchNodes(): () => void {
     const open = RaftNode.open
     RaftNode.open = async (options: RaftNodeOptions) => {
-      const member = this.members.find(({ id }) => id === options.memberId)
+      const member = this.members.find(({ machine }) => machine.peers?.id === options.memberId)
+      if (member !== undefined) member.id = options.memberId
       const stateMachine = this.watched(options)
       const node = await open.call(RaftNode, { ...options, stateMachine })
       if (member !== undefined) member.node = node
+      member?.disk.acceptBitFlips()
       return node
     }
     return () => {

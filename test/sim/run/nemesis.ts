@@ -61,24 +61,24 @@ export class Nemesis {
    */
   sent({ type, from }: PeerMessage): void {
     if (!this.crashesVoters || this.over || !promises.has(type)) return
-    if (this.world.random.below(type === 'append-response' ? 40 : 3) === 0)
-      this.crashBriefly(from, 0)
+    if (this.world.random.below(type === 'append-response' ? 40 : 3) > 0) return
+    const member = this.world.members.find(({ id }) => id === from)
+    if (member !== undefined) this.crashBriefly(member, 0)
   }
 
   /** Called when a member pauses mid-request for `durationMs`. It may crash before it resumes. */
-  pauses(memberId: bigint, durationMs: number): void {
+  pauses(member: SimulatedMember, durationMs: number): void {
     const { scenario, random } = this.world
     if (!this.hasBegun || !scenario.faults.includes('crash')) return
-    if (random.below(10) === 0) this.crashBriefly(memberId, 0.8 * durationMs)
+    if (random.below(10) === 0) this.crashBriefly(member, 0.8 * durationMs)
   }
 
-  private crashBriefly(memberId: bigint, delayMs: number): void {
-    const { random, clock, members } = this.world
-    const member = members.find(({ id }) => id === memberId)
+  private crashBriefly(member: SimulatedMember, delayMs: number): void {
+    const { random, clock } = this.world
     clock.schedule(delayMs, () => {
       if (this.over) return
-      member?.end(random.below(2) === 0 ? 'process' : 'power')
-      this.later(random.below(30), () => member?.start())
+      member.end(random.below(2) === 0 ? 'process' : 'power')
+      this.later(random.below(30), () => member.start())
     })
   }
 
@@ -108,17 +108,17 @@ export class Nemesis {
       member.pause()
       this.afterFault(() => member.resume())
     },
-    isolate: ({ id }) => this.cut((from, to) => (from === id) !== (to === id)),
+    isolate: ({ name }) => this.cut((from, to) => (from === name) !== (to === name)),
     partition: () => {
       const { members, random } = this.world
-      const side = new Set(members.filter(() => random.below(2) === 0).map(({ id }) => id))
+      const side = new Set(members.filter(() => random.below(2) === 0).map(({ name }) => name))
       this.cut((from, to) => side.has(from) !== side.has(to))
     },
-    'one-way-partition': ({ id }) => {
+    'one-way-partition': ({ name }) => {
       const inwards = this.world.random.below(2) === 0
-      this.cut((from, to) => (inwards ? to : from) === id)
+      this.cut((from, to) => (inwards ? to : from) === name)
     },
-    'isolate-except-in-flight': ({ id }) => this.isolateExceptInFlight(id),
+    'isolate-except-in-flight': ({ name }) => this.isolateExceptInFlight(name),
     'sync-error': (member) => this.failSyncs(member),
     'full-disk': (member) => this.fill(member),
     transfer: (member) => this.transfer(member),
@@ -142,7 +142,7 @@ export class Nemesis {
    * known to be running.
    */
   private rollBack(member: SimulatedMember): void {
-    this.world.note(`${member.id} is rolled back`)
+    this.world.note(`${member.name} is rolled back`)
     member.isRolledBack = true
     member.start()
     this.afterFault(() => {
@@ -152,11 +152,11 @@ export class Nemesis {
     })
   }
 
-  private cut(separates: (from: bigint, to: bigint) => boolean): void {
+  private cut(separates: (from: string, to: string) => boolean): void {
     const { network, members } = this.world
-    const ids = members.map(({ id }) => id)
-    for (const from of ids) {
-      for (const to of ids) {
+    const names = members.map(({ name }) => name)
+    for (const from of names) {
+      for (const to of names) {
         if (from !== to && separates(from, to)) network.cutLink(from, to)
       }
     }
@@ -164,9 +164,9 @@ export class Nemesis {
   }
 
   /** Isolates a member, but still delivers the messages already in flight to it, however late. */
-  private isolateExceptInFlight(member: bigint): void {
+  private isolateExceptInFlight(member: string): void {
     const { network, members } = this.world
-    for (const { id: other } of members) {
+    for (const { name: other } of members) {
       if (other === member) continue
       network.cutLink(member, other)
       network.closeLink(other, member)

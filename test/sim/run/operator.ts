@@ -1,4 +1,5 @@
 import type { ReplicatedStore } from '../../../src/store/index.js'
+import { peerUrlOf } from '../world/machine.js'
 import type { ClientWorld } from './client-world.js'
 import type { Roster } from './roster.js'
 
@@ -10,7 +11,7 @@ type Change = (store: ReplicatedStore) => Promise<unknown>
 
 /** Adds, promotes, updates and removes members while clients are running. */
 export class Operator {
-  private urls = 0
+  private added = 0
 
   constructor(
     private readonly world: ClientWorld,
@@ -38,20 +39,23 @@ export class Operator {
     const { voters, learners } = configuration
     const { random } = this.world
     const any = (ids: readonly bigint[]) => ids[random.below(ids.length)] ?? 0n
-    const peerUrls = [`http://m${++this.urls}:1`]
+    const peerUrls = [peerUrlOf(`n${++this.added}`)]
     const drawn = random.below(10)
     const down = this.world.members.find(({ running }) => !running)
     if (down !== undefined && drawn > 5) {
-      const replace: Change = ({ cluster }) => cluster.replaceMember(`m${down.id}`, peerUrls)
-      return [`replace ${down.id}`, replace]
+      const replace: Change = ({ cluster }) => cluster.replaceMember(down.name, peerUrls)
+      return [`replace ${down.name}`, replace]
     }
     if (learners.length > 0 && drawn < 5) {
       const id = any(learners)
       return [`promote ${id}`, ({ cluster }) => cluster.promoteMember({ id })]
     }
     if (drawn < 2) {
-      const id = any([...voters, ...learners])
-      return [`move ${id}`, ({ cluster }) => cluster.updateMember({ id, peerUrls })]
+      // A member that has not joined yet is recognized by its URLs, so those must not change.
+      const { id, name, node } = this.world.anyMember()
+      if (node === undefined) return undefined
+      const update = { id, peerUrls: [peerUrlOf(name), ...peerUrls] }
+      return [`move ${name}`, ({ cluster }) => cluster.updateMember(update)]
     }
     if (voters.length < mostVoters && drawn < 7) {
       const isLearner = random.below(3) > 0

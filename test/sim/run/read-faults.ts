@@ -22,8 +22,8 @@ export function injectReadFaults(
   const { random, members, note } = world
   later(random.below(maxIntervalMs), () => {
     const member = members[random.below(members.length)] as SimulatedMember
-    note(`fault: reads of ${member.id} fail`)
-    member.readFault = { random, failsLookups: random.below(2) === 0 }
+    note(`fault: reads of ${member.name} fail`)
+    member.disk.readFault = { random, failsLookups: random.below(2) === 0 }
     if (random.below(2) === 0) {
       member.disk.readFailure = (path) =>
         random.below(4) === 0 ? resourceError(random, path) : undefined
@@ -36,6 +36,6 @@ export function injectReadFaults(
 }
 
 export function endReadFault(member: SimulatedMember): void {
-  member.readFault = undefined
+  member.disk.readFault = undefined
   member.disk.readFailure = () => undefined
 }

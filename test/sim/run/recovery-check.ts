@@ -83,7 +83,7 @@ export class RecoveryCheck {
       await this.world.wait(allLive, limitMs)
     } catch (error) {
       if (error instanceof Violation) throw error
-      const silent = members.filter((each) => !live.has(each)).map(({ id }) => id)
+      const silent = members.filter((each) => !live.has(each)).map(({ name }) => name)
       throw new Violation(
         `members ${silent.join(', ')} are not live ${limitMs} ms after healing: ${error}`,
       )
@@ -93,21 +93,26 @@ export class RecoveryCheck {
   /** The last membership changes may only now be committed. */
   private followMembers(): void {
     const { scenario, roster } = this.world
-    if (scenario.changesMembers || scenario.losesDisk) roster.follow()
+    if (scenario.changesMembers) roster.follow()
   }
 
   private async ask(member: SimulatedMember): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const { serving } = member
       if (!this.world.members.includes(member)) return
-      if (serving !== undefined && (await this.isLive(member.id, serving, attempt))) return
+      if (serving !== undefined && (await this.isLive(member, serving, attempt))) return
       await new Promise<void>((resolve) => void this.world.clock.schedule(100, resolve))
     }
   }
 
-  private async isLive(member: bigint, { store }: Serving, attempt: number): Promise<boolean> {
+  private async isLive(
+    machine: SimulatedMember,
+    { store }: Serving,
+    attempt: number,
+  ): Promise<boolean> {
     const { history, note } = this.world
-    const name = `live-${member}`
+    const member = machine.id
+    const name = `live-${machine.name}`
     const tag = `${name}.${attempt}`
     const key = Buffer.from(name)
     const put = history.called({ kind: 'write', what: `write as ${tag}`, member, tag })
@@ -132,17 +137,17 @@ export class RecoveryCheck {
     const { state } = appliedLog
     const expected = describeRange(state.revision, valuesIn(state.values, everything))
     const hashes: string[] = []
-    for (const { serving, id } of members) {
-      if (serving === undefined) throw new Violation(`${id} exited after healing`)
+    for (const { serving, name } of members) {
+      if (serving === undefined) throw new Violation(`${name} exited after healing`)
       const { store } = serving
       const request = { key: Buffer.from('k'), rangeEnd: Buffer.from('z'), serializable: true }
       const found = rangeAnswer(await this.complete(store.range(request)))
-      assert(found === expected, `${id} has "${found}", expected "${expected}"`)
+      assert(found === expected, `${name} has "${found}", expected "${expected}"`)
       const { hash: ofKeys, compactRevision } = await this.complete(store.hashKv({}))
       const { hash: ofAll } = await this.complete(store.hash())
       hashes.push(`${ofKeys} ${compactRevision} ${ofAll}`)
     }
-    const differ = `the hashes of ${members.map(({ id }) => id).join(', ')} are ${hashes.join(', ')}`
+    const differ = `the hashes of ${members.map(({ name }) => name).join(', ')} are ${hashes.join(', ')}`
     assert(new Set(hashes).size === 1, differ)
   }
 

@@ -36,8 +36,8 @@ export type ClientAction = (typeof clientActions)[number]
 
 /** The parameters of one run. */
 export interface Scenario {
-  /** The initial members. */
-  readonly members: readonly bigint[]
+  /** The names of the initial members. */
+  readonly members: readonly string[]
   readonly engines: readonly ('memory' | 'own')[]
   readonly clients: number
   readonly watchers: number
@@ -99,10 +99,41 @@ export interface Scenario {
    * gives them this long to finish.
    */
   readonly shutdownGraceMs: number | undefined
+  /** Whether the members write scheduled backups. */
+  readonly writesBackups: boolean
+  /** How long a starting member waits for a leader before it serves clients. */
+  readonly waitForLeaderMs: number
+  /** Whether faults begin before the initial members have bootstrapped. */
+  readonly disturbsBootstrap: boolean
 }
 
 export const electionTimeoutMs = 1000
-export const tickMs = 100
+const tickMs = 100
+export const progressIntervalMs = 2000
+export const clusterToken = 'simulation'
+
+/** The flags that all members of a run share. */
+export function flagsOf(scenario: Scenario): string[] {
+  const backups = ['--backup-directory=/backups', '--backup-every=3s', '--backup-keep=2']
+  return [
+    `--initial-cluster-token=${clusterToken}`,
+    `--heartbeat-interval=${tickMs}`,
+    `--election-timeout=${electionTimeoutMs}`,
+    `--initial-election-tick-advance=${scenario.initialElectionTickAdvance}`,
+    `--wait-cluster-ready-timeout=${scenario.waitForLeaderMs}ms`,
+    `--watch-progress-notify-interval=${progressIntervalMs}ms`,
+    `--snapshot-catchup-entries=${scenario.catchUpEntries}`,
+    `--feature-gates=LeaseCheckpoint=${scenario.leaseCheckpoints}`,
+    `--auto-promote=${scenario.autoPromote}`,
+    '--max-learners=2',
+    '--max-request-bytes=100000',
+    // Small, so that many rows must be read from the engine.
+    '--row-cache-bytes=16384',
+    `--corrupt-check-time=${scenario.checksCorruption ? '1500ms' : '0s'}`,
+    `--compact-hash-check-time=${scenario.checksCorruption ? '700ms' : '1h'}`,
+    ...(scenario.writesBackups ? backups : []),
+  ]
+}
 
 /**
  * Derives a scenario from its seed. Most runs disable many features, so that the rest are exercised
@@ -111,7 +142,7 @@ export const tickMs = 100
 export function drawScenario(seed: number, memberCount: number | undefined): Scenario {
   const random = seededRandom(seed ^ 0x5eed)
   const count = memberCount ?? [1, 3, 3, 3, 5][random.below(5)] ?? 3
-  const members = Array.from({ length: count }, (_, at) => BigInt(at + 1))
+  const members = Array.from({ length: count }, (_, at) => `m${at + 1}`)
   const engine = random.below(3)
   const weights = Object.fromEntries(
     clientActions.map((action) => [action, random.below(3) === 0 ? 0 : 1 + random.below(10)]),
@@ -154,6 +185,9 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     stallsDisks: seededRandom(seed ^ 0x57a11).below(3) === 0,
     failsReads: seededRandom(seed ^ 0x10fa).below(4) === 0,
     shutdownGraceMs: drawShutdownGraceMs(seed),
+    writesBackups: random.below(4) === 0,
+    waitForLeaderMs: random.below(4) === 0 ? 5000 : 1,
+    disturbsBootstrap: random.below(8) === 0,
   }
 }
 

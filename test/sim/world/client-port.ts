@@ -4,6 +4,7 @@ import { emptyBuffer } from '../../../src/base/bytes.js'
 import type { CancelSignal } from '../../../src/base/cancel-signal.js'
 import type { Clock } from '../../../src/base/clock.js'
 import { silentLogger } from '../../../src/base/logger.js'
+import type { ClientListener, ClientListenerOptions } from '../../../src/member/environment.js'
 import type { CallStatus } from '../../../src/net/rpc/call-context.js'
 import { CallCounts } from '../../../src/net/rpc/call-counts.js'
 import { RunningCalls } from '../../../src/net/rpc/host.js'
@@ -20,12 +21,28 @@ export type WriteResult<T> =
  * The client port of one process. Writes pass through the server's own request handling and error mapping, so they get
  * the statuses that a gRPC client would see. Only the sockets are missing.
  */
-export class ClientPort {
+export class ClientPort implements ClientListener {
+  readonly urls: readonly string[]
+  readonly advertisedUrls: readonly string[]
+  readonly metricsUrls = []
+  /** The services behind the port. */
+  readonly services: ClientListenerOptions
+  isOpen = true
+  /** Shortens the grace period at shutdown, so that more requests outlast it. */
+  maxGraceMs: number | undefined
   private readonly calls = new RunningCalls(errorMapping(silentLogger), () => this.checkIdle())
   private readonly counts = new CallCounts(false)
   private onIdle: (() => void) | undefined
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    url: string,
+    services: ClientListenerOptions,
+  ) {
+    this.urls = [url]
+    this.advertisedUrls = services.configuration.advertiseClientUrls ?? this.urls
+    this.services = services
+  }
 
   /** Runs `handler` as a write request. `deadline` aborts when the request's deadline passes. */
   write<T>(
@@ -53,8 +70,9 @@ export class ClientPort {
 
   /** Mimics the host's shutdown: in-flight writes get `graceMs` to finish, and are then aborted. */
   close(graceMs: number): Promise<void> {
+    this.isOpen = false
     return new Promise((resolve) => {
-      const timer = this.clock.schedule(graceMs, () => {
+      const timer = this.clock.schedule(Math.min(graceMs, this.maxGraceMs ?? graceMs), () => {
         this.calls.abortAll()
         resolve()
       })
@@ -64,6 +82,10 @@ export class ClientPort {
       }
       this.checkIdle()
     })
+  }
+
+  destroy(): Promise<void> {
+    return this.close(0)
   }
 
   private checkIdle(): void {

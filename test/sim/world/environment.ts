@@ -1,0 +1,108 @@
+import type { Logger } from '../../../src/base/logger.js'
+import type { Random } from '../../../src/base/random.js'
+import type {
+  MemberClock,
+  MemberDisk,
+  MemberEnvironment,
+  MemberNetwork,
+} from '../../../src/member/environment.js'
+import type { SimulatedClock } from '../simulated-clock.js'
+import { SimulatedDisk } from '../simulated-disk.js'
+import { ClientPort } from './client-port.js'
+import { EngineDisk } from './engine.js'
+import { FaultyReadEngine, type ReadFault } from './faulty-reads.js'
+import type { SimulatedNetwork } from './network.js'
+import { SimulatedPeers } from './peers.js'
+import type { SimulatedProcess } from './process.js'
+
+/** The wall time at which every simulation starts. */
+export const startDateMs = Date.UTC(2030, 0, 1)
+
+/** What all machines of a simulation share. */
+export interface World {
+  readonly clock: SimulatedClock
+  readonly random: Random
+  readonly network: SimulatedNetwork
+}
+
+/** A machine's files, and the rows of the engine in its `level` folder. */
+export class MachineDisk extends SimulatedDisk {
+  engine = new EngineDisk()
+  /** Set while engine reads fail. */
+  readFault: ReadFault | undefined
+
+  override async remove(path: string): Promise<void> {
+    await super.remove(path)
+    if (path.endsWith('/level')) this.engine = new EngineDisk()
+  }
+}
+
+export interface EnvironmentOptions {
+  /** The machine's host name. */
+  readonly name: string
+  readonly process: SimulatedProcess
+  readonly disk: MachineDisk
+  readonly logger: Logger
+  readonly onPeers: (peers: SimulatedPeers) => void
+  readonly onPort: (port: ClientPort) => void
+  /** Replaces the process's `nextTurn`. */
+  readonly nextTurn?: (() => Promise<void>) | undefined
+}
+
+/** The clock, disk, network and randomness of one simulated process. */
+export function simulatedEnvironment(
+  world: World,
+  options: EnvironmentOptions,
+): Pick<MemberEnvironment, 'clock' | 'disk' | 'network' | 'random' | 'logger'> {
+  return {
+    clock: memberClock(world, options),
+    disk: memberDisk(world, options),
+    network: memberNetwork(world, options),
+    random: world.random,
+    logger: options.logger,
+  }
+}
+
+function memberClock({ clock }: World, { process, nextTurn }: EnvironmentOptions): MemberClock {
+  return {
+    nowMs: () => process.nowMs(),
+    schedule: (delayMs, callback) => process.schedule(delayMs, callback),
+    dateMs: () => startDateMs + Math.floor(clock.nowMs()),
+    defer: process.defer,
+    nextTurn: nextTurn ?? process.nextTurn,
+  }
+}
+
+function memberDisk({ random }: World, { disk, process }: EnvironmentOptions): MemberDisk {
+  const done = async () => {}
+  return {
+    fileSystem: disk,
+    checkWritable: done,
+    // A machine runs one process at a time.
+    lock: async () => ({ isFragile: false, extendTo: async () => true, close: done }),
+    openEngine: async () => {
+      const engine = new FaultyReadEngine(disk.engine, process, random, process.nextTurn)
+      engine.fault = () => disk.readFault
+      return engine
+    },
+    openTopicsBackup: async () => ({ clear: done, write: done, close: done }),
+  }
+}
+
+function memberNetwork({ network }: World, options: EnvironmentOptions): MemberNetwork {
+  const { name, process } = options
+  return {
+    checkAddresses: async () => {},
+    openPeers: (peerOptions) => {
+      const peers = new SimulatedPeers(network, name, process, peerOptions)
+      options.onPeers(peers)
+      return peers
+    },
+    describeCluster: (url, request) => network.describeCluster(name, process, url, request),
+    listenForClients: async (services) => {
+      const port = new ClientPort(process, `http://${name}:2379`, services)
+      options.onPort(port)
+      return port
+    },
+  }
+}

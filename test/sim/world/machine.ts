@@ -1,0 +1,187 @@
+import { isError } from '../../../src/base/realm.js'
+import { readInvocation } from '../../../src/cli/command-line.js'
+import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
+import type { MemberTuning } from '../../../src/member/environment.js'
+import { Member } from '../../../src/member/member.js'
+import { replacingItself } from '../../../src/member/self-replacement.js'
+import * as partitions from '../../../src/topics/partitions/index.js'
+import type { ClientPort } from './client-port.js'
+import { MachineDisk, simulatedEnvironment, type World } from './environment.js'
+import type { SimulatedPeers } from './peers.js'
+import { SimulatedProcess } from './process.js'
+import { type LogLine, recordingLogger } from './recording-logger.js'
+
+export const dataDirectory = '/data/member'
+
+/** After a fatal error, the process exits within this time even if it cannot close its member. */
+const exitTimeoutMs = 2000
+
+export function peerUrlOf(name: string): string {
+  return `http://${name}:2380`
+}
+
+/** The flags that place a member on its machine, in a cluster of the named machines. */
+export function clusterFlags(name: string, cluster: readonly string[]): string[] {
+  return [
+    `--name=${name}`,
+    `--data-dir=${dataDirectory}`,
+    '--listen-peer-urls=http://0.0.0.0:2380',
+    `--initial-advertise-peer-urls=${peerUrlOf(name)}`,
+    `--initial-cluster=${cluster.map((each) => `${each}=${peerUrlOf(each)}`).join(',')}`,
+  ]
+}
+
+/** Observers of a machine's processes. */
+export interface MachineEvents {
+  readonly onLog: (line: LogLine) => void
+  /** Called when the member starts to serve clients. */
+  readonly onServing?: (port: ClientPort, process: SimulatedProcess) => void
+  /** Called when the member fails to start, hits a fatal error or fails to close. */
+  readonly onFailure?: (error: Error) => void
+  /** Called when the process has stopped, for any reason. */
+  readonly onExit?: () => void
+}
+
+export interface StartOptions {
+  readonly tuning?: MemberTuning | undefined
+  /** The speed of the process's clock. Default: 1. */
+  readonly clockRate?: number
+  readonly nextTurn?: ((process: SimulatedProcess) => Promise<void>) | undefined
+}
+
+/** A machine with a disk, which runs a real {@link Member} in one process at a time. */
+export class SimulatedMachine {
+  readonly name: string
+  disk: MachineDisk
+  /** The following four are set as the process starts, and cleared when it exits. */
+  process: SimulatedProcess | undefined
+  peers: SimulatedPeers | undefined
+  port: ClientPort | undefined
+  member: Member | undefined
+  /** The number of processes started. */
+  lives = 0
+  /** The first failure of the latest process. */
+  failure: Error | undefined
+  readonly #world: World
+  readonly #events: MachineEvents
+  #interrupt = new AbortController()
+  #exited: Promise<void> = Promise.resolve()
+  #onExit = () => {}
+
+  constructor(world: World, name: string, events: MachineEvents) {
+    this.name = name
+    this.disk = new MachineDisk(world.clock, world.random)
+    this.#world = world
+    this.#events = events
+  }
+
+  /** Starts a process with the flags of the `metastore` command. */
+  start(flags: readonly string[], options: StartOptions = {}): void {
+    if (this.process !== undefined) throw new Error(`${this.name} is already running`)
+    const invocation = readInvocation({ words: flags, environment: {}, readFile: () => '' })
+    if (invocation.kind !== 'serve') throw new Error(`not a server command: ${flags.join(' ')}`)
+    this.lives++
+    const { clock, random } = this.#world
+    const process = new SimulatedProcess(clock, random.below(1000), options.clockRate)
+    this.process = process
+    this.failure = undefined
+    this.#interrupt = new AbortController()
+    this.#exited = new Promise((resolve) => {
+      this.#onExit = resolve
+    })
+    this.disk.handTo(process)
+    const { signal } = this.#interrupt
+    this.#serve(process, invocation.configuration, options, signal)
+      .catch((error: unknown) => {
+        if (error !== signal.reason) this.#fail(process, error)
+      })
+      .finally(() => this.#exit(process))
+  }
+
+  /** Shuts down gracefully, as on SIGTERM. Resolves when the process has exited. */
+  stop(): Promise<void> {
+    const interrupt = this.#interrupt
+    this.process?.run(() => interrupt.abort())
+    return this.#exited
+  }
+
+  /** Kills the process. A power loss also discards unsynced writes. */
+  kill(how: 'process' | 'power' = 'process'): void {
+    if (this.process === undefined) return
+    this.process.end()
+    void this.peers?.close()
+    this.process = undefined
+    this.peers = undefined
+    this.port = undefined
+    this.member = undefined
+    if (how === 'power') this.disk.losePower()
+    else this.disk.endProcess()
+    this.disk.engine.crash(this.#world.random)
+    this.#onExit()
+    this.#events.onExit?.()
+  }
+
+  /** Kills the process and installs an empty disk. */
+  wipeDisk(): void {
+    this.kill()
+    this.disk = new MachineDisk(this.#world.clock, this.#world.random)
+  }
+
+  async #serve(
+    process: SimulatedProcess,
+    configuration: MemberConfiguration,
+    options: StartOptions,
+    signal: AbortSignal,
+    discardsData = false,
+  ): Promise<void> {
+    const { nextTurn } = options
+    const tuning = { ...options.tuning, partitions }
+    const environment = simulatedEnvironment(this.#world, {
+      name: this.name,
+      process,
+      disk: this.disk,
+      logger: recordingLogger((line) => process.alive && this.#events.onLog(line)),
+      nextTurn: nextTurn && (() => nextTurn(process)),
+      onPeers: (peers) => {
+        this.peers = peers
+      },
+      onPort: (port) => {
+        this.port = port
+        this.#events.onServing?.(port, process)
+      },
+    })
+    let onFatal: (error: Error | undefined) => void = () => {}
+    const stopped = new Promise<Error | undefined>((resolve) => {
+      onFatal = resolve
+    })
+    signal.addEventListener('abort', () => onFatal(undefined))
+    const member = await Member.start(
+      configuration,
+      { ...environment, tuning, signal, onFatal },
+      { discardsData },
+    )
+    if (process.alive) this.member = member
+    const failure = await stopped
+    if (failure === undefined) return member.close()
+    this.#fail(process, failure)
+    await new Promise<void>((resolve) => {
+      process.schedule(exitTimeoutMs, resolve)
+      member.close().then(resolve, () => resolve())
+    })
+    const replacing = replacingItself(configuration, failure)
+    if (replacing === undefined || signal.aborted) return
+    this.member = undefined
+    await this.#serve(process, replacing, options, signal, true)
+  }
+
+  #fail(process: SimulatedProcess, thrown: unknown): void {
+    if (!process.alive) return
+    const error = isError(thrown) ? thrown : new Error(String(thrown))
+    this.failure ??= error
+    this.#events.onFailure?.(error)
+  }
+
+  #exit(process: SimulatedProcess): void {
+    if (this.process === process) this.kill()
+  }
+}

@@ -1,0 +1,144 @@
+import { invariant } from '../../../src/base/errors.js'
+import type { PeerNetworkOptions, PeerUrls } from '../../../src/consensus/peers/index.js'
+import type { PeerConnections } from '../../../src/member/environment.js'
+import type { PeerCluster, PeerClusterRequest } from '../../../src/wire/index.js'
+import { Endpoint, unreachable } from './endpoint.js'
+import type { NetworkHost, SimulatedNetwork } from './network.js'
+import type { SimulatedProcess } from './process.js'
+
+type Options = Omit<PeerNetworkOptions, 'clock' | 'random' | 'logger'>
+
+/** The peer connections of one incarnation of a member, shared by all its Raft groups. */
+export class SimulatedPeers implements PeerConnections, NetworkHost {
+  readonly id: bigint
+  readonly clusterId: bigint
+  readonly machine: string
+  readonly process: SimulatedProcess
+  readonly addresses = new Set<string>()
+  /** The members that this one is told to connect to. */
+  peers: PeerUrls = new Map()
+  readonly #network: SimulatedNetwork
+  readonly #options: Options
+  readonly #groups = new Map<bigint, Endpoint>()
+  /** Unlisted members that have connected to this one. */
+  readonly #introduced = new Set<bigint>()
+  #isClosed = false
+
+  constructor(
+    network: SimulatedNetwork,
+    machine: string,
+    process: SimulatedProcess,
+    options: Options,
+  ) {
+    this.id = options.memberId
+    this.clusterId = options.clusterId
+    this.machine = machine
+    this.process = process
+    this.#network = network
+    this.#options = options
+    network.add(this)
+    this.setPeers(options.peers)
+  }
+
+  async listen({ port }: { readonly port: number }): Promise<number> {
+    this.addresses.add(`${this.machine}:${port}`)
+    for (const other of this.#network.hosts) other.connect(this)
+    return port
+  }
+
+  transport(groupId: bigint): Endpoint {
+    invariant(!this.#groups.has(groupId), 'each group has one transport')
+    const endpoint = new Endpoint(this.#network, this, groupId, () => this.#groups.delete(groupId))
+    this.#groups.set(groupId, endpoint)
+    return endpoint
+  }
+
+  setPeers(peers: PeerUrls): void {
+    const before = this.peers
+    this.peers = peers
+    for (const id of peers.keys()) this.#introduced.delete(id)
+    for (const other of this.#network.hosts) {
+      if (peers.has(other.id) && !before.has(other.id)) this.connect(other)
+      // A member that is disconnected tries to reconnect.
+      if (!peers.has(other.id) && before.has(other.id)) other.connect(this)
+    }
+  }
+
+  isConnected(id: bigint): boolean {
+    const other = this.#network.hostOf(id)
+    return other !== undefined && this.#canReach(other)
+  }
+
+  isLate(): boolean {
+    return false
+  }
+
+  isIncompatible(): boolean {
+    return false
+  }
+
+  /** Takes effect immediately, so it also serves for a crash. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.addresses.clear()
+    this.#network.remove(this)
+    for (const endpoint of [...this.#groups.values()]) endpoint.end()
+  }
+
+  knows(id: bigint): boolean {
+    return this.peers.has(id) || this.#introduced.has(id)
+  }
+
+  endpointOf(groupId: bigint): Endpoint | undefined {
+    return this.addresses.size === 0 ? undefined : this.#groups.get(groupId)
+  }
+
+  connect(other: NetworkHost): void {
+    if (!this.#canReach(other)) return
+    const notify = () => {
+      for (const endpoint of this.#groups.values()) endpoint.connected(other.id)
+    }
+    this.#network.afterDelay(this.machine, other.machine, () => {
+      other.process.run(() => {
+        if (other.admits(this)) this.process.run(notify)
+      })
+    })
+  }
+
+  admits(caller: NetworkHost): boolean {
+    if (this.#isClosed || caller.clusterId !== this.clusterId) return false
+    if (this.#options.isRemoved?.(caller.id)) {
+      this.#network.afterDelay(this.machine, caller.machine, () => caller.reportRemoval())
+      return false
+    }
+    if (!this.knows(caller.id)) {
+      this.#introduced.add(caller.id)
+      this.connect(caller)
+    }
+    return true
+  }
+
+  trusts(caller: NetworkHost): boolean {
+    return this.#options.isUntrusted?.(caller.id) !== true
+  }
+
+  reportRemoval(): void {
+    this.process.run(() => {
+      if (!this.#isClosed) this.#options.onRemoved?.()
+    })
+  }
+
+  async describe(request: PeerClusterRequest): Promise<PeerCluster> {
+    const cluster = await this.#options.describeCluster?.(request)
+    if (cluster === undefined) throw unreachable()
+    return cluster
+  }
+
+  #canReach(other: NetworkHost): boolean {
+    if (other === this || other.addresses.size === 0 || !this.knows(other.id)) return false
+    const network = this.#network
+    return (
+      !network.isCut(this.machine, other.machine) && !network.isCut(other.machine, this.machine)
+    )
+  }
+}
