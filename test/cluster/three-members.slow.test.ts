@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { ClusterService } from '../../src/api/grpc/generated/services.js'
 import { initialMemberId } from '../../src/base/ids.js'
-import { ClusterProcesses } from '../support/cluster-processes.js'
+import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { ClusterClients } from './cluster-clients.js'
 
@@ -49,5 +50,16 @@ describe('three members, with either engine', () => {
     await Promise.all(restart)
     expect(await clients.read(first, 'key')).toBe('value')
     expect(await ids()).toEqual(idsOfEtcd)
+  })
+
+  test('a removed member exits with the reason, and cannot restart', async () => {
+    const leader = await clients.converged(cluster.specs)
+    const removed = cluster.specs.find((spec) => spec !== leader) as MemberSpec
+    const id = await clients.memberId(removed)
+    await clients.of(leader).call(ClusterService.memberRemove, { id })
+    const { process } = cluster.member(removed)
+    expect((await process.ended).code).toBe(1)
+    expect(process.output).toContain('was removed from the cluster')
+    await expect(cluster.start(removed)).rejects.toThrow('was removed from the cluster')
   })
 })

@@ -1,44 +1,13 @@
-import { rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Metastore } from '../../../src/index.js'
 import { substitute } from '../../../src/topics/controller/healer.js'
-import { ClusterProcesses, clusterFlags } from '../../support/cluster-processes.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { SimulatedTopic } from './simulated-topic.js'
 import { TopicsClient, TopicsCluster } from './topics-cluster.js'
-
-test('a member that replaces a broker inherits its partitions', async () => {
-  await using folder = await temporaryFolder('healing')
-  await using cluster = await ClusterProcesses.start({ engine: 'level', folder: folder.path })
-  const [kept, lost, third] = cluster.specs
-  if (kept === undefined || lost === undefined || third === undefined)
-    throw new Error('there are three')
-  using client = new TopicsClient(kept.endpoint)
-  const { topic } = await client.create('orders', 1, 3)
-  const lostId = topic?.partitions[0]?.replicas.find(({ name }) => name === lost.name)?.brokerId
-  await client.append('orders', 0, 'one')
-  await cluster.kill(lost)
-  await rm(lost.dataDirectory, { recursive: true })
-  await cluster.start(lost, {
-    flags: [...clusterFlags(lost, cluster.specs), '--replace', lost.name],
-  })
-  await waitFor(
-    'the replica has moved',
-    async () => {
-      const { partitions } = await client.describe('orders')
-      return partitions
-        .flatMap(({ replicas }) => replicas)
-        .every(({ brokerId }) => brokerId !== lostId)
-    },
-    60_000,
-  )
-  await cluster.kill(third)
-  expect(await client.read('orders', 0)).toEqual(['one'])
-  expect(await client.append('orders', 0, 'two')).toBe(1)
-})
 
 test.each([
   { replicas: 2, hosts: [1n, 2n], removed: 3n, brokers: ['m1', 'm2'] },

@@ -1,0 +1,61 @@
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { ClusterService, MaintenanceService } from '../../src/api/grpc/generated/services.js'
+import { ReplaceableLevelEngine } from '../../src/store/engine/index.js'
+import { AlarmRequest } from '../../src/wire/index.js'
+import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+import { ClusterClients } from './cluster-clients.js'
+
+const wanted = 'the value that all have'
+
+/** Flips one bit of the value in LevelDB's tables. */
+async function flipBit({ dataDirectory }: MemberSpec): Promise<void> {
+  const folder = join(dataDirectory, 'level')
+  // LevelDB flushes its log to a table on open.
+  await (await ReplaceableLevelEngine.open({ folder })).close()
+  const names = await readdir(folder, { recursive: true })
+  for (const name of names.filter((each) => each.endsWith('.ldb'))) {
+    const bytes = await readFile(join(folder, name))
+    const at = bytes.indexOf('that all have')
+    if (at < 0) continue
+    bytes[at] = (bytes[at] ?? 0) ^ 1
+    await writeFile(join(folder, name), bytes)
+    return
+  }
+  throw new Error('no table contains the value')
+}
+
+test('with --auto-replace, a member with a flipped bit in its tables gets its data from the others', async () => {
+  await using folder = await temporaryFolder('healing')
+  const flags = ['--corrupt-check-time', '1s', '--auto-replace', '--auto-replace-after', '2s']
+  await using cluster = await ClusterProcesses.start({
+    engine: 'level',
+    folder: folder.path,
+    flags,
+  })
+  using clients = new ClusterClients(cluster.specs)
+  const leader = await clients.converged(cluster.specs)
+  expect(await clients.put(leader, 'k', wanted)).toHaveProperty('response')
+  await clients.converged(cluster.specs)
+  const damaged = cluster.specs.find((spec) => spec !== leader) as MemberSpec
+  const formerId = await clients.memberId(damaged)
+  await cluster.stop(damaged)
+  await flipBit(damaged)
+  await cluster.start(damaged)
+  await waitFor(
+    'the former ID is removed',
+    async () => {
+      const request = { linearizable: false }
+      const { members } = await clients.of(leader).call(ClusterService.memberList, request)
+      return members.every(({ id }) => id !== formerId)
+    },
+    60_000,
+  )
+  await clients.converged(cluster.specs)
+  expect(await clients.read(damaged, 'k')).toBe(wanted)
+  const { alarms } = await clients.of(leader).call(MaintenanceService.alarm, AlarmRequest.create())
+  expect(alarms).toEqual([])
+})

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest'
+import { SimulatedCluster } from '../simulated-cluster.js'
+import { durationMs, engineFlags, expectEqualData, leaderFirst, put } from './requests.js'
+
+const missedEntries = 10_000
+const putsInFlight = 500
+
+test.each(engineFlags)(
+  'a member with %s that missed 10,000 entries catches up from one snapshot within 10 s',
+  async (engine) => {
+    const flags = [engine, '--snapshot-catchup-entries=500']
+    const cluster = await SimulatedCluster.start({ flags })
+    const [leader, absent] = await leaderFirst(cluster)
+    await put(cluster, absent, 'before', 'value')
+    cluster.kill(absent)
+    const value = Buffer.alloc(256, 'value ')
+    for (let first = 0; first < missedEntries; first += putsInFlight) {
+      const keys = Array.from({ length: putsInFlight }, (_, at) => Buffer.from(`key ${first + at}`))
+      await cluster.complete(
+        Promise.all(keys.map((key) => cluster.store(leader).put({ key, value }))),
+      )
+    }
+
+    let snapshots = 0
+    cluster.network.onSnapshot = () => snapshots++
+    cluster.launch(absent)
+    expect(await durationMs(cluster, () => cluster.converged())).toBeLessThan(10_000)
+    expect(snapshots).toBe(1)
+    await expectEqualData(cluster)
+  },
+)

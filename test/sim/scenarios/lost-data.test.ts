@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest'
+import { toHexId } from '../../../src/base/ids.js'
+import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
+import { durationMs, engineFlags, leaderFirst, put, read } from './requests.js'
+
+const impatient = ['--wait-cluster-ready-timeout=500ms']
+
+describe.each(engineFlags)('a member with %s that has lost its data', (engine) => {
+  test('fails to start on every attempt, while the others keep serving', async () => {
+    const cluster = await SimulatedCluster.start({ flags: [engine] })
+    const names = await leaderFirst(cluster)
+    const [lost, one] = names
+    const [lostId, ...otherIds] = names.map((name) => toHexId(cluster.idOf(name)))
+    await put(cluster, lost, 'key', 'value')
+    cluster.wipeDisk(lost)
+    const rejection = new RegExp(
+      `${dataDirectory}: member ${lostId} has already been bootstrapped, according to member (${otherIds.join('|')});`,
+    )
+    for (let round = 0; round < 2; round++) {
+      const start = () => expect(cluster.start(lost)).rejects.toThrow(rejection)
+      expect(await durationMs(cluster, start)).toBeLessThan(5000)
+      const { disk } = cluster.machine(lost)
+      disk.handTo(cluster.clock)
+      expect(await cluster.complete(disk.exists(dataDirectory))).toBe(false)
+    }
+    await cluster.converged()
+    expect(await read(cluster, one, 'key')).toBe('value')
+  })
+
+  test('is still known to a restarted peer that has no quorum', async () => {
+    const cluster = await SimulatedCluster.start({ flags: [engine, ...impatient] })
+    await cluster.advance(1000)
+    const informedId = toHexId(cluster.idOf('b'))
+    cluster.wipeDisk('a')
+    cluster.kill('b')
+    cluster.kill('c')
+    await cluster.start('b')
+    await expect(cluster.start('a')).rejects.toThrow(`according to member ${informedId};`)
+  })
+
+  test('stops later if it started while no peer was reachable', async () => {
+    const cluster = await SimulatedCluster.start({ flags: [engine] })
+    const [leader, lost] = await leaderFirst(cluster)
+    await put(cluster, leader, 'key', 'value')
+    await cluster.converged()
+    cluster.wipeDisk(lost)
+    cluster.partition(lost)
+    await cluster.start(lost, impatient)
+    cluster.heal()
+    expect((await cluster.exited(lost))?.message).toContain('has lost log entries')
+  })
+})
