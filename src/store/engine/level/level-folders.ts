@@ -9,7 +9,7 @@ import { listFolder, openFailure } from './level-database.js'
  * Names the active database directory. Until the first replacement, this file is absent and the
  * database is in the root.
  */
-const activeName = 'ACTIVE'
+export const activeName = 'ACTIVE'
 /** Temporary file that is renamed to ACTIVE. */
 const nextActiveName = 'ACTIVE.new'
 const folderPattern = /^state-(\d{1,15})$/

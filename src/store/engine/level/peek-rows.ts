@@ -13,7 +13,7 @@ import {
   type TableRange,
   userKeyOf,
 } from './level-files.js'
-import { LevelFolders } from './level-folders.js'
+import { activeName, LevelFolders } from './level-folders.js'
 
 const batchHeaderBytes = 12
 const tableFooterBytes = 48
@@ -43,7 +43,9 @@ export async function peekRows(
   const lookups = [internalPrefix + formatName, ...keys].map(
     (key): Lookup => ({ key: Buffer.from(key), sequence: -1, stored: undefined }),
   )
-  const folder = await new LevelFolders(root).active().catch(() => root)
+  // LevelFolders reads the real disk, which `files` may not be.
+  const wasReplaced = await files.exists(join(root, activeName)).catch(() => false)
+  const folder = wasReplaced ? await new LevelFolders(root).active().catch(() => root) : root
   const tables = await readManifest(files, folder).catch(() => undefined)
   for (const name of await files.list(folder).catch(() => [])) {
     const path = join(folder, name)
