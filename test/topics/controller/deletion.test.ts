@@ -3,7 +3,7 @@ import { toHexId } from '../../../src/base/ids.js'
 import { groupIdOf } from '../../../src/topics/controller/metadata-schema.js'
 import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { AppendRequest, CreateTopicRequest, DeleteTopicRequest } from '../../../src/wire/index.js'
-import { SimulatedBrokers } from './simulated-brokers.js'
+import { partitionsDirectory, SimulatedBrokers } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
 test('a deleted topic leaves no data behind', async () => {
@@ -36,7 +36,9 @@ test('a deleted topic leaves no data behind', async () => {
 test('a group whose files cannot be deleted is not reported as stopped, and is removed later', async () => {
   const topic = await SimulatedTopic.withReplicas(1)
   const disk = topic.disk(1n)
-  await topic.clock.complete(disk.makeDirectory(`/partitions/records/${toHexId(topic.groupId)}`))
+  await topic.clock.complete(
+    disk.makeDirectory(`${partitionsDirectory}/records/${toHexId(topic.groupId)}`),
+  )
   const removal = vi.spyOn(disk, 'remove').mockRejectedValue(new Error('busy'))
   expect((await topic.delete()).raftGroupsStopped).toBe(0)
   removal.mockRestore()
@@ -54,7 +56,7 @@ test('a group newer than the known metadata is quarantined', async () => {
     topic.crash(1n, false)
     fileSystem.handTo(clock)
     return clock.complete(
-      DiskStorage.open({ fileSystem, directory: '/partitions', memberId: 1n, random, clock }),
+      DiskStorage.open({ fileSystem, directory: partitionsDirectory, memberId: 1n, random, clock }),
     )
   }
   const storage = await openStorage()
@@ -72,7 +74,7 @@ test('a group newer than the known metadata is quarantined', async () => {
   topic.crash(1n, true)
   await topic.startAll()
   await topic.read()
-  await clock.complete(fileSystem.remove(`/partitions/unknown/${toHexId(id)}`))
+  await clock.complete(fileSystem.remove(`${partitionsDirectory}/unknown/${toHexId(id)}`))
   const found = await clock.complete((await openStorage()).open({ id, replicas: [1n] }))
   expect(found.entries).toMatchObject(entries)
 })

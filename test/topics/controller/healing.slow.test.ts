@@ -6,6 +6,7 @@ import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
+import { partitionsDirectory } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 import { TopicsClient, TopicsCluster } from './topics-cluster.js'
 
@@ -68,7 +69,7 @@ test('leaders of restored partitions are recorded regardless of term', async () 
   for (const id of topic.ids) topic.crash(id, false)
   for (const id of topic.ids) {
     topic.disk(id).handTo(topic.clock)
-    await topic.clock.complete(topic.disk(id).remove('/partitions'))
+    await topic.clock.complete(topic.disk(id).remove(partitionsDirectory))
   }
   await topic.startAll()
   expect(await topic.append('one', 3n)).toBe(0)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { anonymous } from '../../../src/base/caller.js'
 import { AuthUserAddRequest, type ChangeAuth, ReadRequest } from '../../../src/wire/index.js'
+import { partitionsDirectory } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
 test('reads are capped regardless of the requested limits', async () => {
@@ -97,7 +98,7 @@ test('an append that times out on the disk has an unknown outcome', async () => 
 async function fillDisk(topic: SimulatedTopic): Promise<void> {
   const full = Object.assign(new Error('full'), { code: 'ENOSPC' })
   topic.disk(1n).failure = (operation, path) =>
-    operation === 'write' && path.startsWith('/partitions') ? full : undefined
+    operation === 'write' && path.startsWith(partitionsDirectory) ? full : undefined
   await topic.append('two', 1n, { producerId: 1n }).catch(() => {})
   await topic.clock.advance(5_000)
 }

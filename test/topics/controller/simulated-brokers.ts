@@ -1,18 +1,25 @@
 import { silentLogger } from '../../../src/base/logger.js'
 import { type Random, seededRandom } from '../../../src/base/random.js'
+import { readInvocation } from '../../../src/cli/command-line.js'
 import type { Transport } from '../../../src/consensus/driver/index.js'
-import { MemoryEngine } from '../../../src/store/engine/index.js'
-import { openStore, type ReplicatedStore } from '../../../src/store/index.js'
-import { type BackupDatabase, TopicCounts, Topics } from '../../../src/topics/controller/index.js'
-import { openPartitionGroups, type PartitionGroups } from '../../../src/topics/partitions/index.js'
+import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
+import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
+import type { MemberDisk, PeerConnections } from '../../../src/member/environment.js'
+import { Member } from '../../../src/member/member.js'
+import type { ReplicatedStore } from '../../../src/store/index.js'
+import type { BackupDatabase, TopicCounts, Topics } from '../../../src/topics/controller/index.js'
+import type { PartitionGroups } from '../../../src/topics/partitions/index.js'
+import * as partitions from '../../../src/topics/partitions/index.js'
 import { withOverrides } from '../../consensus/driver/transports.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
-import { SimulatedDisk } from '../../sim/simulated-disk.js'
+import { MachineDisk, simulatedEnvironment } from '../../sim/world/environment.js'
+import { SimulatedNetwork } from '../../sim/world/network.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { InMemoryNetwork } from '../../support/in-memory-network.js'
 
 const clusterId = 5n
-const electionTimeoutMs = 1000
+const dataDirectory = '/data'
+export const partitionsDirectory = `${dataDirectory}/partitions`
 
 /** A running member's store, topics and partitions. */
 export interface RunningBroker {
@@ -22,13 +29,16 @@ export interface RunningBroker {
   readonly topics: Topics
   readonly counts: TopicCounts
   /** Undefined until there are topics. */
-  groups: PartitionGroups | undefined
+  readonly groups: PartitionGroups | undefined
 }
 
 /** Injects a bug into a member's partitions. */
 export type AlterGroups = (groups: PartitionGroups, memberId: bigint) => PartitionGroups
 
-/** Complete members with topics, using simulated time, network and disks. */
+/**
+ * Three real members in the simulated environment. Their peer network is replaced by one without
+ * latency, in which a test can partition each Raft group separately.
+ */
 export class SimulatedBrokers {
   readonly clock = new SimulatedClock()
   readonly random: Random
@@ -38,7 +48,7 @@ export class SimulatedBrokers {
   openBackup: ((memberId: bigint) => Promise<BackupDatabase>) | undefined
   readonly #running = new Map<bigint, RunningBroker>()
   readonly #processes = new Map<bigint, SimulatedProcess>()
-  readonly #disks = new Map<bigint, SimulatedDisk>()
+  readonly #disks = new Map<bigint, MachineDisk>()
   /** A network for each group. */
   readonly #networks = new Map<bigint, InMemoryNetwork>()
   readonly #isolated = new Set<bigint>()
@@ -63,7 +73,7 @@ export class SimulatedBrokers {
     const remains: string[] = []
     for (const [id, disk] of this.#disks) {
       const listening = groupIds.filter((group) => this.#networks.get(group)?.transportOf(id))
-      const folder = '/partitions/records'
+      const folder = `${partitionsDirectory}/records`
       const hasFiles = await this.clock.complete(disk.exists(folder))
       const files = hasFiles ? await this.clock.complete(disk.list(folder)) : []
       remains.push(...listening.map((group) => `${id} listens for ${group}`), ...files)
@@ -75,17 +85,8 @@ export class SimulatedBrokers {
   start(id: bigint): void {
     const process = new SimulatedProcess(this.clock, ++this.#lives)
     this.#processes.set(id, process)
-    const disk = this.disk(id)
-    disk.handTo(process)
-    const storage = { fileSystem: disk, segmentBytes: 64 * 1024 }
-    this.#openStore(id, process, storage).then(
-      (store) => {
-        if (process.alive) this.#running.set(id, this.#openTopics(id, process, store, storage))
-      },
-      (error: unknown) => {
-        if (process.alive) this.fatal.push(error)
-      },
-    )
+    this.disk(id).handTo(process)
+    this.#startMember(id, process).catch((error: unknown) => this.#failed(process, error))
   }
 
   /** Crashes a member. With `losesPower`, unsynced data is lost. */
@@ -105,8 +106,8 @@ export class SimulatedBrokers {
     return network
   }
 
-  disk(id: bigint): SimulatedDisk {
-    const disk = this.#disks.get(id) ?? new SimulatedDisk(this.clock, this.random)
+  disk(id: bigint): MachineDisk {
+    const disk = this.#disks.get(id) ?? new MachineDisk(this.clock, this.random)
     this.#disks.set(id, disk)
     return disk
   }
@@ -121,72 +122,85 @@ export class SimulatedBrokers {
     for (const network of this.#networks.values()) network.heal()
   }
 
-  #openStore(
-    id: bigint,
-    process: SimulatedProcess,
-    storage: { readonly fileSystem: SimulatedDisk; readonly segmentBytes: number },
-  ): Promise<ReplicatedStore> {
-    return openStore({
-      engine: new MemoryEngine(process.nextTurn),
-      clusterId,
-      limits: { maxTxnOperations: 128, maxRequestBytes: 1_000_000 },
-      clock: process,
-      random: this.random,
-      electionTimeoutMs,
-      progressIntervalMs: 600_000,
-      staticMembers: this.ids.map((each) => ({ id: each, name: `m${each}`, peerUrls: [] })),
-      nextTurn: process.nextTurn,
-      onBackgroundError: () => {},
-      node: {
-        memberId: id,
-        initialVoters: this.ids,
-        storage: { ...storage, directory: '/store' },
-        transport: this.#transport(clusterId, id, process),
-        defer: process.defer,
-        onFatal: (error) => this.#failed(process, error),
+  async #startMember(id: bigint, process: SimulatedProcess): Promise<void> {
+    const { clock, random, openBackup } = this
+    let groups: PartitionGroups | undefined
+    const environment = simulatedEnvironment(
+      { clock, random, network: new SimulatedNetwork(clock, random) },
+      {
+        name: `m${id}`,
+        process,
+        disk: this.disk(id),
+        logger: silentLogger,
+        onPeers: () => {},
+        onPort: ({ services: { store, topics, work } }) => {
+          if (!process.alive) return
+          this.#running.set(id, {
+            id,
+            process,
+            store,
+            topics,
+            counts: work.topics,
+            get groups() {
+              return groups
+            },
+          })
+        },
       },
+    )
+    const { disk, network } = environment
+    await this.#recordIdentity(id, disk)
+    await Member.start(configurationOf(id), {
+      ...environment,
+      disk: openBackup === undefined ? disk : { ...disk, openTopicsBackup: () => openBackup(id) },
+      network: { ...network, openPeers: () => this.#peers(id, process) },
+      tuning: {
+        storage: { segmentBytes: 64 * 1024 },
+        partitions,
+        wrapPartitions: (opened) => {
+          groups = this.#alter(asObject(opened), id)
+          return groups
+        },
+      },
+      onFatal: (error) => this.#failed(process, error),
     })
   }
 
-  #openTopics(
-    id: bigint,
-    process: SimulatedProcess,
-    store: ReplicatedStore,
-    storage: { readonly fileSystem: SimulatedDisk; readonly segmentBytes: number },
-  ): RunningBroker {
-    const network = {
-      transport: (groupId: bigint) => this.#transport(groupId, id, process),
-      isConnected: (other: bigint) =>
-        this.#processes.has(other) && !this.#isolated.has(id) && !this.#isolated.has(other),
-    }
-    const openGroups = async (): Promise<PartitionGroups> => {
-      const groups = await openPartitionGroups({
-        memberId: id,
-        network,
-        clock: process,
-        random: this.random,
-        defer: process.defer,
-        dateMs: () => process.nowMs(),
-        storage: { ...storage, directory: '/partitions' },
-        onFatal: (error) => this.#failed(process, error),
-      })
-      broker.groups = this.#alter(asObject(groups), id)
-      return broker.groups
-    }
-    const { openBackup } = this
-    const counts = new TopicCounts()
-    const topics = new Topics({
-      store,
-      network,
-      openGroups,
-      clock: process,
-      logger: silentLogger,
-      counts,
-      brokerTimeoutSeconds: 5,
-      openBackup: openBackup && (() => openBackup(id)),
+  /** Creates the data directory if needed, so that members have readable IDs instead of hashes. */
+  async #recordIdentity(memberId: bigint, disk: MemberDisk): Promise<void> {
+    const founders = this.ids.map((id) => ({
+      id,
+      name: `m${id}`,
+      peerUrls: [`http://m${id}:2380`],
+    }))
+    const identity = {
+      engine: 'memory',
+      clusterId,
+      memberId,
+      name: `m${memberId}`,
+      founders,
+    } as const
+    const configured = { identity, source: undefined }
+    const directory = await DataDirectory.open({
+      disk,
+      dataDirectory,
+      walDirectory: undefined,
+      configured,
     })
-    const broker: RunningBroker = { id, process, store, topics, counts, groups: undefined }
-    return broker
+    await directory.close()
+  }
+
+  #peers(id: bigint, process: SimulatedProcess): PeerConnections {
+    return {
+      transport: (groupId) => this.#transport(groupId, id, process),
+      isConnected: (other) =>
+        this.#processes.has(other) && !this.#isolated.has(id) && !this.#isolated.has(other),
+      isLate: () => false,
+      isIncompatible: () => false,
+      setPeers: () => {},
+      listen: async ({ port }) => port,
+      close: async () => {},
+    }
   }
 
   #failed(process: SimulatedProcess, error: unknown): void {
@@ -208,6 +222,19 @@ export class SimulatedBrokers {
         }),
     })
   }
+}
+
+/** The member serves without waiting for a leader, so that requests can race with elections. */
+function configurationOf(id: bigint): MemberConfiguration {
+  const words = [
+    `--name=m${id}`,
+    `--data-dir=${dataDirectory}`,
+    '--engine=memory',
+    '--wait-cluster-ready-timeout=1ms',
+  ]
+  const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
+  if (invocation.kind !== 'serve') throw new Error(`not a server command: ${words.join(' ')}`)
+  return invocation.configuration
 }
 
 /** Copies the methods to a plain object so that they can be overridden. */
