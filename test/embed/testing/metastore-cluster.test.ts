@@ -52,7 +52,7 @@ describe('a cluster', () => {
     await cluster.kill(leader.name)
     const next = await cluster.leader()
     expect(next.name).not.toBe(leader.name)
-    expect(() => cluster.member(leader.name)).toThrow(`member "${leader.name}" does not run`)
+    expect(() => cluster.member(leader.name)).toThrow(`member "${leader.name}" is not running`)
     await next.client.put('after', '2')
     await cluster.restart(leader.name)
     expect(cluster.member(leader.name).endpoints).toEqual(leader.endpoints)
