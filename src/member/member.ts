@@ -1,7 +1,5 @@
 import { clusterStatus } from '../api/grpc/index.js'
-import type { WorkCounts } from '../api/http/index.js'
 import type { ReplicatedStore } from '../store/index.js'
-import type { Topics } from '../topics/controller/index.js'
 import { ClusterWait } from './cluster-wait.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
@@ -22,17 +20,9 @@ export interface StartOptions {
   readonly discardsData?: boolean
 }
 
-interface Serving {
-  readonly topics: Topics
-  readonly host: ClientListener
-}
-
 /** A cluster member, including its listeners and storage. */
 export class Member {
   readonly store: ReplicatedStore
-  readonly topics: Topics
-  /** The counters behind `/metrics`. */
-  readonly work: WorkCounts
   /** Bound client URLs, in configuration order. */
   readonly clientUrls: readonly string[]
   readonly advertisedClientUrls: readonly string[]
@@ -42,14 +32,8 @@ export class Member {
   readonly #host: ClientListener
   readonly #cleanup: CleanupStack
 
-  private constructor(
-    { store, peers, work }: OpenedData,
-    { topics, host }: Serving,
-    cleanup: CleanupStack,
-  ) {
+  private constructor({ store, peers }: OpenedData, host: ClientListener, cleanup: CleanupStack) {
     this.store = store
-    this.topics = topics
-    this.work = work
     this.clientUrls = host.urls
     this.advertisedClientUrls = host.advertisedUrls
     this.metricsUrls = host.metricsUrls
@@ -93,11 +77,11 @@ export class Member {
       const check = startCorruptionCheck(startup, data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
-      const serving = await serveClients(startup, data)
+      const host = await serveClients(startup, data)
       if (data.hasData) check.checkAfterStart()
       startBackups(startup, data)
       fatalErrors.startEnded()
-      return new Member(data, serving, cleanup)
+      return new Member(data, host, cleanup)
     } catch (error) {
       await cleanup.close().catch((closeError: unknown) => {
         environment.logger.error('failed to shut down cleanly', { error: closeError })
@@ -134,7 +118,7 @@ export class Member {
  * Serves clients once a leader is known and the log is applied, or after
  * `--wait-cluster-ready-timeout`, as in etcd.
  */
-async function serveClients(startup: Startup, data: OpenedData): Promise<Serving> {
+async function serveClients(startup: Startup, data: OpenedData): Promise<ClientListener> {
   const { configuration, cleanup } = startup
   const { clock, network, logger, signal, prepare } = startup.environment
   const { store, identity, tls, work, statuses } = data
@@ -172,7 +156,7 @@ async function serveClients(startup: Startup, data: OpenedData): Promise<Serving
     const fields = { quotaBytes, quotaUsedBytes }
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
-  return { topics, host }
+  return host
 }
 
 function startCorruptionCheck(
