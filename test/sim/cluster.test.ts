@@ -38,10 +38,16 @@ test(`clusters of one, three and five members keep their invariants over ${seeds
   expect(seen.denied).toBeGreaterThan(seeds * 5)
 }, 120_000)
 
-test('a member that loses its disk is replaced under faults, and the corruption check raises no false alarm', async () => {
-  const scenario = { losesDisk: true, changesMembers: false, checksCorruption: true }
+test('a member that loses its disk is replaced under faults, backups are saved, and the corruption check raises no false alarm', async () => {
+  const scenario = {
+    losesDisk: true,
+    changesMembers: false,
+    checksCorruption: true,
+    writesBackups: true,
+  }
   const { failure, counts } = await runSeed(firstSeed, { members: 3, scenario })
   expect(failure).toBeUndefined()
   expect(counts.membersChanged).toBe(1)
+  expect(counts.backups).toBeGreaterThan(0)
   expect(counts.hashesCompared).toBeGreaterThan(0)
 })
