@@ -34,7 +34,7 @@ export class Administrator {
     if (member.serving === undefined) return false
     const ask = ({ auth }: Store) => auth.change(change)
     const { outcome, error } = await world.call(member, member.serving, ask)
-    world.note(`${Object.keys(change)} at member ${member.id}: ${outcome ? 'done' : error}`)
+    world.note(`${Object.keys(change)} at member ${member.name}: ${outcome ? 'done' : error}`)
     return outcome !== undefined
   }
 

@@ -174,7 +174,7 @@ export class Client {
     const operation = history.called({
       kind: kind === 'serializable' ? 'read' : kind,
       serializable,
-      what: `${kind} of ${key} at member ${this.member.id}`,
+      what: `${kind} of ${key} at member ${this.member.name}`,
       member: this.member.id,
       user: this.user,
       asked: { key, rangeEnd },
@@ -183,7 +183,7 @@ export class Client {
     const ask = (store: Store, options: CallOptions) => store.range(request, options)
     const header = await this.finish(serving, operation, ask, rangeAnswer)
     if (header === undefined) return
-    const back = `the revision of member ${this.member.id} regressed from ${shownRevision} to ${header.revision}`
+    const back = `the revision of member ${this.member.name} regressed from ${shownRevision} to ${header.revision}`
     assert(header.revision >= shownRevision, back)
     serving.shownRevision = Math.max(serving.shownRevision, header.revision)
   }

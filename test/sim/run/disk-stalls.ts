@@ -26,7 +26,7 @@ export class DiskStalls {
     const { world } = this
     const { serving, disk } = member
     if (serving === undefined) return
-    world.note(`fault: the disk of ${member.id} stalls`)
+    world.note(`fault: the disk of ${member.name} stalls`)
     const stalled = world.wait(world.random.below(maxStallMs))
     disk.hung = new Promise((resolve) => void stalled.then(() => serving.process.run(resolve)))
     const end = () => {

@@ -50,7 +50,7 @@ export class LeaseHolder {
     const calledMs = clock.nowMs()
     const operation = history.called({
       kind: 'write',
-      what: `grant of ${id} at member ${member.id}`,
+      what: `grant of ${id} at member ${member.name}`,
       member: member.id,
       tag: `lease ${id}`,
     })
@@ -98,7 +98,7 @@ export class LeaseHolder {
     })
     ended()
     timeout.cancel()
-    this.world.note(`renewal of ${lease.id} at member ${member.id}: ${outcome?.ttl}`)
+    this.world.note(`renewal of ${lease.id} at member ${member.name}: ${outcome?.ttl}`)
     if (outcome === undefined) return
     if (outcome.ttl > 0) {
       assert(outcome.ttl === lease.ttlSeconds, `lease ${lease.id} was renewed with a different TTL`)

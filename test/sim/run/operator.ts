@@ -28,7 +28,7 @@ export class Operator {
       if (change === undefined || member.serving === undefined) continue
       const [what, ask] = change
       const { outcome, error } = await world.call(member, member.serving, ask)
-      world.note(`${what} at member ${member.id}: ${outcome ? 'done' : error}`)
+      world.note(`${what} at member ${member.name}: ${outcome ? 'done' : error}`)
       if (outcome !== undefined) world.membersChanged++
     }
   }
