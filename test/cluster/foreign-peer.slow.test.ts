@@ -23,10 +23,16 @@ test('a member of another cluster is rejected, while the cluster keeps serving',
   const member = await cluster.start(stranger, {
     dataDirectory: `${folder.path}/stranger`,
     flags: [
-      ...['--listen-peer-urls', stranger.peerUrl],
-      ...['--initial-advertise-peer-urls', stranger.peerUrl],
-      ...['--initial-cluster', cluster.initialCluster, '--initial-cluster-token', 'another'],
-      ...['--wait-cluster-ready-timeout', '500ms'],
+      '--listen-peer-urls',
+      stranger.peerUrl,
+      '--initial-advertise-peer-urls',
+      stranger.peerUrl,
+      '--initial-cluster',
+      cluster.initialCluster,
+      '--initial-cluster-token',
+      'another',
+      '--wait-cluster-ready-timeout',
+      '500ms',
     ],
   })
   await waitFor('the rejection is logged', () =>

@@ -20,7 +20,14 @@ test('keys take effect without Enter, and a command without a member name runs a
   write('k')
   await waitFor('the leader is killed', () => typed.length === 8)
   expect(typed).toEqual([
-    ...['kill b', 'print ', 'error', 'kill c', 'error', 'kill ', 'interrupt', 'kill '],
+    'kill b',
+    'print ',
+    'error',
+    'kill c',
+    'error',
+    'kill ',
+    'interrupt',
+    'kill ',
   ])
   stop()
   expect(modes).toEqual([true, false])

@@ -9,7 +9,9 @@ test('the cluster-ready timeout survives garbage collection', async () => {
   const [alone] = specs
   if (alone === undefined) throw new Error('no member')
   await using member = await startMember({
-    ...{ engine: 'memory', name: alone.name, dataDirectory: alone.dataDirectory },
+    engine: 'memory',
+    name: alone.name,
+    dataDirectory: alone.dataDirectory,
     flags: [...clusterFlags(alone, specs), '--wait-cluster-ready-timeout', '1s'],
     nodeFlags: ['--expose-gc', '--import', 'data:text/javascript,setInterval(gc, 300).unref()'],
   })

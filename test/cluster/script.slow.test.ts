@@ -129,7 +129,9 @@ test('members and their data do not outlive a killed script', { timeout: 60_000 
 test('the cluster stops when its parent process exits', { timeout: 60_000 }, async () => {
   const command = `${process.execPath} --import tsx ${script}; true`
   await using shell = await StartedProcess.start({
-    ...{ command: '/bin/sh', args: ['-c', command], readyText: 'Ctrl-C to stop' },
+    command: '/bin/sh',
+    args: ['-c', command],
+    readyText: 'Ctrl-C to stop',
   })
   const { folder } = describe(shell.output)
   await access(folder)

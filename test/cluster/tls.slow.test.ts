@@ -29,11 +29,19 @@ test('members with mutual TLS form a cluster that rejects other peers', async ()
   const root = writeIdentity(folder.path, 'root', authority.identity)
   const specs = await allocateSecureSpecs(folder.path)
   await using cluster = await ClusterProcesses.start({
-    ...{ engine: 'memory', folder: folder.path, specs },
+    engine: 'memory',
+    folder: folder.path,
+    specs,
     flags: [
-      ...['--peer-cert-file', files.cert, '--peer-key-file', files.key],
-      ...['--peer-client-cert-auth', '--peer-trusted-ca-file', root.cert],
-      ...['--peer-cert-allowed-cn', 'member'],
+      '--peer-cert-file',
+      files.cert,
+      '--peer-key-file',
+      files.key,
+      '--peer-client-cert-auth',
+      '--peer-trusted-ca-file',
+      root.cert,
+      '--peer-cert-allowed-cn',
+      'member',
     ],
   })
   await expectToShareData(cluster)
@@ -51,7 +59,10 @@ test('members with --peer-auto-tls form a cluster without certificate files', as
   await using folder = await temporaryFolder('auto-tls-cluster')
   const specs = await allocateSecureSpecs(folder.path)
   await using cluster = await ClusterProcesses.start({
-    ...{ engine: 'memory', folder: folder.path, specs, flags: ['--peer-auto-tls'] },
+    engine: 'memory',
+    folder: folder.path,
+    specs,
+    flags: ['--peer-auto-tls'],
   })
   await expectToShareData(cluster)
 })

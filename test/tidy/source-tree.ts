@@ -51,13 +51,13 @@ export function freeNames({ path, text }: SourceFile, names: readonly string[]):
   return written.filter((name) => free.has(name))
 }
 
-interface SyntaxNode {
+export interface SyntaxNode {
   readonly type: string
   readonly [field: string]: unknown
 }
 
 /** Calls `see` with each node of a syntax tree and its parent. */
-function visit(tree: object, see: (node: SyntaxNode, parent: SyntaxNode) => void): void {
+export function visit(tree: object, see: (node: SyntaxNode, parent: SyntaxNode) => void): void {
   const enter = (value: unknown, parent: SyntaxNode): void => {
     if (typeof value !== 'object' || value === null) return
     const isNode = 'type' in value

@@ -49,12 +49,14 @@ export class RaftNode {
   readonly #ticker: Ticker
   #stopped = false
   #closing: Promise<void> | undefined
+  readonly #options: RaftNodeOptions
 
   private constructor(
-    private readonly options: RaftNodeOptions,
+    options: RaftNodeOptions,
     settings: NodeSettings,
     bootstrapped: BootstrappedNode,
   ) {
+    this.#options = options
     this.#settings = settings
     this.#raft = bootstrapped.raft
     this.#log = bootstrapped.log
@@ -130,7 +132,7 @@ export class RaftNode {
 
   /** The node's current state. The term and leader are never guessed. */
   status(): RaftStatus {
-    const { memberId: nodeId } = this.options
+    const { memberId: nodeId } = this.#options
     if (this.#stopped) {
       return { nodeId, term: 0, leaderId: noMember, state: 'unknown', applied: 0, commit: 0 }
     }
@@ -228,7 +230,7 @@ export class RaftNode {
 
   #start(): void {
     const { loop, elections, leaderRequests, snapshotReceiver } = this.#components
-    this.options.transport?.start({
+    this.#options.transport?.start({
       receive: (message) => {
         loop.guard(() => this.#components.receive(message))
         loop.schedule()
@@ -245,7 +247,7 @@ export class RaftNode {
   }
 
   #tick(): void {
-    const nowMs = this.options.clock.nowMs()
+    const nowMs = this.#options.clock.nowMs()
     this.#components.proposals.expire(nowMs)
     this.#components.reads.expire(nowMs)
     this.#raft.tick()
@@ -257,12 +259,15 @@ export class RaftNode {
     this.#components.loop.run()
   }
 
-  /** This and `options` are not `#private`, because planted bugs in the simulator use them. */
-  private stopAfterRemoval(): void {
+  /**
+   * Stops this node once its member has been removed from the cluster.
+   * @internal
+   */
+  stopAfterRemoval(): void {
     if (this.#stopped) return
     this.halt()
     this.close().catch(() => {})
-    this.options.onRemoved?.()
+    this.#options.onRemoved?.()
   }
 
   #fail(cause: unknown): void {
@@ -270,7 +275,7 @@ export class RaftNode {
     const error = isError(cause) ? cause : new Error(messageOf(cause))
     this.halt()
     this.close().catch(() => {})
-    this.options.onFatal?.(error)
+    this.#options.onFatal?.(error)
   }
 
   async #shutDown(): Promise<void> {
@@ -283,7 +288,7 @@ export class RaftNode {
     ]
     await this.#components.applier.stop()
     await this.#components.compactor.stop()
-    await this.options.transport?.close()
+    await this.#options.transport?.close()
     await Promise.all(snapshots)
     await this.#log.close()
   }

@@ -41,8 +41,7 @@ export class LinearizableReads {
   })
   #waiting: PendingRead[] = []
   #round: PendingRead[] = []
-  // Not `#private`, because a planted bug in the simulator reads it.
-  private roundId = 0
+  #roundId = 0
   /** Ticks since the request to the leader. Undefined if this member runs the round itself. */
   #ticksSinceRequest: number | undefined
   #confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
@@ -83,7 +82,7 @@ export class LinearizableReads {
       this.#waiting = this.#waiting.filter(isPending)
       return
     }
-    this.roundId = id
+    this.#roundId = id
     this.#ticksSinceRequest = ownRound ? undefined : 0
     this.#round = this.#waiting
     this.#waiting = []
@@ -97,7 +96,7 @@ export class LinearizableReads {
 
   /** Called when a round was confirmed. */
   confirm({ requestId, index }: ReadState, applied: number): void {
-    if (requestId !== this.roundId) return
+    if (requestId !== this.#roundId) return
     this.#confirmed.push({ index, reads: this.#round })
     this.#endRound()
     this.appliedTo(applied)
@@ -144,7 +143,7 @@ export class LinearizableReads {
 
   #endRound(): void {
     this.#round = []
-    this.roundId = 0
+    this.#roundId = 0
     this.#ticksSinceRequest = undefined
   }
 

@@ -97,7 +97,8 @@ export class Watcher {
   async watch({ client }: Member, isOver: () => boolean): Promise<void> {
     const stream = client.open(WatchService.watch)
     const createRequest = WatchCreateRequest.create({
-      ...{ ...everything, startRevision: this.revision + 1 },
+      ...everything,
+      startRevision: this.revision + 1,
       prevKv: this.random.below(2) === 0,
     })
     stream.send(WatchRequest.create({ createRequest }))

@@ -70,7 +70,11 @@ export class Roster implements AsyncDisposable {
   async start(member: Member, ...flags: readonly string[]): Promise<void> {
     const { name, dataDirectory, number, peerUrl, listenPort } = member
     const started = await startMember({
-      ...{ engine: 'level', name, dataDirectory, readyTimeoutMs, descriptorLimit },
+      engine: 'level',
+      name,
+      dataDirectory,
+      readyTimeoutMs,
+      descriptorLimit,
       port: Number(member.endpoint.split(':')[1]),
       nodeFlags: preloads,
       environment: {
@@ -79,11 +83,20 @@ export class Roster implements AsyncDisposable {
         METASTORE_TEST_VERSION: `0.${1 + (this.#upgrades.get(member) ?? 0)}.1`,
       },
       flags: [
-        ...['--listen-peer-urls', `http://127.0.0.1:${listenPort}`],
-        ...['--initial-advertise-peer-urls', peerUrl],
-        ...['--initial-cluster', this.members.map((each) => `${each.name}=${each.peerUrl}`).join()],
-        ...['--corrupt-check-time', '10s', '--compact-hash-check-time', '5s'],
-        ...['--snapshot-catchup-entries', '500', '--max-learners', '2'],
+        '--listen-peer-urls',
+        `http://127.0.0.1:${listenPort}`,
+        '--initial-advertise-peer-urls',
+        peerUrl,
+        '--initial-cluster',
+        this.members.map((each) => `${each.name}=${each.peerUrl}`).join(),
+        '--corrupt-check-time',
+        '10s',
+        '--compact-hash-check-time',
+        '5s',
+        '--snapshot-catchup-entries',
+        '500',
+        '--max-learners',
+        '2',
         ...flags,
       ],
     })
@@ -238,9 +251,14 @@ export class Roster implements AsyncDisposable {
     const disk = await smallDisk(diskMebibytes)
     this.#disks.push(disk)
     return {
-      ...{ number, name, endpoint, listenPort, client: new RawClient(endpoint) },
+      number,
+      name,
+      endpoint,
+      listenPort,
+      client: new RawClient(endpoint),
       peerUrl: `http://127.0.0.1:${await this.links.open(number, listenPort)}`,
-      ...{ disk, dataDirectory: `${disk.path}/data` },
+      disk,
+      dataDirectory: `${disk.path}/data`,
     }
   }
 }

@@ -37,13 +37,22 @@ export const leaseBugs: readonly PlantedBug[] = [
     members: 1,
     scenario: { ...manyLeases, faults: ['pause'] },
     inject: () => {
+      const clocks = new WeakMap<RaftNode, RaftNodeOptions['clock']>()
+      const undo = patch<typeof RaftNode.open>(RaftNode, 'open', (open) => async (options) => {
+        const node = await open(options)
+        clocks.set(node, options.clock)
+        return node
+      })
       const original = Object.getOwnPropertyDescriptor(RaftNode.prototype, 'servingClock') ?? {}
       Object.defineProperty(RaftNode.prototype, 'servingClock', {
-        get(this: { readonly options: RaftNodeOptions }) {
-          return this.options.clock
+        get(this: RaftNode) {
+          return clocks.get(this)
         },
       })
-      return () => void Object.defineProperty(RaftNode.prototype, 'servingClock', original)
+      return () => {
+        Object.defineProperty(RaftNode.prototype, 'servingClock', original)
+        undo()
+      }
     },
   },
 ]

@@ -3,8 +3,9 @@ import { DuplicateFilter } from '../../../src/consensus/driver/forwarded-proposa
 import { LinearizableReads } from '../../../src/consensus/driver/read-index.js'
 import type { ReadState } from '../../../src/consensus/raft/index.js'
 import { ProgressTracker } from '../../../src/consensus/raft/progress.js'
+import { Raft } from '../../../src/consensus/raft/raft.js'
 import { RaftState } from '../../../src/consensus/raft/raft-state.js'
-import { patch } from '../check/patch.js'
+import { patch, patchAll } from '../check/patch.js'
 import { SimulatedDisk } from '../simulated-disk.js'
 import type { PlantedBug } from './planted-bug.js'
 
@@ -21,13 +22,7 @@ export const nodeBugs: readonly PlantedBug[] = [
     name: 'read ID ignored',
     effect: 'any read response confirms the pending read of a follower',
     members: 3,
-    inject: () =>
-      patch<Confirm>(LinearizableReads.prototype, 'confirm', (confirm) => {
-        return function (state, applied) {
-          const { roundId } = this as unknown as { roundId: number }
-          confirm.call(this, { ...state, requestId: roundId }, applied)
-        }
-      }),
+    inject: ignoreReadIds,
   },
   {
     name: 'read served before apply',
@@ -78,3 +73,32 @@ export const nodeBugs: readonly PlantedBug[] = [
       ),
   },
 ]
+
+/** Replaces the ID of each confirmation with that of the latest round, as passed to `readIndex`. */
+function ignoreReadIds(): () => void {
+  const roundIds = new WeakMap<LinearizableReads, number>()
+  let starting: LinearizableReads | undefined
+  return patchAll(
+    () =>
+      patch<LinearizableReads['startRound']>(LinearizableReads.prototype, 'startRound', (start) => {
+        return function (this: LinearizableReads, raft) {
+          starting = this
+          start.call(this, raft)
+          starting = undefined
+        }
+      }),
+    () =>
+      patch<Raft['readIndex']>(Raft.prototype, 'readIndex', (readIndex) => {
+        return function (this: Raft, id) {
+          if (starting !== undefined) roundIds.set(starting, id)
+          return readIndex.call(this, id)
+        }
+      }),
+    () =>
+      patch<Confirm>(LinearizableReads.prototype, 'confirm', (confirm) => {
+        return function (state, applied) {
+          confirm.call(this, { ...state, requestId: roundIds.get(this) ?? 0 }, applied)
+        }
+      }),
+  )
+}

@@ -181,7 +181,14 @@ export class ClusterRun {
     this.nemesis.heal()
     const { clock, members, watchers, appliedLog, history, leases, scenario, roster } = this
     const healing = new RecoveryCheck({
-      ...{ clock, members, watchers, appliedLog, history, leases, scenario, roster },
+      clock,
+      members,
+      watchers,
+      appliedLog,
+      history,
+      leases,
+      scenario,
+      roster,
       clientsEnded: () => this.clients === 0,
       note: (text) => this.trace.add(text),
       broken: (error) => this.break(error),
