@@ -83,6 +83,14 @@ export const raftBugs: readonly PlantedBug[] = [
     name: 'old term committed by count',
     effect: 'a leader commits entries from earlier terms as soon as a quorum has them',
     members: 3,
+    // A follower must persist the new leader's first entry before the leader does.
+    scenario: {
+      faults: ['transfer', 'crash'],
+      faultIntervalMs: 700,
+      clients: 8,
+      thinkMs: 20,
+      conditions: { ...reliableNetwork, minDelayMs: 0.01, maxDelayMs: 0.1 },
+    },
     inject: () =>
       patchAll(
         () => patch<Step>(Raft.prototype, 'step', withoutTermStart),
@@ -128,6 +136,16 @@ export const raftBugs: readonly PlantedBug[] = [
     name: 'stale leader serves reads',
     effect: 'a leader serves reads without confirming its leadership',
     members: 3,
+    scenario: {
+      faults: ['isolate'],
+      faultIntervalMs: 1500,
+      faultPhaseMs: 30_000,
+      clients: 8,
+      watchers: 0,
+      thinkMs: 100,
+      clientTimeoutMs: 30,
+      conditions: reliableNetwork,
+    },
     inject: () =>
       patch<(this: Raft, requestId: number) => boolean>(Raft.prototype, 'readIndex', () => {
         return function (requestId) {
@@ -143,6 +161,16 @@ export const raftBugs: readonly PlantedBug[] = [
     name: 'log truncated too far',
     effect: 'log segments are removed before the state machine has persisted their entries',
     members: 1,
+    scenario: {
+      engines: ['own'],
+      faults: ['crash'],
+      faultIntervalMs: 400,
+      clients: 8,
+      thinkMs: 20,
+      valueBytes: 1500,
+      segmentBytes: 4096,
+      catchUpEntries: 4,
+    },
     inject: () =>
       patch<(this: WriteAheadLog, index: number) => Promise<void>>(
         WriteAheadLog.prototype,
