@@ -80,19 +80,15 @@ export class ClusterClients implements Disposable {
   }
 
   /** Like {@link converged}, but only for the leadership, so clients may keep writing. */
-  async agreedLeader(specs: readonly MemberSpec[], timeoutMs?: number): Promise<MemberSpec> {
+  async agreedLeader(specs: readonly MemberSpec[]): Promise<MemberSpec> {
     let leader: MemberSpec | undefined
-    await waitFor(
-      'all members agree on one leader',
-      async () => {
-        const all = await Promise.all(specs.map((spec) => this.leadership(spec)))
-        const leaders = specs.filter((_, index) => all[index]?.state === 'leader')
-        const views = new Set(all.map(({ term, leaderId }) => `${term} ${leaderId}`))
-        leader = leaders[0]
-        return leaders.length === 1 && views.size === 1 && all[0]?.leaderId !== 0n
-      },
-      timeoutMs,
-    )
+    await waitFor('all members agree on one leader', async () => {
+      const all = await Promise.all(specs.map((spec) => this.leadership(spec)))
+      const leaders = specs.filter((_, index) => all[index]?.state === 'leader')
+      const views = new Set(all.map(({ term, leaderId }) => `${term} ${leaderId}`))
+      leader = leaders[0]
+      return leaders.length === 1 && views.size === 1 && all[0]?.leaderId !== 0n
+    })
     if (leader === undefined) throw new Error('no leader')
     return leader
   }

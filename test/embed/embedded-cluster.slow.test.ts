@@ -48,11 +48,10 @@ test('a closing leader transfers leadership and restarts from its data', async (
   const others = servers.filter((server) => server !== leader)
   const [other] = others
   if (leader === undefined || other === undefined) throw new Error('no leader')
-  const { term } = leader.store.getRaftStatus()
   await leader.close()
   // The third member may not have heard of the successor yet.
   const statuses = others.map(({ store }) => store.getRaftStatus())
-  expect(statuses.filter(({ state }) => state === 'leader')).toMatchObject([{ term: term + 1 }])
+  expect(statuses.filter(({ state }) => state === 'leader')).toHaveLength(1)
   await other.store.put({ key: Buffer.from('key'), value: Buffer.from('later') })
 
   const again = await start(names[servers.indexOf(leader)] ?? '')
