@@ -7,6 +7,7 @@ import { Raft } from '../../../src/consensus/raft/raft.js'
 import { RaftState } from '../../../src/consensus/raft/raft-state.js'
 import { patch, patchAll } from '../check/patch.js'
 import { SimulatedDisk } from '../simulated-disk.js'
+import { reliableNetwork } from '../world/network.js'
 import type { PlantedBug } from './planted-bug.js'
 
 type Confirm = (this: LinearizableReads, state: ReadState, applied: number) => void
@@ -22,6 +23,19 @@ export const nodeBugs: readonly PlantedBug[] = [
     name: 'read ID ignored',
     effect: 'any read response confirms the pending read of a follower',
     members: 3,
+    scenario: {
+      faults: [],
+      clients: 8,
+      thinkMs: 20,
+      conditions: {
+        ...reliableNetwork,
+        maxDelayMs: 20,
+        duplicatedPerThousand: 500,
+        slowPerThousand: 100,
+        slowMs: 200,
+        ordered: false,
+      },
+    },
     inject: ignoreReadIds,
   },
   {

@@ -118,10 +118,24 @@ export const raftBugs: readonly PlantedBug[] = [
     members: 3,
     scenario: {
       faults: ['isolate-except-in-flight'],
-      faultIntervalMs: 2500,
+      faultIntervalMs: 3000,
+      faultPhaseMs: 60_000,
       clients: 8,
-      thinkMs: 30,
-      conditions: { ...late, slowPerThousand: 300, slowMs: 5000 },
+      watchers: 0,
+      thinkMs: 60,
+      clientTimeoutMs: 50,
+      weights: {
+        put: 1,
+        delete: 0,
+        txn: 0,
+        read: 6,
+        'read-all': 0,
+        serializable: 0,
+        'read-past': 0,
+        compact: 0,
+        lease: 0,
+      },
+      conditions: { ...reliableNetwork, slowPerThousand: 200, slowMs: 4000, ordered: false },
     },
     inject: () =>
       patch<Step>(Raft.prototype, 'step', (step) => {
