@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ClusterService, MaintenanceService } from '../../src/api/grpc/generated/services.js'
 import { ReplaceableLevelEngine } from '../../src/store/engine/index.js'
+import { changeRows } from '../../src/store/mvcc/rows/rows.js'
 import { AlarmRequest } from '../../src/wire/index.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -10,6 +11,21 @@ import { waitFor } from '../support/wait-for.js'
 import { ClusterClients } from './cluster-clients.js'
 
 const wanted = 'the value that all have'
+const other = 'the value that one has!'
+
+/** Changes the key's stored value as if the member had written it. */
+async function changeStoredValue({ dataDirectory }: MemberSpec): Promise<void> {
+  const engine = await ReplaceableLevelEngine.open({ folder: join(dataDirectory, 'level') })
+  const view = engine.view()
+  const rows = await view.scan(changeRows(0, 1_000_000)).next(1000)
+  view.close()
+  const row = rows.find(({ value }) => value.includes(wanted))
+  if (row === undefined) throw new Error('key not found')
+  const value = Buffer.from(row.value)
+  value.write(other, value.indexOf(wanted))
+  engine.commit(new Map([[row.key, value]]), engine.durablePosition)
+  await engine.close()
+}
 
 /** Flips one bit of the value in LevelDB's tables. */
 async function flipBit({ dataDirectory }: MemberSpec): Promise<void> {
@@ -28,34 +44,44 @@ async function flipBit({ dataDirectory }: MemberSpec): Promise<void> {
   throw new Error('no table contains the value')
 }
 
-test('with --auto-replace, a member with a flipped bit in its tables gets its data from the others', async () => {
-  await using folder = await temporaryFolder('healing')
-  const flags = ['--corrupt-check-time', '1s', '--auto-replace', '--auto-replace-after', '2s']
-  await using cluster = await ClusterProcesses.start({
-    engine: 'level',
-    folder: folder.path,
-    flags,
-  })
-  using clients = new ClusterClients(cluster.specs)
-  const leader = await clients.converged(cluster.specs)
-  expect(await clients.put(leader, 'k', wanted)).toHaveProperty('response')
-  await clients.converged(cluster.specs)
-  const damaged = cluster.specs.find((spec) => spec !== leader) as MemberSpec
-  const formerId = await clients.memberId(damaged)
-  await cluster.stop(damaged)
-  await flipBit(damaged)
-  await cluster.start(damaged)
-  await waitFor(
-    'the former ID is removed',
-    async () => {
-      const request = { linearizable: false }
-      const { members } = await clients.of(leader).call(ClusterService.memberList, request)
-      return members.every(({ id }) => id !== formerId)
-    },
-    60_000,
-  )
-  await clients.converged(cluster.specs)
-  expect(await clients.read(damaged, 'k')).toBe(wanted)
-  const { alarms } = await clients.of(leader).call(MaintenanceService.alarm, AlarmRequest.create())
-  expect(alarms).toEqual([])
-})
+// A flipped bit fails the start. Diverged data is found while serving, so the command restarts the member.
+test.each([
+  ['a flipped bit in its tables', flipBit, 'rejoining as a new member'],
+  ['diverged data', changeStoredValue, 'stopping after a fatal error'],
+])(
+  'with --auto-replace, a member with %s gets its data from the others',
+  async (_, damage, logged) => {
+    await using folder = await temporaryFolder('healing')
+    const flags = ['--auto-replace', '--auto-replace-after', '2s']
+    await using cluster = await ClusterProcesses.start({
+      engine: 'level',
+      folder: folder.path,
+      flags,
+    })
+    using clients = new ClusterClients(cluster.specs)
+    const leader = await clients.converged(cluster.specs)
+    expect(await clients.put(leader, 'k', wanted)).toHaveProperty('response')
+    await clients.converged(cluster.specs)
+    const damaged = cluster.specs.find((spec) => spec !== leader) as MemberSpec
+    const formerId = await clients.memberId(damaged)
+    await cluster.stop(damaged)
+    await damage(damaged)
+    const { process: restarted } = await cluster.start(damaged)
+    await waitFor(
+      'the former ID is removed',
+      async () => {
+        const request = { linearizable: false }
+        const { members } = await clients.of(leader).call(ClusterService.memberList, request)
+        return members.every(({ id }) => id !== formerId)
+      },
+      60_000,
+    )
+    await clients.converged(cluster.specs)
+    expect(restarted.output).toContain(logged)
+    expect(await clients.read(damaged, 'k')).toBe(wanted)
+    const { alarms } = await clients
+      .of(leader)
+      .call(MaintenanceService.alarm, AlarmRequest.create())
+    expect(alarms).toEqual([])
+  },
+)

@@ -164,8 +164,8 @@ export class SharedLog {
 
   /**
    * Appends to a group's log and resolves once the write is durable. A group's first write must be
-   * a checkpoint. After a failure, this and all later appends reject with `no-space` if nothing was
-   * written, or with `disk-failed`.
+   * a checkpoint. After a failure, this and all later appends reject with `no-space` if the disk
+   * was full, or with `disk-failed`. Either way, the failed write may be partial.
    */
   append(groupId: bigint, write: GroupWrite): Promise<void> {
     const { rejection } = this.#commit

@@ -257,10 +257,10 @@ test('after a failed sync, all later appends are rejected without a retry', asyn
   expect(stepsOn(files, segmentName(1))).toEqual([])
 })
 
-test('a failed write is reported as a disk failure', async () => {
+test.each(['EIO', 'ENOSPC'])('%s during a frame write is a disk failure', async (code) => {
   const files = new MemoryFiles()
   const { log } = await openLog(files)
-  files.failure = (step) => (step.startsWith('write') ? platformError('EIO') : undefined)
+  files.failure = (step) => (step.startsWith('write') ? platformError(code) : undefined)
   await expect(log.append(write({ entries: entries(1, 1) }))).rejects.toMatchObject({
     code: 'disk-failed',
   })
