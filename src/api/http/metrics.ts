@@ -27,6 +27,8 @@ export interface MetricsSources {
   readonly work: WorkCounts
 }
 
+type NumberField<T> = { [Key in keyof T]: T[Key] extends number ? Key : never }[keyof T]
+
 type Labels = Readonly<Record<string, string>>
 
 interface Sample {
@@ -283,12 +285,12 @@ export class MetricsEndpoint {
       name: string,
       help: string,
       label: 'From' | 'To',
-      read: (counts: PeerCounts) => number,
+      field: NumberField<PeerCounts>,
     ) =>
       this.#adder('counter')(name, help, () =>
         [...work.peers].map(([id, counts]) => ({
           labels: { [label]: toHexId(id) },
-          value: read(counts),
+          value: counts[field],
         })),
       )
     const network = 'etcd_network_peer'
@@ -296,19 +298,14 @@ export class MetricsEndpoint {
       `${network}_sent_failures_total`,
       'Peer messages that could not be sent.',
       'To',
-      ({ failures }) => failures,
+      'failures',
     )
-    countPeers(
-      `${network}_sent_bytes_total`,
-      'Bytes sent to peers.',
-      'To',
-      ({ sentBytes }) => sentBytes,
-    )
+    countPeers(`${network}_sent_bytes_total`, 'Bytes sent to peers.', 'To', 'sentBytes')
     countPeers(
       `${network}_received_bytes_total`,
       'Bytes received from peers.',
       'From',
-      ({ receivedBytes }) => receivedBytes,
+      'receivedBytes',
     )
   }
 
@@ -318,33 +315,25 @@ export class MetricsEndpoint {
       sharedLabels: labelsOf(counted),
     }))
     const counter = this.#adder('counter')
-    const addCounts = (name: string, help: string, read: (counts: CallCounts) => number) =>
+    const addCounts = (name: string, help: string, field: NumberField<CallCounts>) =>
       counter(name, help, () =>
-        methods.map(({ counts, sharedLabels }) => ({ sharedLabels, value: read(counts) })),
+        methods.map(({ counts, sharedLabels }) => ({ sharedLabels, value: counts[field] })),
       )
-    const addSum = (name: string, help: string, read: (counts: CallCounts) => number) =>
-      counter(name, help, () => methods.reduce((sum, { counts }) => sum + read(counts), 0))
+    const addSum = (name: string, help: string, field: NumberField<CallCounts>) =>
+      counter(name, help, () => methods.reduce((sum, { counts }) => sum + counts[field], 0))
     addSum(
       'etcd_network_client_grpc_received_bytes_total',
       'Bytes received from gRPC clients.',
-      ({ receivedBytes }) => receivedBytes,
+      'receivedBytes',
     )
-    addSum(
-      'etcd_network_client_grpc_sent_bytes_total',
-      'Bytes sent to gRPC clients.',
-      ({ sentBytes }) => sentBytes,
-    )
-    addCounts('grpc_server_started_total', 'RPCs started.', ({ started }) => started)
+    addSum('etcd_network_client_grpc_sent_bytes_total', 'Bytes sent to gRPC clients.', 'sentBytes')
+    addCounts('grpc_server_started_total', 'RPCs started.', 'started')
     addCounts(
       'grpc_server_msg_received_total',
       'Messages received from gRPC clients.',
-      ({ receivedMessages }) => receivedMessages,
+      'receivedMessages',
     )
-    addCounts(
-      'grpc_server_msg_sent_total',
-      'Messages sent to gRPC clients.',
-      ({ sentMessages }) => sentMessages,
-    )
+    addCounts('grpc_server_msg_sent_total', 'Messages sent to gRPC clients.', 'sentMessages')
     // Omit error codes that have never occurred. With 17 codes per method, they would dominate the
     // output.
     counter('grpc_server_handled_total', 'RPCs completed, by status code.', () =>
