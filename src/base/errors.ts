@@ -20,6 +20,11 @@ export class MetastoreError extends Error {
   }
 }
 
+/** The error for invalid settings or options. `message` has one line per problem. */
+export function configurationError(message: string, cause?: unknown): MetastoreError {
+  return new MetastoreError('configuration-invalid', message, cause === undefined ? {} : { cause })
+}
+
 /** Whether `thrown` is a MetastoreError with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is MetastoreError {
   return thrown instanceof MetastoreError && codes.includes(thrown.code)

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
 import type { ConnectOptions } from '../client/index.js'
-import { configurationError } from '../member/configuration/index.js'
 import type { CommandProcess } from './serve.js'
 import { stopSignals } from './stop-signals.js'
 

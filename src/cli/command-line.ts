@@ -1,9 +1,9 @@
 import { Command, CommanderError, Option } from 'commander'
+import { configurationError } from '../base/errors.js'
 import { excerpt, quote } from '../base/quoting.js'
 import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import {
   type ConfigurationSources,
-  configurationError,
   isOtherFlag,
   isSettingName,
   readConfiguration,

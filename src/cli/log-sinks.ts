@@ -1,8 +1,8 @@
 // Non-blocking writes to any kind of log output. A writer thread would not work, because a thread
 // blocked in write(2) keeps the process from exiting.
 import { constants, fstatSync, openSync, statSync, writeSync } from 'node:fs'
-import { messageOf } from '../base/errors.js'
-import { configurationError, type LogOutput } from '../member/configuration/index.js'
+import { configurationError, messageOf } from '../base/errors.js'
+import type { LogOutput } from '../member/configuration/index.js'
 
 export interface LogSink {
   /** Returns the number of bytes written, or 0 if the output is full. Throws if it is broken. */

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
+import { configurationError } from '../base/errors.js'
 import { excerpt } from '../base/quoting.js'
-import { configurationError, readConfiguration } from '../member/configuration/index.js'
+import { readConfiguration } from '../member/configuration/index.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from '../member/restore.js'
 import type { Subcommand } from './command-line.js'
 import { counted, printLine } from './printing.js'

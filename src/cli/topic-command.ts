@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { TopicsService } from '../api/grpc/index.js'
+import { configurationError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
 import { excerpt } from '../base/quoting.js'
 import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
-import { configurationError } from '../member/configuration/index.js'
 import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
 import type { Subcommand } from './command-line.js'
@@ -90,7 +90,7 @@ class TopicCommand {
       dryRun: this.#flags.has('dry-run'),
     }
     const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
-      this.#store.call(TopicsService.createTopic, request, { repeatable: true }),
+      this.#retried(TopicsService.createTopic, request),
     )
     if (topic !== undefined) this.#printTopic(topic)
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
@@ -99,9 +99,7 @@ class TopicCommand {
   async #list(): Promise<void> {
     for (let after = ''; ; ) {
       const request = { after, linearizable: true }
-      const { topics, more } = await this.#store.call(TopicsService.listTopics, request, {
-        repeatable: true,
-      })
+      const { topics, more } = await this.#retried(TopicsService.listTopics, request)
       for (const topic of topics) this.#print(summaryOf(topic))
       after = topics.at(-1)?.name ?? ''
       if (!more) return
@@ -110,8 +108,7 @@ class TopicCommand {
 
   async #describe(): Promise<void> {
     const request = { name: this.#name, linearizable: true }
-    const options = { repeatable: true }
-    const { topic } = await this.#store.call(TopicsService.describeTopic, request, options)
+    const { topic } = await this.#retried(TopicsService.describeTopic, request)
     if (topic !== undefined) this.#printTopic(topic)
   }
 
@@ -139,13 +136,12 @@ class TopicCommand {
         throw configurationError(`topic alter: expected NAME=VALUE, not ${excerpt(setting)}`)
       return TopicConfig.create({ name: setting.slice(0, end), value: setting.slice(end + 1) })
     })
-    const options = { repeatable: true }
     if (config.length > 0) {
-      await this.#store.call(TopicsService.alterTopicConfig, { name, config }, options)
+      await this.#retried(TopicsService.alterTopicConfig, { name, config })
     }
     if (partitions > 0) {
       const { warnings } = await this.#showing('waiting for partition leaders', () =>
-        this.#store.call(TopicsService.createPartitions, { name, partitions }, options),
+        this.#retried(TopicsService.createPartitions, { name, partitions }),
       )
       for (const warning of warnings) printProblem(this.#process.stderr, warning)
     }
@@ -160,14 +156,13 @@ class TopicCommand {
     const replicas = brokers.map((name) => Broker.create({ name }))
     const reassignments = [Reassignment.create({ partition, replicas })]
     const request = { name: this.#name, reassignments }
-    await this.#store.call(TopicsService.reassignPartitions, request, { repeatable: true })
+    await this.#retried(TopicsService.reassignPartitions, request)
     await this.#listReassignments()
   }
 
   async #listReassignments(): Promise<void> {
     const request = { name: this.#name }
-    const options = { repeatable: true }
-    const { topics } = await this.#store.call(TopicsService.listReassignments, request, options)
+    const { topics } = await this.#retried(TopicsService.listReassignments, request)
     for (const topic of topics) this.#printTopic(topic)
     if (topics.length === 0) this.#print('no reassignments in progress')
   }
@@ -175,22 +170,17 @@ class TopicCommand {
   async #elect(): Promise<void> {
     const request = { name: this.#name }
     const { topic } = await this.#showing('waiting for partition leaders', () =>
-      this.#store.call(TopicsService.electPreferredLeaders, request, { repeatable: true }),
+      this.#retried(TopicsService.electPreferredLeaders, request),
     )
     if (topic !== undefined) this.#printTopic(topic)
   }
 
   async #printQuorum(): Promise<void> {
     const named = { name: this.#name }
-    const options = { repeatable: true }
-    const { brokers } = await this.#store.call(TopicsService.listBrokers, {}, options)
+    const { brokers } = await this.#retried(TopicsService.listBrokers, {})
     const nameOf = (id: bigint) =>
       brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
-    const { replicas, failures } = await this.#store.call(
-      TopicsService.describeQuorum,
-      named,
-      options,
-    )
+    const { replicas, failures } = await this.#retried(TopicsService.describeQuorum, named)
     for (const { partition, brokerId, state, firstOffset, endOffset, followers } of replicas) {
       const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
       const records = `offsets ${firstOffset} up to ${endOffset}`
@@ -205,8 +195,7 @@ class TopicCommand {
     const records = texts.map((text) => Buffer.from(text))
     const origin = { producerId: this.#producerId, sequence: this.#appends++ }
     const request = { topic: this.#name, partition, records, ...origin }
-    const options = { repeatable: true }
-    const { baseOffset } = await this.#store.call(TopicsService.append, request, options)
+    const { baseOffset } = await this.#retried(TopicsService.append, request)
     const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
     this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
   }
@@ -240,6 +229,10 @@ class TopicCommand {
       if (!isFollowing && offset >= found.endOffset) return
     }
   }
+
+  /** Makes an idempotent request, which is retried if its response is lost. */
+  readonly #retried: RemoteStore['call'] = (method, request) =>
+    this.#store.call(method, request, { repeatable: true })
 
   #printTopic(topic: Topic): void {
     this.#print(summaryOf(topic))

@@ -1,6 +1,6 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import { systemClock } from '../base/clock.js'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { configurationError, messageOf } from '../base/errors.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
 import type { ServerAddress } from './channel.js'
@@ -83,13 +83,10 @@ export function remoteStoreOptions(
   const connection = tls && readTls(tls)
   const addresses = splitEndpoints(endpoints).map((endpoint) => parseEndpoint(endpoint, connection))
   if (!(timeoutMs > 0)) {
-    throw new MetastoreError(
-      'configuration-invalid',
-      `timeoutMs must be greater than 0, got ${timeoutMs}`,
-    )
+    throw configurationError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
   }
   if ((user === undefined) !== (password === undefined)) {
-    throw new MetastoreError('configuration-invalid', 'user and password must be set together')
+    throw configurationError('user and password must be set together')
   }
   const login = user === undefined || password === undefined ? undefined : { user, password }
   return {
@@ -106,7 +103,7 @@ function readTls({ ca, cert, key }: ClientTlsOptions): ConnectionOptions {
   try {
     return { secureContext: createSecureContext({ ca, cert, key }) }
   } catch (error) {
-    throw new MetastoreError('configuration-invalid', `tls: ${messageOf(error)}`, { cause: error })
+    throw configurationError(`tls: ${messageOf(error)}`, error)
   }
 }
 
@@ -118,15 +115,13 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
   const entries = endpoints === undefined ? [] : [endpoints].flat()
   const parts = entries.flatMap((entry: unknown) => {
     if (typeof entry === 'string') return entry.split(',').map((part) => part.trim())
-    throw new MetastoreError(
-      'configuration-invalid',
+    throw configurationError(
       `endpoints must be a string such as "127.0.0.1:2379" or an array of strings, not ${typeof entry}`,
     )
   })
   const nonEmpty = parts.filter((part) => part !== '')
   if (nonEmpty.length > 0) return nonEmpty
-  throw new MetastoreError(
-    'configuration-invalid',
+  throw configurationError(
     `endpoints is ${endpoints === undefined ? 'undefined' : 'empty'}: pass at least one, such as "127.0.0.1:2379"; ` +
       'if it comes from an environment variable such as METASTORE_ENDPOINTS, check that the variable is set',
   )
@@ -141,14 +136,12 @@ function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): Se
   const [, scheme, bracketed, plain, port = defaultPort] = match
   const host = bracketed ?? plain
   if (host === undefined || !(Number(port) > 0 && Number(port) < 65_536)) {
-    throw new MetastoreError(
-      'configuration-invalid',
+    throw configurationError(
       `invalid endpoint ${quote(endpoint)}: expected host:port, such as 127.0.0.1:2379`,
     )
   }
   if (scheme === 'http' && tls !== undefined) {
-    throw new MetastoreError(
-      'configuration-invalid',
+    throw configurationError(
       `endpoint ${quote(endpoint)} uses http://, but the tls option is set; use https://`,
     )
   }

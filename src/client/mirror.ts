@@ -1,7 +1,7 @@
 import { keyAfter } from '../base/bytes.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { configurationError, hasCode, MetastoreError } from '../base/errors.js'
 import { excerpt } from '../base/quoting.js'
 import { isReservedKey } from '../base/reserved-keys.js'
 import {
@@ -117,8 +117,7 @@ export class Mirror {
     await source.range({ ...range, limit: 1, keysOnly: true }, { signal })
     const { kvs } = await destination.range({ ...range, limit: 1, keysOnly: true }, { signal })
     if (kvs[0] !== undefined && !mayOverwrite) {
-      throw new MetastoreError(
-        'configuration-invalid',
+      throw configurationError(
         `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}; pass --overwrite to replace them`,
       )
     }

@@ -73,18 +73,18 @@ export class RemoteStore implements StoreCalls {
   }
 
   put(request: Partial<PutRequest>, options?: CallOptions): Promise<PutResponse> {
-    return this.#write(methods.put, request, options)
+    return this.call(methods.put, request, options)
   }
 
   deleteRange(
     request: Partial<DeleteRangeRequest>,
     options?: CallOptions,
   ): Promise<DeleteRangeResponse> {
-    return this.#write(methods.deleteRange, request, options)
+    return this.call(methods.deleteRange, request, options)
   }
 
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
-    return this.#write(methods.txn, request, options)
+    return this.call(methods.txn, request, options)
   }
 
   /** Retried if the response is lost; an orphaned lease simply expires. */
@@ -92,7 +92,7 @@ export class RemoteStore implements StoreCalls {
     request: Partial<LeaseGrantRequest>,
     options?: CallOptions,
   ): Promise<LeaseGrantResponse> {
-    return this.#write(methods.leaseGrant, request, { ...options, repeatable: true })
+    return this.call(methods.leaseGrant, request, { ...options, repeatable: true })
   }
 
   /** Retried if the response is lost, so it may fail with `lease-not-found`. */
@@ -100,7 +100,7 @@ export class RemoteStore implements StoreCalls {
     request: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
   ): Promise<LeaseRevokeResponse> {
-    return this.#write(methods.leaseRevoke, request, { ...options, repeatable: true })
+    return this.call(methods.leaseRevoke, request, { ...options, repeatable: true })
   }
 
   /** Sends a single request on the keep-alive stream. */
@@ -109,15 +109,6 @@ export class RemoteStore implements StoreCalls {
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
     return this.#read(methods.leaseKeepAlive, request, options)
-  }
-
-  /** Makes any other unary request. */
-  call<Request, Response>(
-    method: Method<Request, Response>,
-    request: Partial<Request>,
-    options?: CallOptions,
-  ): Promise<Response> {
-    return this.#write(method, request, options)
   }
 
   watch(listener: WatchListener): WatchControl {
@@ -148,7 +139,8 @@ export class RemoteStore implements StoreCalls {
     return this.#call(method, request, { ...options, repeatable: true }, readCanceledError)
   }
 
-  #write<Request, Response>(
+  /** Makes any unary request, which is treated as a write. */
+  call<Request, Response>(
     method: Method<Request, Response>,
     request: Partial<Request>,
     options: CallOptions = {},
@@ -235,31 +227,23 @@ function errorOfTimeout(reason: unknown, unreachable: MetastoreError | undefined
   return isLate && unreachable !== undefined ? unreachable : reason
 }
 
+function etcdMethod<Request, Response>(
+  name: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+): Method<Request, Response> {
+  return { path: `/etcdserverpb.${name}`, request, response }
+}
+
 const methods = {
-  range: { path: '/etcdserverpb.KV/Range', request: RangeRequest, response: RangeResponse },
-  put: { path: '/etcdserverpb.KV/Put', request: PutRequest, response: PutResponse },
-  deleteRange: {
-    path: '/etcdserverpb.KV/DeleteRange',
-    request: DeleteRangeRequest,
-    response: DeleteRangeResponse,
-  },
-  txn: { path: '/etcdserverpb.KV/Txn', request: TxnRequest, response: TxnResponse },
-  leaseGrant: {
-    path: '/etcdserverpb.Lease/LeaseGrant',
-    request: LeaseGrantRequest,
-    response: LeaseGrantResponse,
-  },
-  leaseRevoke: {
-    path: '/etcdserverpb.Lease/LeaseRevoke',
-    request: LeaseRevokeRequest,
-    response: LeaseRevokeResponse,
-  },
-  leaseKeepAlive: {
-    path: '/etcdserverpb.Lease/LeaseKeepAlive',
-    request: LeaseKeepAliveRequest,
-    response: LeaseKeepAliveResponse,
-  },
-} as const
+  range: etcdMethod('KV/Range', RangeRequest, RangeResponse),
+  put: etcdMethod('KV/Put', PutRequest, PutResponse),
+  deleteRange: etcdMethod('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse),
+  txn: etcdMethod('KV/Txn', TxnRequest, TxnResponse),
+  leaseGrant: etcdMethod('Lease/LeaseGrant', LeaseGrantRequest, LeaseGrantResponse),
+  leaseRevoke: etcdMethod('Lease/LeaseRevoke', LeaseRevokeRequest, LeaseRevokeResponse),
+  leaseKeepAlive: etcdMethod('Lease/LeaseKeepAlive', LeaseKeepAliveRequest, LeaseKeepAliveResponse),
+}
 
 const path = '/etcdserverpb.Watch/Watch'
 

@@ -1,9 +1,8 @@
 import * as v from 'valibot'
 import { prefixRange, toByteString } from '../base/bytes.js'
 import type { ErrorCode } from '../base/error-catalogue.js'
-import { hasCode } from '../base/errors.js'
+import { configurationError, hasCode } from '../base/errors.js'
 import { excerpt, quote } from '../base/quoting.js'
-import { configurationError } from '../member/configuration/index.js'
 import type { Store } from '../store/index.js'
 import { type ChangeAuth, PermissionType, UserAddOptions } from '../wire/index.js'
 

@@ -1,63 +1,14 @@
 import { types } from 'node:util'
 import type { MetastoreError } from '../base/errors.js'
 import { queueMicrotask } from '../base/timers.js'
-import type { RaftStatus } from '../consensus/driver/index.js'
-import type { CallOptions, MemberInfo, StorageStatus, Store, WatchStatus } from '../store/index.js'
+import type { CallOptions, Store } from '../store/index.js'
 import type { MembersOptions } from '../store/store.js'
 import type { WatchSink, WatchStream } from '../store/watch/index.js'
-import {
-  alarmRequestFields,
-  changesRequestFields,
-  compactionRequestFields,
-  deleteRangeRequestFields,
-  downgradeRequestFields,
-  hashKVRequestFields,
-  leaseGrantRequestFields,
-  leaseKeepAliveRequestFields,
-  leaseRevokeRequestFields,
-  leaseTimeToLiveRequestFields,
-  putRequestFields,
-  rangeRequestFields,
-  txnRequestFields,
-  watchCreateRequestFields,
-} from '../wire/generated/request-fields.js'
-import type {
-  AlarmRequest,
-  AlarmResponse,
-  ChangesRequest,
-  ChangesResponse,
-  CompactionRequest,
-  CompactionResponse,
-  DeleteRangeRequest,
-  DeleteRangeResponse,
-  DowngradeRequest,
-  DowngradeResponse,
-  HashKVRequest,
-  HashKVResponse,
-  HashResponse,
-  LeaseGrantRequest,
-  LeaseGrantResponse,
-  LeaseKeepAliveRequest,
-  LeaseKeepAliveResponse,
-  LeaseLeasesResponse,
-  LeaseRevokeRequest,
-  LeaseRevokeResponse,
-  LeaseTimeToLiveRequest,
-  LeaseTimeToLiveResponse,
-  PutRequest,
-  PutResponse,
-  RangeRequest,
-  RangeResponse,
-  ResponseHeader,
-  SnapshotResponse,
-  TxnRequest,
-  TxnResponse,
-  WatchCreateRequest,
-  WatchResponse,
-} from '../wire/index.js'
+import * as fields from '../wire/generated/request-fields.js'
+import type { WatchResponse } from '../wire/index.js'
 import type { MessageFields } from '../wire/message-fields.js'
 import { ArgumentReader, type CheckedOptions } from './argument-reader.js'
-import type { EmbeddedStore, EmbeddedWatchStream, MessageInit } from './embedded-store.js'
+import type { EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
 
 export interface CheckedStoreOptions {
   /** Maximum request size, the same as for network requests. */
@@ -66,226 +17,82 @@ export interface CheckedStoreOptions {
   readonly onSinkFailure: (error: unknown) => void
 }
 
+type ResultOf<Method extends keyof Store> = Store[Method] extends (
+  ...args: never
+) => Promise<infer Result>
+  ? Result
+  : never
+
 /**
  * Wraps the store for in-process callers, validating and copying their arguments. Network requests
  * skip this, because decoding already guarantees their types.
  */
-export class CheckedStore implements EmbeddedStore {
-  readonly #store: Store
-  readonly #options: CheckedStoreOptions
-
-  constructor(store: Store, options: CheckedStoreOptions) {
-    this.#store = store
-    this.#options = options
-  }
-
-  range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
-    return this.#call('range', rangeRequestFields, request, options, (own, ownOptions) =>
-      this.#store.range(own, ownOptions),
-    )
-  }
-
-  rangeStream(
-    request: MessageInit<RangeRequest>,
-    options?: CallOptions,
-  ): AsyncIterable<RangeResponse> {
-    const reader = this.#reader('rangeStream')
-    const own = runNow(() => reader.message(request, rangeRequestFields))
-    return stream(
-      () => reader.options(options),
-      (ownOptions) => this.#store.rangeStream(own(), ownOptions),
-    )
-  }
-
-  snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse> {
-    const reader = this.#reader('snapshot')
-    return stream(
-      () => reader.options(options),
-      (ownOptions) => this.#store.snapshot(ownOptions),
-    )
-  }
-
-  changes(request: MessageInit<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse> {
-    return this.#call('changes', changesRequestFields, request, options, (own, ownOptions) =>
-      this.#store.changes(own, ownOptions),
-    )
-  }
-
-  put(request: MessageInit<PutRequest>, options?: CallOptions): Promise<PutResponse> {
-    return this.#call('put', putRequestFields, request, options, (own, ownOptions) =>
-      this.#store.put(own, ownOptions),
-    )
-  }
-
-  deleteRange(
-    request: MessageInit<DeleteRangeRequest>,
-    options?: CallOptions,
-  ): Promise<DeleteRangeResponse> {
-    return this.#call(
-      'deleteRange',
-      deleteRangeRequestFields,
-      request,
-      options,
-      (own, ownOptions) => this.#store.deleteRange(own, ownOptions),
-    )
-  }
-
-  txn(request: MessageInit<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
-    return this.#call('txn', txnRequestFields, request, options, (own, ownOptions) =>
-      this.#store.txn(own, ownOptions),
-    )
-  }
-
-  compact(
-    request: MessageInit<CompactionRequest>,
-    options?: CallOptions,
-  ): Promise<CompactionResponse> {
-    return this.#call('compact', compactionRequestFields, request, options, (own, ownOptions) =>
-      this.#store.compact(own, ownOptions),
-    )
-  }
-
-  leaseGrant(
-    request: MessageInit<LeaseGrantRequest>,
-    options?: CallOptions,
-  ): Promise<LeaseGrantResponse> {
-    return this.#call('leaseGrant', leaseGrantRequestFields, request, options, (own, ownOptions) =>
-      this.#store.leaseGrant(own, ownOptions),
-    )
-  }
-
-  leaseRevoke(
-    request: MessageInit<LeaseRevokeRequest>,
-    options?: CallOptions,
-  ): Promise<LeaseRevokeResponse> {
-    return this.#call(
-      'leaseRevoke',
-      leaseRevokeRequestFields,
-      request,
-      options,
-      (own, ownOptions) => this.#store.leaseRevoke(own, ownOptions),
-    )
-  }
-
-  leaseKeepAlive(
-    request: MessageInit<LeaseKeepAliveRequest>,
-    options?: CallOptions,
-  ): Promise<LeaseKeepAliveResponse> {
-    return this.#call(
-      'leaseKeepAlive',
-      leaseKeepAliveRequestFields,
-      request,
-      options,
-      (own, ownOptions) => this.#store.leaseKeepAlive(own, ownOptions),
-    )
-  }
-
-  leaseTimeToLive(
-    request: MessageInit<LeaseTimeToLiveRequest>,
-    options?: CallOptions,
-  ): Promise<LeaseTimeToLiveResponse> {
-    return this.#call(
-      'leaseTimeToLive',
-      leaseTimeToLiveRequestFields,
-      request,
-      options,
-      (own, ownOptions) => this.#store.leaseTimeToLive(own, ownOptions),
-    )
-  }
-
-  hashKv(request: MessageInit<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
-    return this.#call('hashKv', hashKVRequestFields, request, options, (own, ownOptions) =>
-      this.#store.hashKv(own, ownOptions),
-    )
-  }
-
-  async defragment(options?: CallOptions): Promise<void> {
-    return withOptions(this.#reader('defragment').options(options), (own) =>
-      this.#store.defragment(own),
-    )
-  }
-
-  async leaseLeases(options?: CallOptions): Promise<LeaseLeasesResponse> {
-    return withOptions(this.#reader('leaseLeases').options(options), (own) =>
-      this.#store.leaseLeases(own),
-    )
-  }
-
-  async hash(options?: CallOptions): Promise<HashResponse> {
-    return withOptions(this.#reader('hash').options(options), (own) => this.#store.hash(own))
-  }
-
-  async moveLeader(targetId: bigint | number, options?: CallOptions): Promise<void> {
-    const reader = this.#reader('moveLeader')
-    const id = reader.id('targetId', targetId)
-    return withOptions(reader.options(options), (own) => this.#store.moveLeader(id, own))
-  }
-
-  alarm(request: MessageInit<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
-    return this.#call('alarm', alarmRequestFields, request, options, (own, ownOptions) =>
-      this.#store.alarm(own, ownOptions),
-    )
-  }
-
-  downgrade(
-    request: MessageInit<DowngradeRequest>,
-    options?: CallOptions,
-  ): Promise<DowngradeResponse> {
-    return this.#call('downgrade', downgradeRequestFields, request, options, (own, ownOptions) =>
-      this.#store.downgrade(own, ownOptions),
-    )
-  }
-
-  async members(options?: MembersOptions): Promise<readonly MemberInfo[]> {
-    const reader = this.#reader('members')
-    return withOptions(reader.options(options, ['linearizable']), (own) => this.#store.members(own))
-  }
-
-  watch(sink: WatchSink): EmbeddedWatchStream {
-    const { onSinkFailure } = this.#options
-    const checked = this.#reader('watch').sink(sink)
-    const asyncSink = new AsyncSink(checked, (own) => this.#store.watch(own), onSinkFailure)
-    return new CheckedWatchStream(asyncSink, (method) => this.#reader(method))
-  }
-
-  watchStatus(): WatchStatus {
-    return this.#store.watchStatus()
-  }
-
-  clusterVersion(): string | undefined {
-    return this.#store.clusterVersion()
-  }
-
-  header(): ResponseHeader {
-    return this.#store.header()
-  }
-
-  getRaftStatus(): RaftStatus {
-    return this.#store.getRaftStatus()
-  }
-
-  storageStatus(): StorageStatus {
-    return this.#store.storageStatus()
-  }
-
-  close(): Promise<void> {
-    return this.#store.close()
-  }
-
-  #reader(method: string): ArgumentReader {
-    return new ArgumentReader(method, this.#options.maxRequestBytes)
-  }
-
-  async #call<Request, Response>(
-    method: string,
-    fields: MessageFields<Request>,
-    request: unknown,
-    options: unknown,
-    run: (request: Request, options: CallOptions) => Promise<Response>,
-  ): Promise<Response> {
-    const reader = this.#reader(method)
-    const own = reader.message(request, fields)
-    return withOptions(reader.options(options), (ownOptions) => run(own, ownOptions))
+export function checkedStore(
+  store: Store,
+  { maxRequestBytes, onSinkFailure }: CheckedStoreOptions,
+): EmbeddedStore {
+  const readerFor = (method: string) => new ArgumentReader(method, maxRequestBytes)
+  const unary =
+    <Method extends keyof Store, Request>(method: Method, description: MessageFields<Request>) =>
+    async (request: unknown, options?: unknown): Promise<ResultOf<Method>> => {
+      const reader = readerFor(method)
+      const own = reader.message(request, description)
+      const run = store[method] as (own: Request, options: CallOptions) => Promise<ResultOf<Method>>
+      return withOptions(reader.options(options), (ownOptions) => run.call(store, own, ownOptions))
+    }
+  return {
+    range: unary('range', fields.rangeRequestFields),
+    changes: unary('changes', fields.changesRequestFields),
+    put: unary('put', fields.putRequestFields),
+    deleteRange: unary('deleteRange', fields.deleteRangeRequestFields),
+    txn: unary('txn', fields.txnRequestFields),
+    compact: unary('compact', fields.compactionRequestFields),
+    leaseGrant: unary('leaseGrant', fields.leaseGrantRequestFields),
+    leaseRevoke: unary('leaseRevoke', fields.leaseRevokeRequestFields),
+    leaseKeepAlive: unary('leaseKeepAlive', fields.leaseKeepAliveRequestFields),
+    leaseTimeToLive: unary('leaseTimeToLive', fields.leaseTimeToLiveRequestFields),
+    hashKv: unary('hashKv', fields.hashKVRequestFields),
+    alarm: unary('alarm', fields.alarmRequestFields),
+    downgrade: unary('downgrade', fields.downgradeRequestFields),
+    rangeStream(request, options) {
+      const reader = readerFor('rangeStream')
+      const own = runNow(() => reader.message(request, fields.rangeRequestFields))
+      return stream(
+        () => reader.options(options),
+        (ownOptions) => store.rangeStream(own(), ownOptions),
+      )
+    },
+    snapshot: (options) =>
+      stream(
+        () => readerFor('snapshot').options(options),
+        (own) => store.snapshot(own),
+      ),
+    defragment: async (options) =>
+      withOptions(readerFor('defragment').options(options), (own) => store.defragment(own)),
+    leaseLeases: async (options) =>
+      withOptions(readerFor('leaseLeases').options(options), (own) => store.leaseLeases(own)),
+    hash: async (options) =>
+      withOptions(readerFor('hash').options(options), (own) => store.hash(own)),
+    async moveLeader(targetId, options) {
+      const reader = readerFor('moveLeader')
+      const id = reader.id('targetId', targetId)
+      return withOptions(reader.options(options), (own) => store.moveLeader(id, own))
+    },
+    async members(options) {
+      const checked = readerFor('members').options(options, ['linearizable'])
+      return withOptions(checked, (own) => store.members(own))
+    },
+    watch(sink) {
+      const checked = readerFor('watch').sink(sink)
+      const asyncSink = new AsyncSink(checked, (own) => store.watch(own), onSinkFailure)
+      return checkedWatchStream(asyncSink, readerFor)
+    },
+    watchStatus: () => store.watchStatus(),
+    clusterVersion: () => store.clusterVersion(),
+    header: () => store.header(),
+    getRaftStatus: () => store.getRaftStatus(),
+    storageStatus: () => store.storageStatus(),
+    close: () => store.close(),
   }
 }
 
@@ -424,33 +231,17 @@ class AsyncSink implements WatchSink {
 }
 
 /** A watch stream that validates its arguments. */
-class CheckedWatchStream implements EmbeddedWatchStream {
-  readonly #sink: AsyncSink
-  readonly #reader: (method: string) => ArgumentReader
-
-  constructor(sink: AsyncSink, reader: (method: string) => ArgumentReader) {
-    this.#sink = sink
-    this.#reader = reader
-  }
-
-  create(request: MessageInit<WatchCreateRequest>): void {
-    const own = this.#reader('watch.create').message(request, watchCreateRequestFields)
-    this.#sink.stream.create(own)
-  }
-
-  cancel(watchId: bigint | number): void {
-    this.#sink.stream.cancel(this.#reader('watch.cancel').id('watchId', watchId))
-  }
-
-  requestProgress(): void {
-    this.#sink.stream.requestProgress()
-  }
-
-  drained(): void {
-    this.#sink.drained()
-  }
-
-  close(): void {
-    this.#sink.close()
+function checkedWatchStream(
+  sink: AsyncSink,
+  readerFor: (method: string) => ArgumentReader,
+): EmbeddedWatchStream {
+  const { stream } = sink
+  return {
+    create: (request) =>
+      stream.create(readerFor('watch.create').message(request, fields.watchCreateRequestFields)),
+    cancel: (watchId) => stream.cancel(readerFor('watch.cancel').id('watchId', watchId)),
+    requestProgress: () => stream.requestProgress(),
+    drained: () => sink.drained(),
+    close: () => sink.close(),
   }
 }

@@ -3,11 +3,11 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { endpointOf } from '../base/address.js'
 import { systemClock } from '../base/clock.js'
+import { configurationError } from '../base/errors.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { type Client, textClient } from '../client/index.js'
 import {
-  configurationError,
   deprecatedSettings,
   deprecationWarning,
   type MemberConfiguration,
@@ -21,7 +21,7 @@ import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { type AuthOptions, authOptionsSchema, checkRoles, enableAuth } from './auth-options.js'
-import { CheckedStore } from './checked-store.js'
+import { checkedStore } from './checked-store.js'
 import type { EmbeddedStore } from './embedded-store.js'
 import { type Seed, SeedData } from './seed.js'
 import { clockUserOf, TestClock } from './test-clock.js'
@@ -367,7 +367,7 @@ export class Metastore implements AsyncDisposable {
       prepare,
     })
     const member = await starting
-    const store = new CheckedStore(member.store, {
+    const store = checkedStore(member.store, {
       maxRequestBytes: maxMessageBytes(configuration),
       onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
     })

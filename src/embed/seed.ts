@@ -1,9 +1,8 @@
 import { topicKeeper } from '../base/caller.js'
-import { hasCode, messageOf } from '../base/errors.js'
+import { configurationError, hasCode, messageOf } from '../base/errors.js'
 import { quote } from '../base/quoting.js'
 import { isUint8Array } from '../base/realm.js'
 import { monotonicMs, sleep } from '../base/timers.js'
-import { configurationError } from '../member/configuration/index.js'
 import type { Store } from '../store/store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
 

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../base/clock.js'
+import { configurationError } from '../base/errors.js'
 import { ProcessRef } from '../base/process-ref.js'
 import { setImmediate } from '../base/timers.js'
-import { configurationError } from '../member/configuration/index.js'
 import { durationOrZero, readValue } from '../member/configuration/values.js'
 import type { ReplicatedStore } from '../store/index.js'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { MemberStatuses } from '../api/grpc/index.js'
-import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { clusterIdOf, initialMemberId, toHexId } from '../base/ids.js'
@@ -248,21 +248,18 @@ export class BootstrapCheck implements PeerReceiver {
     signal: CancelSignal | undefined,
   ): Promise<BootstrapConflict | undefined> {
     const { clock, timeoutMs = defaultTimeoutMs } = this.#options
-    const requests = new CancelSource()
-    const cancel = () => requests.abort(undefined)
-    const timer = clock.schedule(timeoutMs, cancel)
-    signal?.addEventListener('abort', cancel)
-    if (signal?.aborted) cancel()
     const conflicts: BootstrapConflict[] = []
-    const asked = peers.map(async (peer) => {
-      const response = await this.#ask(peer, requests)
-      if (response === 'does-not-remember') return
-      conflicts.push({ peerId: peer.id, response })
-      cancel()
+    await withLinkedSource(signal, async (requests) => {
+      const timer = clock.schedule(timeoutMs, () => requests.abort(undefined))
+      const asked = peers.map(async (peer) => {
+        const response = await this.#ask(peer, requests)
+        if (response === 'does-not-remember') return
+        conflicts.push({ peerId: peer.id, response })
+        requests.abort(undefined)
+      })
+      await Promise.all(asked)
+      timer.cancel()
     })
-    await Promise.all(asked)
-    timer.cancel()
-    signal?.removeEventListener('abort', cancel)
     if (signal?.aborted) throw signal.reason
     return conflicts[0]
   }
@@ -294,15 +291,10 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const {
-      takenPart,
-      hashKv,
-      hashAnew: bypassCache,
-      memberStatus,
-    } = ProcessRequest.decode(request)
+    const { takenPart, hashKv, hashAnew, memberStatus } = ProcessRequest.decode(request)
     if (hashKv !== undefined && this.#history !== undefined) {
       return HashKVResponse.encode(
-        await this.#history.comparableHash(hashKv.revision, { signal, bypassCache }),
+        await this.#history.comparableHash(hashKv.revision, { signal, bypassCache: hashAnew }),
       )
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {

@@ -10,7 +10,7 @@ import { openTopics } from './open-topics.js'
 import type { PeerHost } from './peer-host.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 import { replacingItself } from './self-replacement.js'
-import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
+import { CleanupStack, FatalErrorReporter } from './startup.js'
 
 /** Grace period for in-flight requests at shutdown. */
 const closeGraceMs = 700
@@ -32,7 +32,7 @@ export class Member {
   readonly #host: ClientListener
   readonly #cleanup: CleanupStack
 
-  private constructor({ store, peers }: OpenedData, host: ClientListener, cleanup: CleanupStack) {
+  private constructor({ store, peers, cleanup }: OpenedData, host: ClientListener) {
     this.store = store
     this.clientUrls = host.urls
     this.advertisedClientUrls = host.advertisedUrls
@@ -74,14 +74,14 @@ export class Member {
     const startup = { configuration, environment, cleanup, fatalErrors }
     try {
       const data = await openData(startup, discardsData)
-      const check = startCorruptionCheck(startup, data)
+      const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
-      const host = await serveClients(startup, data)
+      const host = await serveClients(data)
       if (data.hasData) check.checkAfterStart()
-      startBackups(startup, data)
+      startBackups(data)
       fatalErrors.startEnded()
-      return new Member(data, host, cleanup)
+      return new Member(data, host)
     } catch (error) {
       await cleanup.close().catch((closeError: unknown) => {
         environment.logger.error('failed to shut down cleanly', { error: closeError })
@@ -118,10 +118,9 @@ export class Member {
  * Serves clients once a leader is known and the log is applied, or after
  * `--wait-cluster-ready-timeout`, as in etcd.
  */
-async function serveClients(startup: Startup, data: OpenedData): Promise<ClientListener> {
-  const { configuration, cleanup } = startup
-  const { clock, network, logger, signal, prepare } = startup.environment
-  const { store, identity, tls, work, statuses } = data
+async function serveClients(data: OpenedData): Promise<ClientListener> {
+  const { clock, network, logger, signal, prepare } = data.environment
+  const { configuration, cleanup, store, identity, tls, work, statuses } = data
   const clusterWait = new ClusterWait({
     clock,
     timeoutMs: configuration.waitClusterReadyTimeoutMs,
@@ -130,7 +129,7 @@ async function serveClients(startup: Startup, data: OpenedData): Promise<ClientL
   })
   const isReady = await clusterWait.untilApplied(store)
   await prepare?.(store)
-  const topics = openTopics(startup, data)
+  const topics = openTopics(data)
   cleanup.defer(() => topics.close())
   const host = await network.listenForClients({
     configuration,
@@ -159,10 +158,10 @@ async function serveClients(startup: Startup, data: OpenedData): Promise<ClientL
   return host
 }
 
-function startCorruptionCheck(
-  { configuration, environment: { clock, logger }, cleanup }: Startup,
-  { store, identity: { memberId }, peers }: OpenedData,
-): CorruptionCheck {
+function startCorruptionCheck(data: OpenedData): CorruptionCheck {
+  const { configuration, cleanup, store, peers } = data
+  const { clock, logger } = data.environment
+  const { memberId } = data.identity
   const check = new CorruptionCheck({
     configuration: configuration.corruptionChecks,
     store,
@@ -176,10 +175,9 @@ function startCorruptionCheck(
   return check
 }
 
-function startBackups(
-  { configuration, environment: { clock, disk, logger }, cleanup }: Startup,
-  { store, work, statuses }: OpenedData,
-): void {
+function startBackups(data: OpenedData): void {
+  const { configuration, cleanup, store, work, statuses } = data
+  const { clock, disk, logger } = data.environment
   if (configuration.backups === undefined) return
   const backups = new ScheduledBackups({
     configuration: configuration.backups,

@@ -1,39 +1,20 @@
 import { WorkCounts } from '../api/http/index.js'
 import { toHexId } from '../base/ids.js'
-import type { NodeStorage } from '../consensus/driver/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { Bootstrap } from './bootstrap.js'
-import type {
-  ClusterMember,
-  DataDirectory,
-  MemberIdentity,
-} from './data-directory/data-directory.js'
+import type { ClusterMember, DataDirectory } from './data-directory/data-directory.js'
 import type { MemberTls } from './environment.js'
 import { findCluster } from './join.js'
 import { migrateData } from './migrations/index.js'
-import { openMemberStore } from './open-store.js'
+import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 import { PeerHost, peerConnectionOptions } from './peer-host.js'
 import { ProcessStatuses } from './process-statuses.js'
 import { removedError } from './self-replacement.js'
-import type { Startup } from './startup.js'
+import type { IdentifiedStartup, Startup } from './startup.js'
 
-export interface OpenedData {
+export interface OpenedData extends MemberStoreOptions {
   readonly store: ReplicatedStore
-  readonly identity: MemberIdentity
-  /** Whether the member started with data from a previous run. */
-  readonly hasData: boolean
-  readonly peers: PeerHost
-  readonly tls: MemberTls
-  readonly work: WorkCounts
   readonly statuses: ProcessStatuses
-  /** Location of the log. Undefined if it is in memory. */
-  readonly storage: NodeStorage | undefined
-}
-
-interface Membership {
-  readonly bootstrap: Bootstrap
-  /** The members that are known before the store is open. */
-  readonly members: readonly ClusterMember[]
 }
 
 /** Establishes the member's identity, and opens its data directory, peer connections and store. */
@@ -50,21 +31,16 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   const { bootstrap, members } = await joinIfNew(startup, found, tls, discardsData)
   const { identity, hasData } = bootstrap
   const work = new WorkCounts()
+  const identified = { ...startup, identity, members, hasData, tls, work }
   let directory: DataDirectory | undefined
   // Deferred first so that it runs last: the directory's next owner must find the ports free.
   cleanup.defer(() => directory?.close())
   if (!bootstrap.mustAskPeers) directory = await bootstrap.openDirectory(logger)
   if (hasData && directory !== undefined) await migrate(startup, directory)
-  logStart(startup, { bootstrap, members })
+  logStart(identified)
   let isOpen = false
   const peers = await PeerHost.open({
-    configuration,
-    environment,
-    identity,
-    members,
-    hasData,
-    work,
-    tls: tls.peers,
+    ...identified,
     onRemoved: () => fatalErrors.report(removedError(configuration, identity, hasData || isOpen)),
   })
   cleanup.defer(() => peers.close())
@@ -77,17 +53,8 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   }
   const location = disk.logStorage ?? directory?.storage
   const storage = location && { ...location, ...tuning?.storage }
-  const onFatal = fatalErrors.report
-  const store = await openMemberStore({
-    configuration,
-    environment,
-    identity,
-    directory,
-    storage,
-    work,
-    peers,
-    onFatal,
-  })
+  const storeOptions = { ...identified, directory, storage, peers }
+  const store = await openMemberStore(storeOptions)
   cleanup.defer(() => store.close())
   isOpen = true
   await directory?.minVersion.settled()
@@ -101,7 +68,7 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   })
   peers.serveFrom(store, statuses)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
-  return { store, identity, hasData, peers, tls, work, statuses, storage }
+  return { ...storeOptions, store, statuses }
 }
 
 async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {
@@ -117,7 +84,7 @@ async function joinIfNew(
   bootstrap: Bootstrap,
   { peers: peerTls }: MemberTls,
   discardsData: boolean,
-): Promise<Membership> {
+): Promise<{ bootstrap: Bootstrap; members: readonly ClusterMember[] }> {
   const { hasData, identity } = bootstrap
   if (!discardsData && (hasData || configuration.initialClusterState === 'new')) {
     return { bootstrap, members: identity.founders }
@@ -140,10 +107,14 @@ async function migrate({ environment }: Startup, directory: DataDirectory): Prom
   })
 }
 
-function logStart(
-  { configuration, environment: { logger } }: Startup,
-  { bootstrap: { identity, hasData }, members }: Membership,
-): void {
+function logStart({
+  configuration,
+  environment,
+  identity,
+  hasData,
+  members,
+}: IdentifiedStartup): void {
+  const { logger } = environment
   logger.info('starting member', {
     name: configuration.name,
     memberId: toHexId(identity.memberId),

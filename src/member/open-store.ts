@@ -1,5 +1,4 @@
-import type { WorkCounts } from '../api/http/index.js'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
@@ -11,32 +10,26 @@ import {
   type ReplicatedStore,
 } from '../store/index.js'
 import { ClusterLog } from './cluster-log.js'
-import type { MemberConfiguration } from './configuration/index.js'
 import { corruptError } from './corruption-check.js'
-import type { DataDirectory, MemberIdentity } from './data-directory/data-directory.js'
-import type { MemberEnvironment } from './environment.js'
+import type { DataDirectory } from './data-directory/data-directory.js'
 import { hasOpenPeerPort, type PeerHost } from './peer-host.js'
 import { entriesLostError, removedError } from './self-replacement.js'
+import type { IdentifiedStartup } from './startup.js'
 
 /** As in etcd, the request timeout is this plus two election timeouts. */
 const requestGraceMs = 5000
 
-export interface MemberStoreOptions {
-  readonly configuration: MemberConfiguration
-  readonly environment: MemberEnvironment
-  readonly identity: MemberIdentity
+export interface MemberStoreOptions extends IdentifiedStartup {
   /** Undefined if rows are kept only in memory. */
   readonly directory: DataDirectory | undefined
   /** Location of the log and snapshots. Undefined if nothing is persisted. */
   readonly storage: NodeStorage | undefined
-  readonly work: WorkCounts
   readonly peers: PeerHost
-  readonly onFatal: (error: Error) => void
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
 export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
-  const { configuration, identity, directory } = options
+  const { configuration, identity, directory, fatalErrors } = options
   const { clock, leaseClock, random, logger, tuning } = options.environment
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
@@ -69,7 +62,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     forceNewCluster: configuration.forceNewCluster,
     node: nodeOptions(options),
     nextTurn: clock.nextTurn,
-    onCorrupt: () => options.onFatal(corruptError(identity.memberId)),
+    onCorrupt: () => fatalErrors.report(corruptError(identity.memberId)),
     indexSaving: indexFolder && { ...indexFolder, ...tuning?.indexSaving },
     onRequiredVersion: (version) =>
       directory?.minVersion.raise(version).catch((error: unknown) => {
@@ -81,7 +74,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
 }
 
 function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
-  const { configuration, identity, storage, peers, work } = options
+  const { configuration, identity, storage, peers, work, fatalErrors } = options
   const { clock, logger, tuning } = options.environment
   const { electionTimeoutMs, heartbeatIntervalMs } = configuration
   return {
@@ -95,12 +88,12 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     initialElectionTickAdvance: configuration.initialElectionTickAdvance,
     transport: peers.transport(identity.clusterId),
     defer: clock.defer,
-    onFatal: options.onFatal,
-    onRemoved: () => options.onFatal(removedError(configuration, identity)),
+    onFatal: fatalErrors.report,
+    onRemoved: () => fatalErrors.report(removedError(configuration, identity)),
     onLeaderChange: leaderListener(options),
     onLogSynced: (durationMs) => work.logSyncs.add(durationMs / 1000),
     onDropped: ({ from, type }, problem) => {
-      if (problem === entriesLost) options.onFatal(entriesLostError(options.identity))
+      if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
       logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
     },
     onTornTail: ({ file, offset }) => {
@@ -113,7 +106,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
 function clusterListeners(
   options: MemberStoreOptions,
 ): Pick<OpenStoreOptions, 'onAlarms' | 'onHealed' | 'openToPeers' | 'onMembers'> {
-  const { peers, onFatal } = options
+  const { peers, fatalErrors } = options
   const log = new ClusterLog(options.environment.logger)
   return {
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
@@ -122,7 +115,7 @@ function clusterListeners(
     onMembers: (members) => {
       log.members(members)
       peers.follow(members)
-      if (members.length > 1) peers.listen().catch(onFatal)
+      if (members.length > 1) peers.listen().catch(fatalErrors.report)
     },
   }
 }
@@ -146,7 +139,7 @@ function leaderListener({ peers, work, environment }: MemberStoreOptions) {
 }
 
 async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngine> {
-  const { directory, identity, onFatal, work } = options
+  const { directory, identity, fatalErrors, work } = options
   const { clock, disk, logger } = options.environment
   if (directory === undefined || identity.engine === 'memory')
     return new MemoryEngine(clock.nextTurn)
@@ -157,7 +150,7 @@ async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngin
   engine.onFailure((error) => {
     logger.error('storage engine write failed', { error })
     // On a full disk, the member keeps serving reads. The failed writes are still in the log.
-    if (error.code !== 'no-space') onFatal(error)
+    if (error.code !== 'no-space') fatalErrors.report(error)
   })
   return engine
 }
@@ -177,6 +170,6 @@ async function openJsonWebTokens({
     return new JsonWebTokens({ signMethod, publicKey, privateKey, ttlMs, dateMs: clock.dateMs })
   } catch (error) {
     const message = `--auth-token: ${messageOf(error)}`
-    throw new MetastoreError('configuration-invalid', message, { cause: error })
+    throw configurationError(message, error)
   }
 }

@@ -3,16 +3,15 @@ import { isError } from '../base/realm.js'
 import { Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
 import type { OpenedData } from './open-data.js'
-import type { Startup } from './startup.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
 const brokerElectionTimeouts = 5
 
 /** Opens a member's topics. Partition data is stored next to the store's log. */
-export function openTopics(startup: Startup, data: OpenedData): Topics {
-  const { clock, disk, logger } = startup.environment
+export function openTopics(data: OpenedData): Topics {
+  const { clock, disk, logger } = data.environment
   const { store, peers, storage, work } = data
-  const timeoutMs = brokerElectionTimeouts * startup.configuration.electionTimeoutMs
+  const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
   return new Topics({
     store,
     network: peers,
@@ -21,14 +20,12 @@ export function openTopics(startup: Startup, data: OpenedData): Topics {
     counts: work.topics,
     brokerTimeoutSeconds: Math.ceil(timeoutMs / 1000),
     openBackup: storage && (() => disk.openTopicsBackup(`${storage.directory}/topics-backup`)),
-    openGroups: () => openPartitions(startup, data),
+    openGroups: () => openPartitions(data),
   })
 }
 
-async function openPartitions(
-  { environment, fatalErrors }: Startup,
-  { identity, peers, storage }: OpenedData,
-): Promise<PartitionGroups> {
+async function openPartitions(data: OpenedData): Promise<PartitionGroups> {
+  const { environment, fatalErrors, identity, peers, storage } = data
   const { clock, random, tuning } = environment
   const logger = environment.logger.with({ caller: 'member/open-topics.ts' })
   const { openPartitionGroups } =

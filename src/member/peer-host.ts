@@ -1,6 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { MemberStatuses } from '../api/grpc/index.js'
-import type { WorkCounts } from '../api/http/index.js'
 import type { Logger } from '../base/logger.js'
 import type { Transport } from '../consensus/driver/index.js'
 import { isPeerUrl, type PeerNetworkOptions, type PeerUrls } from '../consensus/peers/index.js'
@@ -9,8 +8,9 @@ import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
 import { BootstrapCheck } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
-import type { MemberEnvironment, PeerConnections } from './environment.js'
+import type { ClusterMember } from './data-directory/data-directory.js'
+import type { PeerConnections } from './environment.js'
+import type { IdentifiedStartup } from './startup.js'
 
 /** etcd's default peer address. */
 const defaultAddress = { host: 'localhost', port: 2380 }
@@ -21,17 +21,7 @@ const smallestMessageLimitBytes = 16 * 1024 * 1024
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n
 
-export interface PeerHostOptions {
-  readonly configuration: MemberConfiguration
-  readonly environment: MemberEnvironment
-  readonly identity: MemberIdentity
-  /** The members that are known before the store is open. */
-  readonly members: readonly ClusterMember[]
-  /** Whether the member starts with data from a previous run. */
-  readonly hasData: boolean
-  /** Undefined for plaintext peer connections. */
-  readonly tls: TlsServerOptions | undefined
-  readonly work: WorkCounts
+export interface PeerHostOptions extends IdentifiedStartup {
   /** Called when a peer reports that this member was removed. */
   readonly onRemoved: () => void
 }
@@ -53,7 +43,7 @@ export class PeerHost {
     this.#members = new KnownMembers(options)
     const network = environment.network.openPeers(networkOptions(options, this.#members, logger), {
       configuration,
-      tls,
+      tls: tls.peers,
       work,
       logger,
     })
@@ -97,7 +87,8 @@ export class PeerHost {
 
   async #bind(): Promise<void> {
     const { configuration, tls } = this.#options
-    const { listenPeerUrls = [{ ...defaultAddress, isSecure: tls !== undefined }] } = configuration
+    const { listenPeerUrls = [{ ...defaultAddress, isSecure: tls.peers !== undefined }] } =
+      configuration
     for (const url of listenPeerUrls) await this.#network.listen(url)
     // Authentication can be enabled at any time, so the warning does not depend on it.
     if (hasOpenPeerPort(configuration)) {
@@ -145,7 +136,8 @@ function networkOptions(
   members: KnownMembers,
   logger: Logger,
 ): PeerNetworkOptions {
-  const { configuration, environment, identity, tls, work } = options
+  const { configuration, environment, identity, work } = options
+  const tls = options.tls.peers
   return {
     memberId: identity.memberId,
     clusterId: identity.clusterId,

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { MetastoreError, messageOf } from '../base/errors.js'
+import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
 import { systemFileSystem as files } from '../base/file-system.js'
 import { systemCodeOf } from '../base/io-errors.js'
 import { SystemRandom } from '../base/random.js'
@@ -32,7 +32,7 @@ export async function withSnapshot<T>(
   work: (snapshot: EtcdSnapshot) => Promise<T>,
 ): Promise<T> {
   const file = await files.open(path, 'read').catch((error: unknown) => {
-    throw new MetastoreError('configuration-invalid', messageOf(error), { cause: error })
+    throw configurationError(messageOf(error), error)
   })
   try {
     return await work(await EtcdSnapshot.open(file).catch(nameFile(path)))

@@ -1,5 +1,7 @@
+import type { WorkCounts } from '../api/http/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import type { MemberEnvironment } from './environment.js'
+import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
+import type { MemberEnvironment, MemberTls } from './environment.js'
 
 /** What all steps of one attempt to start a member share. */
 export interface Startup {
@@ -7,6 +9,17 @@ export interface Startup {
   readonly environment: MemberEnvironment
   readonly cleanup: CleanupStack
   readonly fatalErrors: FatalErrorReporter
+}
+
+/** A start that has established which member this is. */
+export interface IdentifiedStartup extends Startup {
+  readonly identity: MemberIdentity
+  /** The members that are known before the store is open. */
+  readonly members: readonly ClusterMember[]
+  /** Whether the member starts with data from a previous run. */
+  readonly hasData: boolean
+  readonly tls: MemberTls
+  readonly work: WorkCounts
 }
 
 type Cleanup = () => Promise<void> | void

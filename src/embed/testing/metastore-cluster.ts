@@ -1,4 +1,4 @@
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { configurationError, hasCode, MetastoreError } from '../../base/errors.js'
 import { initialMemberId } from '../../base/ids.js'
 import { ProcessRef } from '../../base/process-ref.js'
 import { monotonicMs, sleep } from '../../base/timers.js'
@@ -87,7 +87,7 @@ export class MetastoreCluster implements AsyncDisposable {
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
     if (!Number.isInteger(size) || size < 1 || size > maxMembers) {
       const problem = `cluster size must be between 1 and ${maxMembers}, not ${size}`
-      throw new MetastoreError('configuration-invalid', problem)
+      throw configurationError(problem)
     }
     for (let attempt = 1; ; attempt++) {
       const cluster = new MetastoreCluster(size, await freePorts(2 * size), options)
@@ -110,7 +110,7 @@ export class MetastoreCluster implements AsyncDisposable {
   member(name: string): Metastore {
     const { member } = this.#slot(name)
     if (member !== undefined) return member
-    throw new MetastoreError('configuration-invalid', `member "${name}" is not running`)
+    throw configurationError(`member "${name}" is not running`)
   }
 
   /**
@@ -256,9 +256,6 @@ export class MetastoreCluster implements AsyncDisposable {
     const slot = this.#slots.find((each) => each.name === name)
     if (slot !== undefined) return slot
     const known = this.#slots.map((each) => each.name).join(', ')
-    throw new MetastoreError(
-      'configuration-invalid',
-      `unknown member "${name}"; members are ${known}`,
-    )
+    throw configurationError(`unknown member "${name}"; members are ${known}`)
   }
 }

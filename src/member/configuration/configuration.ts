@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import * as v from 'valibot'
+import { configurationError } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
 import type {
   ClientCheck,
@@ -10,7 +11,6 @@ import type {
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
 import type { Setting } from './setting.js'
 import {
-  configurationError,
   type GrpcServerKind,
   type InitialClusterState,
   type LogLevel,

@@ -11,7 +11,6 @@ export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { isOtherFlag, otherFlagNames, unsupportedProblem } from './etcd-flags.js'
 export type { Setting } from './setting.js'
 export {
-  configurationError,
   isSettingName,
   type LogLevel,
   type LogOutput,

@@ -1,5 +1,4 @@
 import * as v from 'valibot'
-import { MetastoreError } from '../../base/errors.js'
 import { securitySettings } from './security-settings.js'
 import { type Setting, setting } from './setting.js'
 import {
@@ -508,8 +507,3 @@ export interface RawValue {
 }
 
 export type RawValues = ReadonlyMap<SettingName, RawValue>
-
-/** `message` has one line per error. */
-export function configurationError(message: string, cause?: unknown): MetastoreError {
-  return new MetastoreError('configuration-invalid', message, { cause })
-}

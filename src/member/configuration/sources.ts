@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import type { YAMLMap } from 'yaml'
-import { messageOf } from '../../base/errors.js'
+import { configurationError, messageOf } from '../../base/errors.js'
 import { type Configuration, resolveConfiguration } from './configuration.js'
 import {
   deprecatedFlagWarnings,
@@ -11,7 +11,6 @@ import {
 } from './etcd-flags.js'
 import type { Setting } from './setting.js'
 import {
-  configurationError,
   isSettingName,
   type RawValue,
   type RawValues,

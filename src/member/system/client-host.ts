@@ -18,92 +18,71 @@ export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): numbe
   return maxRequestBytes + 512 * 1024
 }
 
-interface OpenedHosts {
-  readonly hosts: readonly Host[]
-  readonly urls: readonly string[]
-  readonly advertisedUrls: readonly string[]
-  readonly metricsUrls: readonly string[]
-}
-
-/** Listens for clients and serves their requests. */
-export class ClientHost implements ClientListener {
-  readonly urls: readonly string[]
-  readonly advertisedUrls: readonly string[]
-  readonly metricsUrls: readonly string[]
-  readonly #hosts: readonly Host[]
-
-  private constructor({ hosts, urls, advertisedUrls, metricsUrls }: OpenedHosts) {
-    this.#hosts = hosts
-    this.urls = urls
-    this.advertisedUrls = advertisedUrls
-    this.metricsUrls = metricsUrls
+/**
+ * Listens for clients and serves their requests.
+ * @throws MetastoreError `address-unusable`
+ */
+export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
+  const { configuration, store, topics, statuses, tls } = options
+  const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
+  const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
+  const { routes, interceptors = [] } = memberServices({
+    store,
+    topics,
+    statuses,
+    versions,
+    clock: systemClock,
+    electionTimeoutMs,
+    maxTxnOps: configuration.maxTxnOps,
+    maxReceiveBytes: maxMessageBytes(configuration),
+  })
+  const tracing = await loadTracing(systemClock)
+  const services = {
+    routes,
+    interceptors: [
+      callCosts({ clock: systemClock, logger, tracing, ...configuration }),
+      options.work.clientRequests.interceptor,
+      ...interceptors,
+    ],
   }
-
-  /** @throws MetastoreError `address-unusable` */
-  static async open(options: ClientListenerOptions): Promise<ClientHost> {
-    const { configuration, store, topics, statuses, tls } = options
-    const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
-    const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
-    const { routes, interceptors = [] } = memberServices({
-      store,
-      topics,
-      statuses,
-      versions,
-      clock: systemClock,
-      electionTimeoutMs,
-      maxTxnOps: configuration.maxTxnOps,
-      maxReceiveBytes: maxMessageBytes(configuration),
-    })
-    const tracing = await loadTracing(systemClock)
-    const services = {
-      routes,
-      interceptors: [
-        callCosts({ clock: systemClock, logger, tracing, ...configuration }),
-        options.work.clientRequests.interceptor,
-        ...interceptors,
-      ],
+  const site = siteOf({ ...options, logger })
+  const hosts: Host[] = []
+  let calls: CallStarter | undefined
+  const serve = async (
+    pages: SiteOptions['pages'],
+    served: Pick<HostOptions, 'routes' | 'interceptors'>,
+    urls: readonly (HostUrl | SocketUrl)[],
+  ): Promise<string[]> => {
+    // Every listener reports the request metrics of the client listener.
+    const web = (own: CallStarter) => {
+      calls ??= own
+      return new WebServer({ ...site, pages }, calls)
     }
-    const site = siteOf({ ...options, logger })
-    const hosts: Host[] = []
-    let calls: CallStarter | undefined
-    const serve = async (
-      pages: SiteOptions['pages'],
-      served: Pick<HostOptions, 'routes' | 'interceptors'>,
-      urls: readonly (HostUrl | SocketUrl)[],
-    ): Promise<string[]> => {
-      // Every listener reports the request metrics of the client listener.
-      const web = (own: CallStarter) => {
-        calls ??= own
-        return new WebServer({ ...site, pages }, calls)
-      }
-      const { admit } = limitConnections(pages === 'all' ? 'client' : 'metrics', options)
-      const host = await makeHost(configuration, logger, { ...served, web, admit })
-      hosts.push(host)
-      const bound: string[] = []
-      for (const url of urls) bound.push(await bind(host, url, tls))
-      return bound
-    }
-    try {
-      const urls = await serve('all', services, listenClientUrls)
-      const metricsUrls =
-        listenMetricsUrls.length === 0
-          ? []
-          : await serve('monitoring', { routes: [] }, listenMetricsUrls)
-      const { advertiseClientUrls } = configuration
-      const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
-      return new ClientHost({ hosts, urls, advertisedUrls, metricsUrls })
-    } catch (error) {
-      await Promise.all(hosts.map((host) => host.close({ graceMs: 0 })))
-      throw error
-    }
+    const { admit } = limitConnections(pages === 'all' ? 'client' : 'metrics', options)
+    const host = await makeHost(configuration, logger, { ...served, web, admit })
+    hosts.push(host)
+    const bound: string[] = []
+    for (const url of urls) bound.push(await bind(host, url, tls))
+    return bound
   }
-
-  async destroy(): Promise<void> {
-    await Promise.all(this.#hosts.map((host) => host.destroy()))
+  const close = async (graceMs: number) => {
+    await Promise.all(hosts.map((host) => host.close({ graceMs })))
   }
-
-  async close(graceMs: number): Promise<void> {
-    await Promise.all(this.#hosts.map((host) => host.close({ graceMs })))
+  const destroy = async () => {
+    await Promise.all(hosts.map((host) => host.destroy()))
+  }
+  try {
+    const urls = await serve('all', services, listenClientUrls)
+    const metricsUrls =
+      listenMetricsUrls.length === 0
+        ? []
+        : await serve('monitoring', { routes: [] }, listenMetricsUrls)
+    const { advertiseClientUrls } = configuration
+    const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
+    return { urls, advertisedUrls, metricsUrls, close, destroy }
+  } catch (error) {
+    await close(0)
+    throw error
   }
 }
 

@@ -9,7 +9,7 @@ import {
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { ListenerOptions, MemberNetwork, PeerConnections } from '../environment.js'
 import { addressOf, checkAddresses } from './addresses.js'
-import { ClientHost } from './client-host.js'
+import { listenForClients } from './client-host.js'
 import { limitConnections } from './connection-limits.js'
 import { openTls } from './tls.js'
 
@@ -22,7 +22,7 @@ export const systemNetwork: MemberNetwork = {
   openPeers,
   describeCluster: (url, request, tls) =>
     describeCluster(url, request, { clock: systemClock, tls }),
-  listenForClients: (options) => ClientHost.open(options),
+  listenForClients,
 }
 
 function openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections {

@@ -1,5 +1,5 @@
 import { systemClock } from '../../base/clock.js'
-import { MetastoreError, messageOf } from '../../base/errors.js'
+import { configurationError, messageOf } from '../../base/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logger.js'
 import { type CredentialFiles, Credentials } from '../../net/tls/index.js'
 import type {
@@ -48,7 +48,7 @@ async function makeCertificate(
     await provideOwnCertificate({ certificatePath, keyPath, commonName, hosts, validityYears })
   } catch (error) {
     const message = `${setting}: cannot write ${keyPath}: ${messageOf(error)}`
-    throw new MetastoreError('configuration-invalid', message, { cause: error })
+    throw configurationError(message, error)
   }
   return { certificate: { setting, path: certificatePath }, key: { setting, path: keyPath } }
 }

@@ -1,7 +1,7 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
-import { MetastoreError, messageOf } from '../../base/errors.js'
+import { configurationError, messageOf } from '../../base/errors.js'
 import type { Logger } from '../../base/logger.js'
 import { subjectText } from './certificate-fields.js'
 
@@ -199,5 +199,5 @@ function readFile(file: CredentialFile): Buffer {
 }
 
 function unusable({ setting, path }: CredentialFile, problem: string, cause?: unknown) {
-  return new MetastoreError('configuration-invalid', `${setting} ${path}: ${problem}`, { cause })
+  return configurationError(`${setting} ${path}: ${problem}`, cause)
 }
