@@ -80,7 +80,7 @@ export async function openLogger(options: LoggingOptions): Promise<ProcessLogger
     stderr.write(text)
   }
   // The console format prints some strings raw, so they are escaped before it sees them.
-  return Object.assign(new PinoLogger(root, {}, isConsole ? escapeControls : (text) => text), {
+  return Object.assign(pinoLogger(root, {}, isConsole ? escapeControls : (text) => text), {
     stderr: { write: writeToStderr },
     async flush(timeoutMs: number) {
       await Promise.all(queues.map((queue) => queue.flush(timeoutMs)))
@@ -113,46 +113,19 @@ async function consoleFormat(colorize: boolean): Promise<Format> {
   })
 }
 
-class PinoLogger implements Logger {
-  readonly #root: Pino
-  readonly #fields: LogFields
-  readonly #filter: TextFilter
-  readonly #pino: Pino
-
-  constructor(root: Pino, fields: LogFields, filter: TextFilter) {
-    this.#root = root
-    this.#fields = fields
-    this.#filter = filter
-    this.#pino = root.child(boundFields(fields, filter))
+function pinoLogger(root: Pino, bound: LogFields, filter: TextFilter): Logger {
+  const child = root.child(boundFields(bound, filter))
+  const method = (level: Level) => (message: string, fields?: LogFields) => {
+    if (!child.isLevelEnabled(level)) return
+    child[level](boundFields(fields ?? {}, filter), filter(abridge(message)))
   }
-
-  debug(message: string, fields?: LogFields): void {
-    this.#log('debug', message, fields)
-  }
-
-  info(message: string, fields?: LogFields): void {
-    this.#log('info', message, fields)
-  }
-
-  warn(message: string, fields?: LogFields): void {
-    this.#log('warn', message, fields)
-  }
-
-  error(message: string, fields?: LogFields): void {
-    this.#log('error', message, fields)
-  }
-
-  fatal(message: string, fields?: LogFields): void {
-    this.#log('fatal', message, fields)
-  }
-
-  with(fields: LogFields): Logger {
+  return {
+    debug: method('debug'),
+    info: method('info'),
+    warn: method('warn'),
+    error: method('error'),
+    fatal: method('fatal'),
     // Derive from the root, because pino duplicates a field that is bound by nested child loggers.
-    return new PinoLogger(this.#root, { ...this.#fields, ...fields }, this.#filter)
-  }
-
-  #log(level: Level, message: string, fields: LogFields = {}): void {
-    if (!this.#pino.isLevelEnabled(level)) return
-    this.#pino[level](boundFields(fields, this.#filter), this.#filter(abridge(message)))
+    with: (fields) => pinoLogger(root, { ...bound, ...fields }, filter),
   }
 }

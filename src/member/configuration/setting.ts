@@ -1,4 +1,4 @@
-import type { ValueSchema } from './values.js'
+import { anyText, booleanValue, duration, emptyOr, type ValueSchema } from './values.js'
 
 /** Defines a setting for flags, environment variables, the configuration file and the help. */
 export interface Setting<T> {
@@ -18,6 +18,41 @@ export interface Setting<T> {
   readonly isList?: boolean
 }
 
-export function setting<T>(definition: Setting<T>): Setting<T> {
-  return definition
+/** Defines the settings under one heading of the help. */
+export class SettingGroup {
+  readonly #group: string
+
+  constructor(heading: string) {
+    this.#group = heading
+  }
+
+  setting<T>(definition: Omit<Setting<T>, 'group'>): Setting<T> {
+    return { group: this.#group, ...definition }
+  }
+
+  boolean(byDefault: boolean, description: string): Setting<boolean> {
+    const defaultText = String(byDefault)
+    return this.setting({
+      placeholder: '[boolean]',
+      description,
+      defaultText,
+      schema: booleanValue(),
+    })
+  }
+
+  duration(defaultText: string, description: string): Setting<number> {
+    return this.setting({ placeholder: '<duration>', description, defaultText, schema: duration() })
+  }
+
+  /** An optional path. `defaultNote` describes what applies without it. */
+  path(description: string, defaultNote = 'none'): Setting<string | undefined> {
+    const schema = emptyOr(anyText())
+    return this.setting({
+      placeholder: '<path>',
+      description,
+      defaultText: '',
+      defaultNote,
+      schema,
+    })
+  }
 }

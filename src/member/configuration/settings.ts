@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { securitySettings } from './security-settings.js'
-import { type Setting, setting } from './setting.js'
+import { type Setting, SettingGroup } from './setting.js'
 import {
   advertisedUrls,
   clientListenUrls,
@@ -11,7 +11,6 @@ import {
 } from './urls.js'
 import {
   anyText,
-  booleanValue,
   commaList,
   duration,
   durationOrZero,
@@ -24,14 +23,14 @@ import {
   readWith,
 } from './values.js'
 
-const member = 'Member:'
-const cluster = 'Cluster:'
-const compaction = 'Compaction:'
-const backups = 'Backups:'
-const limits = 'Limits:'
-const serving = 'Serving:'
-const features = 'Features:'
-const logging = 'Logging:'
+const member = new SettingGroup('Member:')
+const cluster = new SettingGroup('Cluster:')
+const compaction = new SettingGroup('Compaction:')
+const backups = new SettingGroup('Backups:')
+const limits = new SettingGroup('Limits:')
+const serving = new SettingGroup('Serving:')
+const features = new SettingGroup('Features:')
+const logging = new SettingGroup('Logging:')
 
 const memberName = v.pipe(
   v.string(),
@@ -43,78 +42,59 @@ const memberName = v.pipe(
  * key `a-b`.
  */
 export const settings = {
-  name: setting<string>({
-    group: member,
+  name: member.setting<string>({
     placeholder: '<text>',
     description: 'Human-readable name of this member',
     defaultText: 'default',
     schema: memberName,
   }),
-  'data-dir': setting<string | undefined>({
-    group: member,
-    placeholder: '<path>',
-    description: 'Path to the data directory',
-    defaultText: '',
-    defaultNote: '<name>.metastore',
-    schema: emptyOr(anyText()),
-  }),
-  'wal-dir': setting<string | undefined>({
-    group: member,
-    placeholder: '<path>',
-    description: 'Path to a dedicated directory for the write-ahead log',
-    defaultText: '',
-    defaultNote: 'the data directory',
-    schema: emptyOr(anyText()),
-  }),
-  engine: setting<'memory' | 'level'>({
-    group: member,
+  'data-dir': member.path('Path to the data directory', '<name>.metastore'),
+  'wal-dir': member.path(
+    'Path to a dedicated directory for the write-ahead log',
+    'the data directory',
+  ),
+  engine: member.setting<'memory' | 'level'>({
     placeholder: '<engine>',
     description:
       'Storage engine: "level" (LevelDB on disk) or "memory" (in memory, recovered from the write-ahead log)',
     defaultText: 'level',
     schema: oneOf(['memory', 'level']),
   }),
-  'listen-client-urls': setting<readonly (HostUrl | SocketUrl)[]>({
-    group: member,
+  'listen-client-urls': member.setting<readonly (HostUrl | SocketUrl)[]>({
     placeholder: '<urls>',
     description:
       'Comma-separated URLs to listen on for clients; port 0 picks a free port, and unix:///path listens on a Unix socket',
     defaultText: 'http://localhost:2379',
     schema: clientListenUrls(),
   }),
-  'advertise-client-urls': setting<readonly (HostUrl | SocketUrl)[] | undefined>({
-    group: member,
+  'advertise-client-urls': member.setting<readonly (HostUrl | SocketUrl)[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated client URLs to advertise to the cluster and its clients',
     defaultText: '',
     defaultNote: "the listen URLs, with 0.0.0.0 replaced by this machine's address",
     schema: emptyOr(clientUrls()),
   }),
-  'heartbeat-interval': setting<number>({
-    group: member,
+  'heartbeat-interval': member.setting<number>({
     placeholder: '<milliseconds>',
     description: 'Interval between Raft heartbeats',
     defaultText: '100',
     schema: integer(1, 10_000),
   }),
-  'election-timeout': setting<number>({
-    group: member,
+  'election-timeout': member.setting<number>({
     placeholder: '<milliseconds>',
     description:
       'Time without a heartbeat before a follower starts an election; at least 5 heartbeat intervals',
     defaultText: '1000',
     schema: integer(1, 50_000),
   }),
-  'watch-progress-notify-interval': setting<number>({
-    group: member,
+  'watch-progress-notify-interval': member.setting<number>({
     placeholder: '<duration>',
     description: 'Interval between progress notifications for idle watches that request them',
     defaultText: '10m',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'listen-peer-urls': setting<readonly HostUrl[] | undefined>({
-    group: cluster,
+  'listen-peer-urls': cluster.setting<readonly HostUrl[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated URLs to listen on for peers',
     defaultText: '',
@@ -122,75 +102,53 @@ export const settings = {
       'http://localhost:2380; a single-member cluster listens only once a member is added',
     schema: emptyOr(listenUrls()),
   }),
-  'initial-advertise-peer-urls': setting<readonly HostUrl[]>({
-    group: cluster,
+  'initial-advertise-peer-urls': cluster.setting<readonly HostUrl[]>({
     placeholder: '<urls>',
     description:
       "Comma-separated peer URLs to advertise to the cluster; an initial member's ID is derived from them",
     defaultText: 'http://localhost:2380',
     schema: advertisedUrls(),
   }),
-  'initial-cluster': setting<string>({
-    group: cluster,
+  'initial-cluster': cluster.setting<string>({
     placeholder: '<name=url,...>',
     description: 'Initial members and their peer URLs; ignored if the member already has data',
     defaultText: '',
     defaultNote: 'only this member',
     schema: anyText(),
   }),
-  'initial-cluster-state': setting<InitialClusterState>({
-    group: cluster,
+  'initial-cluster-state': cluster.setting<InitialClusterState>({
     placeholder: '<state>',
     description:
       '"new" bootstraps a cluster; "existing" joins a cluster to which this member has been added',
     defaultText: 'new',
     schema: oneOf(['new', 'existing']),
   }),
-  'initial-cluster-token': setting<string>({
-    group: cluster,
+  'initial-cluster-token': cluster.setting<string>({
     placeholder: '<text>',
     description: 'Token that gives clusters with the same peer URLs different IDs',
     defaultText: 'etcd-cluster',
     schema: anyText(),
   }),
-  'initial-election-tick-advance': setting<boolean>({
-    group: cluster,
-    placeholder: '[boolean]',
-    description:
-      'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
-    defaultText: 'true',
-    schema: booleanValue(),
-  }),
-  'max-learners': setting<number>({
-    group: cluster,
+  'initial-election-tick-advance': cluster.boolean(
+    true,
+    'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',
+  ),
+  'max-learners': cluster.setting<number>({
     placeholder: '<count>',
     description: 'Maximum number of learners (non-voting members)',
     defaultText: '1',
     schema: integer(1, 100),
   }),
-  'strict-reconfig-check': setting<boolean>({
-    group: cluster,
-    placeholder: '[boolean]',
-    description: 'Reject membership changes that could cause a loss of quorum',
-    defaultText: 'true',
-    schema: booleanValue(),
-  }),
-  'auto-promote': setting<boolean>({
-    group: cluster,
-    placeholder: '[boolean]',
-    description: 'Promote learners automatically once they have caught up',
-    defaultText: 'false',
-    schema: booleanValue(),
-  }),
-  'auto-replace': setting<boolean>({
-    group: cluster,
-    placeholder: '[boolean]',
-    description: 'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
-    defaultText: 'false',
-    schema: booleanValue(),
-  }),
-  'auto-replace-after': setting<number>({
-    group: cluster,
+  'strict-reconfig-check': cluster.boolean(
+    true,
+    'Reject membership changes that could cause a loss of quorum',
+  ),
+  'auto-promote': cluster.boolean(false, 'Promote learners automatically once they have caught up'),
+  'auto-replace': cluster.boolean(
+    false,
+    'Rejoin as a new member, as with --replace, if local data is lost or corrupt',
+  ),
+  'auto-replace-after': cluster.setting<number>({
     placeholder: '<duration>',
     description:
       'How long a member that lost its data must have been unreachable before --auto-replace replaces it',
@@ -198,8 +156,7 @@ export const settings = {
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  replace: setting<string>({
-    group: cluster,
+  replace: cluster.setting<string>({
     placeholder: '<name>',
     description:
       'Join the cluster in place of the named member, whose data is lost; ignored if this member already has data',
@@ -207,16 +164,11 @@ export const settings = {
     defaultNote: 'none',
     schema: anyText(),
   }),
-  'force-new-cluster': setting<boolean>({
-    group: cluster,
-    placeholder: '[boolean]',
-    description:
-      'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
-    defaultText: 'false',
-    schema: booleanValue(),
-  }),
-  'corrupt-check-time': setting<number>({
-    group: cluster,
+  'force-new-cluster': cluster.boolean(
+    false,
+    'Remove all other members and keep the local data; use for a single start after a permanent loss of quorum',
+  ),
+  'corrupt-check-time': cluster.setting<number>({
     placeholder: '<duration>',
     description:
       "Interval between the leader's full corruption checks; 0s disables them and the check after startup",
@@ -224,8 +176,7 @@ export const settings = {
     schema: durationOrZero('must be a duration such as 4h or 30m, or 0s to disable'),
     fileNumberUnit: 'ns',
   }),
-  'compact-hash-check-time': setting<number>({
-    group: cluster,
+  'compact-hash-check-time': cluster.setting<number>({
     placeholder: '<duration>',
     description:
       'Interval at which the leader compares the hashes of the latest compaction across members',
@@ -233,109 +184,88 @@ export const settings = {
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'wait-cluster-ready-timeout': setting<number>({
-    group: cluster,
+  'wait-cluster-ready-timeout': cluster.setting<number>({
     placeholder: '<duration>',
     description: 'Maximum time to wait for a leader at startup before serving clients',
     defaultText: '5s',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'snapshot-catchup-entries': setting<number>({
-    group: cluster,
+  'snapshot-catchup-entries': cluster.setting<number>({
     placeholder: '<count>',
     description:
       'Number of log entries (up to 64 MiB) retained for slow followers; a follower that is further behind receives a snapshot',
     defaultText: '10000',
     schema: integer(1, 10_000_000),
   }),
-  'auto-compaction-mode': setting<'periodic' | 'revision'>({
-    group: compaction,
+  'auto-compaction-mode': compaction.setting<'periodic' | 'revision'>({
     placeholder: '<mode>',
     description:
       'Unit of --auto-compaction-retention: "periodic" for time, "revision" for revisions',
     defaultText: 'periodic',
     schema: oneOf(['periodic', 'revision']),
   }),
-  'auto-compaction-retention': setting<string>({
-    group: compaction,
+  'auto-compaction-retention': compaction.setting<string>({
     placeholder: '<amount>',
     description:
       'History to retain: a duration or number of hours (periodic), or a number of revisions; 0 disables auto-compaction',
     defaultText: '0',
     schema: anyText(),
   }),
-  'backup-directory': setting<string | undefined>({
-    group: backups,
-    placeholder: '<path>',
-    description:
-      'Directory for scheduled backups, which one member writes; set the same value on all members',
-    defaultText: '',
-    defaultNote: 'no backups',
-    schema: emptyOr(anyText()),
-  }),
-  'backup-every': setting<number>({
-    group: backups,
+  'backup-directory': backups.path(
+    'Directory for scheduled backups, which one member writes; set the same value on all members',
+    'no backups',
+  ),
+  'backup-every': backups.setting<number>({
     placeholder: '<duration>',
     description: 'Interval between scheduled backups',
     defaultText: '24h',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'backup-keep': setting<number>({
-    group: backups,
+  'backup-keep': backups.setting<number>({
     placeholder: '<count>',
     description: 'Number of most recent backups to keep',
     defaultText: '7',
     schema: integer(1, 1_000_000),
   }),
-  'max-txn-ops': setting<number>({
-    group: limits,
+  'max-txn-ops': limits.setting<number>({
     placeholder: '<count>',
     description:
       'Maximum number of operations in each list (compare, success, failure) of a transaction',
     defaultText: '128',
     schema: integer(1, 1_000_000),
   }),
-  'max-request-bytes': setting<number>({
-    group: limits,
+  'max-request-bytes': limits.setting<number>({
     placeholder: '<bytes>',
     description: 'Maximum size of a write request',
     defaultText: '1572864',
     schema: integer(1, 1_073_741_824),
   }),
-  'quota-backend-bytes': setting<number>({
-    group: limits,
+  'quota-backend-bytes': limits.setting<number>({
     placeholder: '<bytes>',
     description:
       'Storage quota; each key version counts as its key and value plus 256 bytes, and each lease as 64 bytes; 0 or less means no limit',
     defaultText: '0',
     schema: quotaBytes(),
   }),
-  'quota-alarm-clears': setting<boolean>({
-    group: limits,
-    placeholder: '[boolean]',
-    description:
-      'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
-    defaultText: 'true',
-    schema: booleanValue(),
-  }),
-  'row-cache-bytes': setting<number>({
-    group: limits,
+  'quota-alarm-clears': limits.boolean(
+    true,
+    'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
+  ),
+  'row-cache-bytes': limits.setting<number>({
     placeholder: '<bytes>',
     description: 'Size of the cache for recently read or written keys and values; 0 disables it',
     defaultText: '67108864',
     schema: integer(0, 17_179_869_184),
   }),
-  'max-concurrent-streams': setting<number>({
-    group: limits,
+  'max-concurrent-streams': limits.setting<number>({
     placeholder: '<count>',
     description: 'Maximum number of concurrent streams per connection',
     defaultText: '4294967295',
     schema: integer(1, 4_294_967_295),
   }),
-  'max-client-connections': setting<number>({
-    group: limits,
+  'max-client-connections': limits.setting<number>({
     placeholder: '<count>',
     description:
       'Maximum number of client connections; 0 means as many as the file descriptor limit allows',
@@ -343,38 +273,23 @@ export const settings = {
     schema: integer(0, 4_294_967_295),
   }),
   ...securitySettings,
-  'listen-metrics-urls': setting<readonly HostUrl[] | undefined>({
-    group: serving,
+  'listen-metrics-urls': serving.setting<readonly HostUrl[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated additional URLs that serve only the metrics and health endpoints',
     defaultText: '',
     defaultNote: 'none',
     schema: emptyOr(listenUrls()),
   }),
-  metrics: setting<'basic' | 'extensive'>({
-    group: serving,
+  metrics: serving.setting<'basic' | 'extensive'>({
     placeholder: '<amount>',
     description:
       'Level of detail for metrics: "basic", or "extensive" to add gRPC latency histograms',
     defaultText: 'basic',
     schema: oneOf(['basic', 'extensive']),
   }),
-  'enable-grpc-gateway': setting<boolean>({
-    group: serving,
-    placeholder: '[boolean]',
-    description: 'Serve the HTTP/JSON API on the client URLs',
-    defaultText: 'true',
-    schema: booleanValue(),
-  }),
-  ui: setting<boolean>({
-    group: serving,
-    placeholder: '[boolean]',
-    description: 'Serve the web UI on the client URLs; requires --enable-grpc-gateway',
-    defaultText: 'true',
-    schema: booleanValue(),
-  }),
-  cors: setting<readonly string[] | undefined>({
-    group: serving,
+  'enable-grpc-gateway': serving.boolean(true, 'Serve the HTTP/JSON API on the client URLs'),
+  ui: serving.boolean(true, 'Serve the web UI on the client URLs; requires --enable-grpc-gateway'),
+  cors: serving.setting<readonly string[] | undefined>({
     placeholder: '<origins>',
     description:
       'Comma-separated origins allowed by CORS, such as https://example.org; "*" allows all',
@@ -383,8 +298,7 @@ export const settings = {
     isList: true,
     schema: emptyOr(commaList()),
   }),
-  'host-whitelist': setting<readonly string[]>({
-    group: serving,
+  'host-whitelist': serving.setting<readonly string[]>({
     placeholder: '<hosts>',
     description:
       'Comma-separated host names accepted in HTTP requests without TLS; "*" accepts any, except from browser scripts',
@@ -392,16 +306,14 @@ export const settings = {
     isList: true,
     schema: commaList(),
   }),
-  'grpc-server': setting<GrpcServerKind>({
-    group: serving,
+  'grpc-server': serving.setting<GrpcServerKind>({
     placeholder: '<kind>',
     description:
       'gRPC server implementation: "own" (built in, faster) or "grpc-js" (@grpc/grpc-js)',
     defaultText: 'own',
     schema: oneOf(['own', 'grpc-js']),
   }),
-  'feature-gates': setting<ReadonlySet<FeatureGate>>({
-    group: features,
+  'feature-gates': features.setting<ReadonlySet<FeatureGate>>({
     placeholder: '<gate=bool,...>',
     description:
       'Comma-separated feature gates. LeaseCheckpoint preserves remaining lease TTLs across leader changes ' +
@@ -411,31 +323,27 @@ export const settings = {
     defaultNote: 'CompactHashCheck=true',
     schema: featureGates(),
   }),
-  'log-level': setting<LogLevel>({
-    group: logging,
+  'log-level': logging.setting<LogLevel>({
     placeholder: '<level>',
     description: 'Minimum log level: debug, info, warn, error, panic or fatal',
     defaultText: 'info',
     schema: oneOf(['debug', 'info', 'warn', 'error', 'panic', 'fatal']),
   }),
-  'warning-unary-request-duration': setting<number>({
-    group: logging,
+  'warning-unary-request-duration': logging.setting<number>({
     placeholder: '<duration>',
     description: 'Log unary requests that take longer than this',
     defaultText: '300ms',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'warning-apply-duration': setting<number>({
-    group: logging,
+  'warning-apply-duration': logging.setting<number>({
     placeholder: '<duration>',
     description: 'Log requests that take longer than this to apply or to read their keys',
     defaultText: '100ms',
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'log-outputs': setting<readonly LogOutput[]>({
-    group: logging,
+  'log-outputs': logging.setting<readonly LogOutput[]>({
     placeholder: '<outputs>',
     description:
       'Comma-separated log outputs: stderr, stdout, or file paths such as /var/log/etcd.log',
@@ -444,8 +352,7 @@ export const settings = {
     isList: true,
     schema: readWith(logOutputs),
   }),
-  'log-format': setting<'json' | 'console' | undefined>({
-    group: logging,
+  'log-format': logging.setting<'json' | 'console' | undefined>({
     placeholder: '<format>',
     description: 'Log format: "json", or "console" for human-readable output',
     defaultText: '',

@@ -236,8 +236,9 @@ function parse(text: string): ReadonlySet<FeatureGate> | string {
 function readGate(part: string, on: Set<FeatureGate>): string | undefined {
   const at = part.indexOf('=')
   const name = part.slice(0, at < 0 ? undefined : at).trim()
-  const value = at < 0 ? undefined : booleanOf(part.slice(at + 1).trim())
-  if (value === undefined) return 'must be of the form Gate=true,Gate=false'
+  const read = readValue(booleanValue(), at < 0 ? '' : part.slice(at + 1).trim())
+  if ('problem' in read) return 'must be of the form Gate=true,Gate=false'
+  const { value } = read
   const gate = supported.find((each) => each === name)
   if (gate !== undefined) {
     if (value) on.add(gate)
@@ -246,12 +247,6 @@ function readGate(part: string, on: Set<FeatureGate>): string | undefined {
   }
   if (!onlyOff.includes(name)) return `${excerpt(name)} is not a feature gate`
   return value ? `feature gate ${name} is not supported by metastore` : undefined
-}
-
-/** Reads a boolean as Go does. */
-function booleanOf(text: string): boolean | undefined {
-  if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true
-  return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined
 }
 
 export interface AuthTokenConfiguration {
