@@ -6,6 +6,7 @@ import { AuthService } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
+import type { StoreContext } from './context.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
 import { type LeaseService, startLeases } from './lease/lease-service.js'
@@ -182,12 +183,9 @@ function connect(
   state: ReplicatedState,
   node: RaftNode,
 ): ReplicatedStore {
-  const { engine, clock, limits, onBackgroundError, release = thisRelease } = options
-  const headers = new Headers(options.clusterId, state, node)
-  const { maxTxnOperations, maxRequestBytes } = limits
-  const configuration = () => node.configuration
-  const versions = new MemberVersions({ engine, state, configuration, release })
-  const proposer = new Proposer({ engine, clock, node, versions, state, maxRequestBytes })
+  const context = contextOf(options, state, node)
+  const { clock, headers, nextTurn, onBackgroundError } = context
+  const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const operations = new OperationCounts(clock)
   state.countIn(operations)
@@ -196,8 +194,8 @@ function connect(
     clock,
     header: () => headers.now(),
     progressIntervalMs: options.progressIntervalMs,
-    fragmentBytes: maxRequestBytes + messageOverheadBytes,
-    nextTurn: options.nextTurn,
+    fragmentBytes: limits.maxRequestBytes + messageOverheadBytes,
+    nextTurn,
     onReadError: (error) => onBackgroundError('reading history for a watch', error),
   })
   state.onEvents((batch) => hub.publish(batch))
@@ -207,106 +205,83 @@ function connect(
     if (state.keyValues.alarms.stop(options.node.memberId)) options.onCorrupt?.()
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
-  const leases = startLeases({ ...options, state, node, headers, proposer, requestTimeoutMs })
-  const { nextTurn } = options
-  const housekeeping = startHousekeeping(options, { state, node, proposer })
-  const cluster = openCluster(options, { state, node, proposer, headers, leases })
-  const { members } = cluster
-  const publisher = new SelfPublisher({
-    engine,
-    state,
-    node,
-    proposer,
-    versions,
-    release,
-    clock,
-    onBackgroundError,
-    quota: quotaOf(limits),
-  })
+  const leases = startLeases({ ...options, ...context, requestTimeoutMs })
+  const compactions = new Compactions({ ...context, autoCompaction })
+  const indexSaver = indexSaving && startIndexSaver({ ...context, saving: indexSaving })
+  const cluster = openCluster(options, context, leases)
+  const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })
   const auth = new AuthService({
-    state,
-    node,
-    headers,
-    proposer,
-    clock,
-    random: options.random,
+    ...context,
     passwords: options.passwords ?? new BcryptPasswords(defaultBcryptCost),
     tokenTtlMs: options.tokenTtlMs ?? defaultTokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),
   })
   return new ReplicatedStore({
+    ...context,
     auth,
-    engine,
-    state,
-    node,
     hub,
-    headers,
-    proposer,
     leases,
-    ...housekeeping,
+    compactions,
+    indexSaver,
     cluster,
     operations,
-    members,
-    versions,
     publisher,
-    maxTxnOperations,
-    nextTurn,
-    clock,
+    maxTxnOperations: limits.maxTxnOperations,
     reads: new ReadBudget(clock, nextTurn, limits.maxReadBytes),
   })
 }
 
-/** Starts compaction and the periodic saving of the key index. */
-function startHousekeeping(
+function contextOf(
   options: OpenStoreOptions,
-  { state, node, proposer }: Pick<ClusterParts, 'state' | 'node' | 'proposer'>,
-) {
-  const { engine, clock, nextTurn, autoCompaction, indexSaving, onBackgroundError } = options
+  state: ReplicatedState,
+  node: RaftNode,
+): StoreContext {
+  const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
+  const { maxRequestBytes } = options.limits
+  const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
-  const backgroundTurn = backgroundTurnOf({ clock, nextTurn, hasWrites })
-  const shared = { state, clock, backgroundTurn, onBackgroundError }
+  const versions = new MemberVersions({ engine, state, configuration, release })
   return {
-    backgroundTurn,
-    compactions: new Compactions({ ...shared, engine, node, proposer, autoCompaction }),
-    indexSaver: indexSaving && startIndexSaver({ ...shared, saving: indexSaving }),
+    engine,
+    state,
+    node,
+    headers: new Headers(options.clusterId, state, node),
+    proposer: new Proposer({ engine, clock, node, versions, state, maxRequestBytes }),
+    members: new Members({ engine, configuration, staticMembers }),
+    versions,
+    clock,
+    random,
+    nextTurn,
+    backgroundTurn: backgroundTurnOf({ clock, nextTurn, hasWrites }),
+    onBackgroundError: options.onBackgroundError,
   }
-}
-
-interface ClusterParts {
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly proposer: Proposer
-  readonly headers: Headers
-  readonly leases: LeaseService
 }
 
 /** Sets up membership tracking and the handler for requests forwarded to the leader. */
 function openCluster(
   options: OpenStoreOptions,
-  { state, node, proposer, headers, leases }: ClusterParts,
+  context: StoreContext,
+  leases: LeaseService,
 ): ClusterService {
-  const { engine, clock, random, staticMembers = [], memberLimits, onMembers } = options
-  const { onHealed = () => {}, openToPeers = async () => {}, onBackgroundError } = options
-  const configuration = () => node.configuration
-  const members = new Members({ engine, configuration, staticMembers })
+  const { state, node, members } = context
+  const {
+    electionTimeoutMs,
+    onMembers,
+    onHealed = () => {},
+    openToPeers = async () => {},
+  } = options
   if (onMembers !== undefined) {
     onMembers(members.list())
     state.onMembers(() => onMembers(members.list()))
   }
-  const limits = { ...defaultMemberLimits, ...memberLimits }
+  const limits = { ...defaultMemberLimits, ...options.memberLimits }
   const cluster = new ClusterService({
-    node,
-    members,
-    proposer,
-    headers,
-    random,
+    ...context,
     limits,
     openToPeers,
     onHealed,
-    clock,
-    electionTimeoutMs: options.electionTimeoutMs,
-    onBackgroundError,
+    electionTimeoutMs,
   })
   node.onForwardedRequest(async (request, signal) => {
     const forwarded = ForwardedRequest.decode(request)

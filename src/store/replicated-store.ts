@@ -1,10 +1,9 @@
 import type { BackgroundTask } from '../base/background-task.js'
 import type { ByteShare } from '../base/byte-budget.js'
 import { anonymous, program } from '../base/caller.js'
-import type { Clock } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import { isPromise } from '../base/realm.js'
-import type { RaftNode, RaftStatus } from '../consensus/driver/index.js'
+import type { RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
   type AlarmResponse,
@@ -41,7 +40,7 @@ import {
   type TxnResponse,
 } from '../wire/index.js'
 import type { AuthService } from './auth/auth-service.js'
-import type { Engine } from './engine/index.js'
+import type { StoreContext } from './context.js'
 import { Changes } from './kv/changes.js'
 import { RangeStreams } from './kv/range-streams.js'
 import type { ReadBudget } from './kv/read-budget.js'
@@ -55,51 +54,38 @@ import {
 } from './kv/request-checks.js'
 import type { LeaseService } from './lease/lease-service.js'
 import { readLeased } from './lease/leased-keys.js'
-import { Alarms } from './maintenance/alarms.js'
+import { handleAlarm } from './maintenance/alarms.js'
 import type { Compactions } from './maintenance/compaction.js'
-import { Downgrades } from './maintenance/downgrades.js'
+import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
 import { Snapshots } from './maintenance/snapshots.js'
 import type { ClusterService } from './membership/cluster.js'
-import type { MemberAttributes, MemberInfo, Members, MemberVersions } from './membership/members.js'
+import type { MemberAttributes, MemberInfo } from './membership/members.js'
 import { requireRecordedUrls } from './membership/replacement-urls.js'
 import type { SelfPublisher } from './membership/self-publisher.js'
 import {
   type CommandResponse,
+  downgradeTarget,
   permissionsForRange,
   type RangeResult,
   recordedMember,
 } from './mvcc/index.js'
 import type { OperationCounts } from './operation-counts.js'
-import type { Proposer } from './proposer.js'
-import type { Headers, ReplicatedState } from './replicated-state.js'
 import type { CallOptions, MembersOptions, StorageStatus, Store, WatchStatus } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
-export interface ReplicatedStoreParts {
-  readonly engine: Engine
-  readonly state: ReplicatedState
-  readonly node: RaftNode
+export interface ReplicatedStoreParts extends StoreContext {
   readonly hub: WatchHub
-  readonly headers: Headers
-  readonly proposer: Proposer
   readonly leases: LeaseService
   readonly compactions: Compactions
   readonly indexSaver: BackgroundTask | undefined
-  readonly members: Members
-  readonly versions: MemberVersions
   readonly publisher: SelfPublisher
   readonly auth: AuthService
   readonly cluster: ClusterService
   readonly operations: OperationCounts
   readonly reads: ReadBudget
-  readonly clock: Clock
   /** Maximum operations in each part of a transaction. etcd's default is 128. */
   readonly maxTxnOperations: number
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
-  /** Pauses between steps of background work, for longer while writes are in flight. */
-  readonly backgroundTurn: () => Promise<void>
 }
 
 /**
@@ -111,13 +97,9 @@ export class ReplicatedStore implements Store {
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   readonly #parts: ReplicatedStoreParts
-  readonly #compactions: Compactions
-  readonly #leases: LeaseService
   readonly #rangeStreams: RangeStreams
   readonly #changes: Changes
   readonly #hashes: Hashes
-  readonly #alarms: Alarms
-  readonly #downgrades: Downgrades
   readonly #snapshots: Snapshots
 
   constructor(parts: ReplicatedStoreParts) {
@@ -125,13 +107,9 @@ export class ReplicatedStore implements Store {
     this.auth = parts.auth
     this.cluster = parts.cluster
     this.operations = parts.operations
-    this.#compactions = parts.compactions
-    this.#leases = parts.leases
     this.#rangeStreams = new RangeStreams(parts)
     this.#changes = new Changes(parts)
     this.#hashes = new Hashes(parts)
-    this.#alarms = new Alarms(parts)
-    this.#downgrades = new Downgrades(parts)
     this.#snapshots = new Snapshots(parts)
   }
 
@@ -191,22 +169,22 @@ export class ReplicatedStore implements Store {
   }
 
   compact(init: Partial<CompactionRequest>, options?: CallOptions): Promise<CompactionResponse> {
-    return this.#compactions.compact(init, options)
+    return this.#parts.compactions.compact(init, options)
   }
 
   defragment(options?: CallOptions): Promise<void> {
-    return this.#compactions.defragment(options)
+    return this.#parts.compactions.defragment(options)
   }
 
   leaseGrant(init: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
-    return this.#leases.grant(init, options)
+    return this.#parts.leases.grant(init, options)
   }
 
   leaseRevoke(
     init: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
   ): Promise<LeaseRevokeResponse> {
-    return this.#leases.revoke(init, options)
+    return this.#parts.leases.revoke(init, options)
   }
 
   leaseKeepAlive(
@@ -214,18 +192,18 @@ export class ReplicatedStore implements Store {
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
     this.operations.keepAlives++
-    return this.#leases.keepAlive(init, options)
+    return this.#parts.leases.keepAlive(init, options)
   }
 
   leaseTimeToLive(
     init: Partial<LeaseTimeToLiveRequest>,
     options?: CallOptions,
   ): Promise<LeaseTimeToLiveResponse> {
-    return this.#leases.timeToLive(init, options)
+    return this.#parts.leases.timeToLive(init, options)
   }
 
   leaseLeases(options?: CallOptions): Promise<LeaseLeasesResponse> {
-    return this.#leases.list(options)
+    return this.#parts.leases.list(options)
   }
 
   hashKv(init: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
@@ -265,11 +243,11 @@ export class ReplicatedStore implements Store {
   }
 
   alarm(init: Partial<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
-    return this.#alarms.alarm(init, options)
+    return handleAlarm(this.#parts, init, options)
   }
 
   downgrade(init: Partial<DowngradeRequest>, options?: CallOptions): Promise<DowngradeResponse> {
-    return this.#downgrades.downgrade(init, options)
+    return handleDowngrade(this.#parts, init, options)
   }
 
   async members(options: MembersOptions = {}): Promise<readonly MemberInfo[]> {
@@ -303,7 +281,7 @@ export class ReplicatedStore implements Store {
    * resolves immediately.
    */
   untilLeasesExpired(): Promise<void> {
-    return this.#leases.untilExpired()
+    return this.#parts.leases.untilExpired()
   }
 
   /**
@@ -347,7 +325,6 @@ export class ReplicatedStore implements Store {
   storageStatus(): StorageStatus {
     const { totalBytes, inUseBytes } = this.#parts.engine.sizes()
     const { quota, alarms, leases } = this.#parts.state.keyValues
-    const downgradeTarget = this.#downgrades.target
     return {
       totalBytes,
       inUseBytes,
@@ -355,7 +332,7 @@ export class ReplicatedStore implements Store {
       quotaUsedBytes: quota.usedBytes,
       leases: leases.size,
       alarms: alarms.concerningAll,
-      downgradeTarget,
+      downgradeTarget: downgradeTarget(this.#parts.engine),
     }
   }
 
@@ -397,13 +374,13 @@ export class ReplicatedStore implements Store {
 
   async close(): Promise<void> {
     this.#parts.publisher.close()
-    this.#leases.close()
+    this.#parts.leases.close()
     this.cluster.close()
     this.#parts.proposer.close()
     this.#parts.hub.close()
     this.#rangeStreams.close()
     await this.#parts.indexSaver?.close()
-    await Promise.all([this.auth.close(), this.#hashes.close(), this.#compactions.close()])
+    await Promise.all([this.auth.close(), this.#hashes.close(), this.#parts.compactions.close()])
     await this.#parts.node.close()
     await this.#parts.engine.close()
   }

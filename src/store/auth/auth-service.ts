@@ -1,8 +1,5 @@
 import { anonymous, type Caller, program } from '../../base/caller.js'
-import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import type { Random } from '../../base/random.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import {
   AuthenticateRequest,
   AuthenticateResponse,
@@ -16,22 +13,15 @@ import {
   CommandHeader,
   type GrantTokenResponse,
 } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
-import type { Proposer } from '../proposer.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { Auth, CallOptions, Credentials } from '../store.js'
 import type { JsonWebTokens } from './json-web-tokens.js'
 import type { Passwords } from './passwords.js'
 import { logIndexOf, randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
 
-export interface AuthServiceParts {
-  readonly state: ReplicatedState
-  readonly node: Pick<RaftNode, 'readIndex'>
-  readonly headers: Headers
-  readonly proposer: Proposer
+export interface AuthServiceParts extends StoreContext {
   readonly passwords: Passwords
-  readonly clock: Clock
-  readonly random: Random
   /** Idle timeout of a simple token. */
   readonly tokenTtlMs: number
   /** If set, used instead of simple tokens. */

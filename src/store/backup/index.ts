@@ -1,7 +1,2 @@
-export {
-  EtcdSnapshot,
-  encodeSnapshot,
-  raiseRevision,
-  type SnapshotSummary,
-} from './etcd-snapshot.js'
+export { EtcdSnapshot, encodeSnapshot, raiseRevision } from './etcd-snapshot.js'
 export { writeSnapshotFile } from './snapshot-file.js'

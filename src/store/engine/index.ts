@@ -8,8 +8,6 @@ export type {
   RowChanges,
   RowRange,
   RowScan,
-  ScanPriority,
-  Values,
 } from './engine.js'
 export { LevelEngine, type LevelEngineOptions } from './level/level-engine.js'
 export { peekRows } from './level/peek-rows.js'

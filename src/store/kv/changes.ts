@@ -1,7 +1,6 @@
 import { toByteString } from '../../base/bytes.js'
 import { program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import {
   ChangesRequest,
   ChangesResponse,
@@ -9,8 +8,8 @@ import {
   EventType,
   RangeRequest,
 } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import { deletionEvent, keysOf, permissionsForRange } from '../mvcc/index.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 import { checkKey } from './request-checks.js'
 
@@ -30,19 +29,11 @@ const maxWindow = 4096
 /** A larger window is reread in smaller parts, because the newest changes are returned first. */
 const maxPartBytes = 8 * 1024 * 1024
 
-export interface ChangesParts {
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly headers: Headers
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
-}
-
 /** Reads the history backwards. */
 export class Changes {
-  readonly #parts: ChangesParts
+  readonly #parts: StoreContext
 
-  constructor(parts: ChangesParts) {
+  constructor(parts: StoreContext) {
     this.#parts = parts
   }
 

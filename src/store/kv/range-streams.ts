@@ -1,9 +1,8 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { type RangeRequest, RangeResponse } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import type { RangePiece, RangePieces } from '../mvcc/index.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
 import { checkRangeStream } from './request-checks.js'
@@ -14,13 +13,8 @@ const pieceSize = { maxKeys: 1000, maxBytes: 1024 * 1024 }
 /** Each open stream holds one response and an engine view until it is fully consumed. */
 const maxOpenStreams = 100
 
-interface RangeStreamsParts {
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly headers: Headers
+interface RangeStreamsParts extends StoreContext {
   readonly reads: ReadBudget
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
 }
 
 /** Serves RangeStream. Each chunk is read only after the client has consumed the previous one. */

@@ -28,6 +28,7 @@ import {
   LeaseTimeToLiveResponse,
   type ResponseHeader,
 } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import { followLeadership } from '../membership/leadership.js'
 import { singleKey } from '../mvcc/index.js'
 import type { Proposer } from '../proposer.js'
@@ -225,20 +226,13 @@ export class LeaseService {
  */
 const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 
-export interface LeasesOptions {
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly headers: Headers
-  readonly proposer: Proposer
-  readonly clock: Clock
+export interface LeasesOptions extends StoreContext {
   readonly leaseClock?: Clock | undefined
-  readonly random: Random
   readonly electionTimeoutMs: number
   /** Whether remaining lease TTLs are preserved across leader changes. */
   readonly leaseCheckpoints?: boolean | undefined
   /** Timeout for a request to the leader. */
   readonly requestTimeoutMs: number
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /** Creates the lease service, which revokes expired leases while `node` is the leader. */

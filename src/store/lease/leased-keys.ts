@@ -1,10 +1,9 @@
 import { fromByteString, toByteString } from '../../base/bytes.js'
 import { type Caller, program } from '../../base/caller.js'
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import { singleKey } from '../mvcc/index.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 
 const maxKeysOfLease = 20
@@ -12,17 +11,9 @@ const maxKeysOfLease = 20
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
 
-export interface LeasedKeysParts {
-  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf' | 'betweenEntries'>
-  readonly node: Pick<RaftNode, 'readIndex'>
-  readonly headers: Headers
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
-}
-
 /** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(
-  { state, node, headers, nextTurn }: LeasedKeysParts,
+  { state, node, headers, nextTurn }: StoreContext,
   limit: number,
   options: CallOptions = {},
 ): Promise<LeasedResponse> {
@@ -62,7 +53,7 @@ export async function readLeased(
  * lease without keys.
  */
 function visibleKeys(
-  { keyValues: { auth } }: LeasedKeysParts['state'],
+  { keyValues: { auth } }: StoreContext['state'],
   caller: Caller,
   attached: Buffer[],
 ): Buffer[] | undefined {

@@ -1,39 +1,23 @@
 import { MetastoreError } from '../../base/errors.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from '../../wire/index.js'
-import type { Proposer } from '../proposer.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
+import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
-
-export interface AlarmsParts {
-  readonly state: ReplicatedState
-  readonly node: Pick<RaftNode, 'readIndex'>
-  readonly headers: Headers
-  readonly proposer: Proposer
-}
 
 const knownActions: readonly number[] = Object.values(AlarmAction)
 const knownKinds: readonly number[] = Object.values(AlarmType)
 
-/** Lists, raises and clears alarms on request. */
-export class Alarms {
-  readonly #parts: AlarmsParts
-
-  constructor(parts: AlarmsParts) {
-    this.#parts = parts
-  }
-
-  /** See {@link Store.alarm}. */
-  async alarm(init: Partial<AlarmRequest>, options?: CallOptions): Promise<AlarmResponse> {
-    const request = AlarmRequest.create(init)
-    check(request)
-    if (request.action !== AlarmAction.GET) {
-      return this.#parts.proposer.propose({ alarm: request }, options)
-    }
-    await this.#parts.node.readIndex(options)
-    const alarms = this.#parts.state.keyValues.alarms.list(request.alarm)
-    return AlarmResponse.create({ header: this.#parts.headers.now(), alarms })
-  }
+/** Lists, raises or clears alarms. See {@link Store.alarm}. */
+export async function handleAlarm(
+  { state, node, headers, proposer }: StoreContext,
+  init: Partial<AlarmRequest>,
+  options?: CallOptions,
+): Promise<AlarmResponse> {
+  const request = AlarmRequest.create(init)
+  check(request)
+  if (request.action !== AlarmAction.GET) return proposer.propose({ alarm: request }, options)
+  await node.readIndex(options)
+  const alarms = state.keyValues.alarms.list(request.alarm)
+  return AlarmResponse.create({ header: headers.now(), alarms })
 }
 
 function check({ action, alarm }: AlarmRequest): void {

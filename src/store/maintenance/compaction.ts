@@ -1,26 +1,15 @@
 import { abortable, writeCanceledError } from '../../base/cancel-signal.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { hasCode } from '../../base/errors.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
-import type { Engine } from '../engine/index.js'
+import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
 import { Sweeper } from '../mvcc/index.js'
-import type { Proposer } from '../proposer.js'
-import type { ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 
-export interface CompactionParts {
-  readonly engine: Engine
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly proposer: Proposer
-  readonly clock: Clock
+export interface CompactionParts extends StoreContext {
   /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
-  /** Pauses between steps of background work, for longer while writes are in flight. */
-  readonly backgroundTurn: () => Promise<void>
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /**

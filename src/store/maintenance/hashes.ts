@@ -1,26 +1,13 @@
 import { abortable } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
-import type { Engine } from '../engine/index.js'
+import type { StoreContext } from '../context.js'
 import type { Compaction, Pause, StateHash } from '../mvcc/index.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
   readonly bypassCache?: boolean
-}
-
-export interface HashesParts {
-  readonly engine: Engine
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly headers: Headers
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
-  /** Pauses between steps of background work, for longer while writes are in flight. */
-  readonly backgroundTurn: () => Promise<void>
 }
 
 /** Maximum concurrent hash requests. Each holds an engine view and some memory. */
@@ -32,7 +19,7 @@ const maxBytesAtCompaction = 2 * 1024 ** 3
 
 /** Hashes this member's state incrementally, so that requests are not blocked. */
 export class Hashes {
-  readonly #parts: HashesParts
+  readonly #parts: StoreContext
   readonly #inFlight = new Set<Promise<StateHash>>()
   /**
    * Hashes of recent compactions by ascending revision, computed before the compacted rows were
@@ -41,7 +28,7 @@ export class Hashes {
   readonly #compactions = new Map<number, Promise<StateHash | undefined>>()
   #closed = false
 
-  constructor(parts: HashesParts) {
+  constructor(parts: StoreContext) {
     this.#parts = parts
     // As in etcd, compactions replayed at startup are not hashed.
     const indexAtStart = parts.node.lastIndex

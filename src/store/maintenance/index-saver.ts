@@ -1,8 +1,8 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
+import type { StoreContext } from '../context.js'
 import type { IndexFolder } from '../mvcc/index.js'
-import type { ReplicatedState } from '../replicated-state.js'
 
 /** Where and when the key index is saved. */
 export interface IndexSaving extends IndexFolder {
@@ -15,13 +15,8 @@ export interface IndexSaving extends IndexFolder {
   readonly leastChanges?: number
 }
 
-export interface IndexSaverParts {
-  readonly state: ReplicatedState
+export interface IndexSaverParts extends StoreContext {
   readonly saving: IndexSaving
-  readonly clock: Clock
-  /** Pauses between steps of background work, for longer while writes are in flight. */
-  readonly backgroundTurn: () => Promise<void>
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 const defaultIntervalMs = 10_000

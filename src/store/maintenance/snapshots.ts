@@ -3,17 +3,8 @@ import { MetastoreError } from '../../base/errors.js'
 import { etcdStorageVersion } from '../../base/version.js'
 import { SnapshotResponse } from '../../wire/index.js'
 import { encodeSnapshot } from '../backup/index.js'
-import type { Members, MemberVersions } from '../membership/members.js'
-import type { ReplicatedState } from '../replicated-state.js'
+import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
-
-export interface SnapshotsParts {
-  readonly state: ReplicatedState
-  readonly members: Members
-  readonly versions: MemberVersions
-  /** Yields to the event loop. */
-  readonly nextTurn: () => Promise<void>
-}
 
 /** Maximum concurrent snapshots. Each holds an engine view. */
 const maxSnapshots = 4
@@ -21,10 +12,10 @@ const maxBlobBytes = 1024 * 1024
 
 /** Creates backups in etcd's snapshot format. */
 export class Snapshots {
-  readonly #parts: SnapshotsParts
+  readonly #parts: StoreContext
   #openCount = 0
 
-  constructor(parts: SnapshotsParts) {
+  constructor(parts: StoreContext) {
     this.#parts = parts
   }
 

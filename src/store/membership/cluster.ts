@@ -1,9 +1,9 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { type Clock, pause, type Timer } from '../../base/clock.js'
+import { pause, type Timer } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
-import { type Random, randomPositiveId } from '../../base/random.js'
-import { chooseSuccessor, type MemberChange, type RaftNode } from '../../consensus/driver/index.js'
+import { randomPositiveId } from '../../base/random.js'
+import { chooseSuccessor, type MemberChange } from '../../consensus/driver/index.js'
 import {
   AddedMember,
   Command,
@@ -21,8 +21,8 @@ import {
   MemberUpdateResponse,
   type ResponseHeader,
 } from '../../wire/index.js'
-import { internalHeader, type Proposer } from '../proposer.js'
-import type { Headers } from '../replicated-state.js'
+import type { StoreContext } from '../context.js'
+import { internalHeader } from '../proposer.js'
 import type { CallOptions, Cluster } from '../store.js'
 import { followLeadership } from './leadership.js'
 import {
@@ -49,15 +49,8 @@ const healIntervalMs = 500
 /** How often a new leader checks whether all members have responded. */
 const responsePollMs = 10
 
-export interface ClusterServiceParts {
-  readonly node: RaftNode
-  readonly members: Members
-  readonly proposer: Proposer
-  readonly headers: Headers
-  readonly random: Random
-  readonly clock: Clock
+export interface ClusterServiceParts extends StoreContext {
   readonly electionTimeoutMs: number
-  readonly onBackgroundError: (what: string, error: unknown) => void
   readonly limits: MemberLimits
   /** Starts accepting peer connections. Called before a member is added. */
   readonly openToPeers: () => Promise<void>

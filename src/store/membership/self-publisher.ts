@@ -1,27 +1,17 @@
 import { CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import type { RaftNode } from '../../consensus/driver/index.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
-import type { Engine } from '../engine/index.js'
+import type { StoreContext } from '../context.js'
 import { type Release, recordedMember } from '../mvcc/index.js'
-import type { Proposer } from '../proposer.js'
-import type { ReplicatedState } from '../replicated-state.js'
-import type { MemberAttributes, MemberVersions } from './members.js'
+import type { MemberAttributes } from './members.js'
 
 const retryDelayMs = 1000
 
-export interface SelfPublisherParts {
-  readonly engine: Engine
-  readonly state: ReplicatedState
-  readonly node: RaftNode
-  readonly proposer: Proposer
-  readonly versions: MemberVersions
+export interface SelfPublisherParts extends StoreContext {
   readonly release: Release
-  readonly clock: Clock
   /** The storage quota that this member was started with. */
   readonly quota: Pick<SetQuota, 'bytes' | 'alarmStays'>
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /** Publishes this member's name, URLs, versions and configured storage quota to the cluster. */

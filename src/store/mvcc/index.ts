@@ -10,16 +10,10 @@ export {
 export type { StateHash } from './hash.js'
 export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'
-export type { Lease, LeaseListener } from './lease-table.js'
+export type { Lease } from './lease-table.js'
 export { isRemovedMember, recordedMember } from './member-record.js'
-export type { PrefixOwner, PrefixReservation } from './prefix-reservation.js'
-export {
-  deletionEvent,
-  type History,
-  type HistoryChunk,
-  type HistoryReadOptions,
-  type RevisionEvents,
-} from './reads/history.js'
+export type { PrefixOwner } from './prefix-reservation.js'
+export { deletionEvent } from './reads/history.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
 export { Rejection } from './rejection.js'
 export {
@@ -43,5 +37,5 @@ export {
   storedVersions,
   versionRows,
 } from './stored-versions.js'
-export { Sweeper, type SweepTarget } from './sweeper.js'
+export { Sweeper } from './sweeper.js'
 export type { ApplyOutcome, CommandResponse, Compaction } from './writes/commands.js'

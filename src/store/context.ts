@@ -1,0 +1,25 @@
+import type { Clock } from '../base/clock.js'
+import type { Random } from '../base/random.js'
+import type { RaftNode } from '../consensus/driver/index.js'
+import type { Engine } from './engine/index.js'
+import type { Members, MemberVersions } from './membership/members.js'
+import type { Proposer } from './proposer.js'
+import type { Headers, ReplicatedState } from './replicated-state.js'
+
+/** What the services of one store share. */
+export interface StoreContext {
+  readonly engine: Engine
+  readonly state: ReplicatedState
+  readonly node: RaftNode
+  readonly headers: Headers
+  readonly proposer: Proposer
+  readonly members: Members
+  readonly versions: MemberVersions
+  readonly clock: Clock
+  readonly random: Random
+  /** Yields to the event loop. */
+  readonly nextTurn: () => Promise<void>
+  /** Pauses between steps of background work, for longer while writes are in flight. */
+  readonly backgroundTurn: () => Promise<void>
+  readonly onBackgroundError: (what: string, error: unknown) => void
+}
