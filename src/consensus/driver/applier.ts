@@ -5,12 +5,10 @@ import {
   type Entry,
   isMember,
   type LogPosition,
-  type MemberId,
-  type Raft,
 } from '../raft/index.js'
-import type { LogStorage } from '../wal/log-storage.js'
+import type { NodeContext } from './context.js'
 import { PendingProposal, payloadOf, proposalDataOf } from './proposals.js'
-import type { AppliedEntry, StateMachine } from './state-machine.js'
+import type { AppliedEntry } from './state-machine.js'
 
 /** Larger batches would delay heartbeats and other callers. */
 const maxBatchEntries = 1024
@@ -33,8 +31,7 @@ class RemoteEntry implements AppliedEntry {
   reject(): void {}
 }
 
-interface ApplierOptions {
-  readonly stateMachine: StateMachine
+interface ApplierOptions extends NodeContext {
   readonly applied: LogPosition
   /** Looks up the proposal for an entry that has no attachment. */
   readonly proposalOf: (entry: Entry) => PendingProposal | undefined
@@ -47,9 +44,6 @@ interface ApplierOptions {
   readonly onApplied: (applied: LogPosition) => void
   /** Called whenever all committed entries are applied. */
   readonly onIdle: () => void
-  /** Called if an apply fails. No further entries are applied. */
-  readonly onFailure: (error: Error) => void
-  readonly defer: (callback: () => void) => void
 }
 
 /** Applies committed entries to the state machine in order, one batch at a time. */
@@ -195,23 +189,15 @@ function isConfigurationChange({ kind }: Entry): boolean {
   return kind === 'configuration'
 }
 
-interface MembershipOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly log: LogStorage
-  /** Called once this member's removal has been applied. */
-  readonly onRemoved: () => void
-}
-
 /** Applies membership changes and detects this member's removal. */
 export class Membership {
-  readonly #options: MembershipOptions
+  readonly #options: NodeContext
   /** The latest durable configuration. Updated before the state machine applies the change. */
   configuration: Configuration
   #wasMember: boolean
   #removed = false
 
-  constructor(options: MembershipOptions) {
+  constructor(options: NodeContext) {
     this.#options = options
     this.configuration = options.raft.configuration
     this.#wasMember = isMember(this.configuration, options.memberId)

@@ -1,20 +1,10 @@
 import { asBuffer } from '../../base/bytes.js'
-import type { MemberId, Raft } from '../raft/index.js'
-import type { ProposalLimits } from './options.js'
+import type { NodeContext } from './context.js'
 import { isOverloaded, payloadOf, proposalIdOf } from './proposals.js'
-import type { StateMachine } from './state-machine.js'
-import type { NodeMessage, Transport } from './transport.js'
+import type { NodeMessage } from './transport.js'
 
 type ProposalsMessage = Extract<NodeMessage, { type: 'proposals' }>
 type RejectionReason = Extract<NodeMessage, { type: 'proposals-refused' }>['reason']
-
-interface ForwardedProposalsOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly limits: ProposalLimits
-  readonly transport: Transport | undefined
-  readonly stateMachine: Pick<StateMachine, 'validate'>
-}
 
 interface ProposalIds {
   readonly run: number
@@ -27,14 +17,14 @@ interface ProposalIds {
  * Without that guarantee, no reply is sent.
  */
 export class ForwardedProposals {
-  readonly #options: ForwardedProposalsOptions
+  readonly #options: NodeContext
   readonly #duplicates = new DuplicateFilter()
   /** The term at startup. Proposals accepted before the restart are not remembered. */
   readonly #startTerm: number
   /** The highest term seen in a message. */
   #seenTerm: number
 
-  constructor(options: ForwardedProposalsOptions) {
+  constructor(options: NodeContext) {
     this.#options = options
     this.#startTerm = options.raft.status().term
     this.#seenTerm = this.#startTerm

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import { type MemberId, type Raft, reachedByQuorum } from '../raft/index.js'
+import { type MemberId, reachedByQuorum } from '../raft/index.js'
+import type { NodeContext } from './context.js'
 
 /** Maximum time charged for an isolated stall, unless two heartbeat intervals are longer. */
 const stallChargeMs = 200
@@ -59,16 +60,9 @@ export class ServingClock implements Clock {
   }
 }
 
-interface LeaderHealthOptions {
-  readonly memberId: MemberId
-  readonly raft: Pick<Raft, 'status' | 'logStatus' | 'configuration'>
-  readonly clock: Clock
-  readonly tickMs: number
-  readonly heartbeatTicks: number
-  readonly electionTicks: number
+interface LeaderHealthOptions extends NodeContext {
   /** Called once per election timeout while the leader's disk is stalled and a quorum's is not. */
   readonly onDiskStalled: () => void
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 /**

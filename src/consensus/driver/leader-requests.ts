@@ -5,25 +5,19 @@ import {
   readCanceledError,
   withLinkedSource,
 } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import { type MemberId, noMember, type Raft } from '../raft/index.js'
+import { type MemberId, noMember } from '../raft/index.js'
+import type { NodeContext } from './context.js'
 import type { LeaderConditions } from './leadership.js'
 import type { WaitOptions } from './options.js'
-import type { Transport } from './transport.js'
 
 /** Maximum number of concurrent requests. Further ones are rejected. */
 const maxHandledRequests = 4096
 
 export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<Buffer>
 
-interface LeaderRequestsOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly clock: Clock
-  readonly transport: Transport | undefined
+interface LeaderRequestsOptions extends NodeContext {
   readonly conditions: LeaderConditions
-  readonly timeoutMs: number
   /** Delay before retrying a member that responded with `not-leader`. */
   readonly retryMs: number
 }

@@ -9,19 +9,12 @@ import {
   type Raft,
   type Role,
 } from '../raft/index.js'
+import type { NodeContext } from './context.js'
 import type { WaitOptions } from './options.js'
 import { PendingRequest, PendingRequests } from './pending-requests.js'
 
-interface ElectionsOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly clock: Clock
+interface ElectionsOptions extends NodeContext {
   readonly conditions: LeaderConditions
-  readonly tickMs: number
-  readonly electionTicks: number
-  readonly heartbeatTicks: number
-  readonly initialElectionTickAdvance: boolean
-  readonly timeoutMs: number
   /** Called when Raft has pending work. */
   readonly onWork: () => void
 }

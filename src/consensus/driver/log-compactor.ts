@@ -1,22 +1,13 @@
 import { isNoSpace } from '../../base/io-errors.js'
-import type { LogPosition, Raft, SnapshotMetadata, StoredLog } from '../raft/index.js'
+import type { LogPosition, SnapshotMetadata, StoredLog } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
 import { isSingleMember } from './applier.js'
-import type { SnapshotStore } from './snapshots/snapshot-store.js'
-import type { SnapshotCapture, StateMachine } from './state-machine.js'
+import type { NodeContext } from './context.js'
+import type { SnapshotCapture } from './state-machine.js'
 
-interface LogCompactorOptions {
-  readonly raft: Raft
-  readonly log: LogStorage
-  readonly stateMachine: StateMachine
-  /** Present if the state machine is in memory and the member has a data directory. */
-  readonly snapshots: SnapshotStore | undefined
-  readonly snapshotThresholdBytes: number
-  readonly lastSnapshotBytes: number
-  readonly retention: LogRetention
+interface LogCompactorOptions extends NodeContext {
   /** The oldest index from which a follower resumes after a snapshot, or Infinity. */
   readonly oldestNeededIndex: () => number
-  readonly onFailure: (error: Error) => void
 }
 
 /**

@@ -11,28 +11,19 @@ import {
   type SoftState,
 } from '../raft/index.js'
 import { Applier, isSingleMember, Membership } from './applier.js'
-import type { BootstrappedNode } from './bootstrap.js'
 import { CommitUpdateTimer } from './commit-updates.js'
+import type { NodeContext } from './context.js'
 import { ForwardedProposals } from './forwarded-proposals.js'
 import { LeaderHealth } from './leader-health.js'
 import { LeaderRequests } from './leader-requests.js'
 import { Elections, LeaderConditions, RoleListeners } from './leadership.js'
 import { LogCompactor } from './log-compactor.js'
-import type { NodeSettings, RaftNodeOptions } from './options.js'
 import { isApplyingBehind, ProposalEncoder, Proposals } from './proposals.js'
 import { ForwardedReads, LinearizableReads } from './read-index.js'
 import { type ReadyHost, ReadyLoop, ReadyScheduler } from './ready-loop.js'
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
 import { SnapshotSender } from './snapshots/snapshot-sender.js'
 import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
-
-interface NodeEvents {
-  /** Called on a fatal error. */
-  readonly onFailure: (cause: unknown) => void
-  readonly onRemoved: () => void
-}
-
-type CommonOptions = ReturnType<typeof commonOptions>
 
 /** Wires up a node's components, and connects them to the Ready loop. The node starts them. */
 export class NodeComponents implements ReadyHost {
@@ -50,39 +41,33 @@ export class NodeComponents implements ReadyHost {
   readonly applier: Applier
   readonly loop: ReadyLoop
   readonly commitUpdates: CommitUpdateTimer
-  readonly #common: CommonOptions
+  readonly #context: NodeContext
   readonly #forwardedProposals: ForwardedProposals
   readonly #forwardedReads: ForwardedReads
 
-  constructor(
-    options: RaftNodeOptions,
-    settings: NodeSettings,
-    bootstrapped: BootstrappedNode,
-    events: NodeEvents,
-  ) {
-    const common = commonOptions(options, settings, bootstrapped, events)
-    const { memberId, raft, clock, run, transport, defer } = common
-    this.#common = common
-    this.proposals = new Proposals({ ...common, encoder: new ProposalEncoder(memberId, run) })
-    this.reads = new LinearizableReads(common)
+  constructor(context: NodeContext) {
+    const { memberId, raft, clock, run, transport, defer } = context
+    this.#context = context
+    this.proposals = new Proposals({ ...context, encoder: new ProposalEncoder(memberId, run) })
+    this.reads = new LinearizableReads(context)
     this.conditions = new LeaderConditions(raft, clock)
-    this.snapshotSender = this.#createSnapshotSender(common)
-    this.snapshotReceiver = this.#createSnapshotReceiver(common)
+    this.snapshotSender = this.#createSnapshotSender(context)
+    this.snapshotReceiver = this.#createSnapshotReceiver(context)
     const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
-    this.compactor = new LogCompactor({ ...common, oldestNeededIndex })
-    this.membership = new Membership(common)
-    this.applier = this.#createApplier(common)
-    this.#forwardedReads = new ForwardedReads(common)
-    this.#forwardedProposals = new ForwardedProposals(common)
+    this.compactor = new LogCompactor({ ...context, oldestNeededIndex })
+    this.membership = new Membership(context)
+    this.applier = this.#createApplier(context)
+    this.#forwardedReads = new ForwardedReads(context)
+    this.#forwardedProposals = new ForwardedProposals(context)
     const onDiskStalled = () => void this.elections.tryTransfer()
-    this.health = new LeaderHealth({ ...common, onDiskStalled })
+    this.health = new LeaderHealth({ ...context, onDiskStalled })
     const scheduler = new ReadyScheduler(defer)
     this.loop = new ReadyLoop(this, { memberId, raft, transport, scheduler })
     const onWork = () => this.loop.schedule()
     const { conditions } = this
     this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
-    this.elections = new Elections({ ...common, conditions, onWork })
-    this.leaderRequests = new LeaderRequests({ ...common, conditions, retryMs: settings.tickMs })
+    this.elections = new Elections({ ...context, conditions, onWork })
+    this.leaderRequests = new LeaderRequests({ ...context, conditions, retryMs: context.tickMs })
   }
 
   /**
@@ -91,7 +76,7 @@ export class NodeComponents implements ReadyHost {
    */
   receive(message: PeerMessage): void {
     const membersOnly = isNodeMessage(message) || message.type.endsWith('-response')
-    if (membersOnly && !isMember(this.#common.raft.configuration, message.from)) return
+    if (membersOnly && !isMember(this.#context.raft.configuration, message.from)) return
     if (isNodeMessage(message)) {
       const problem = this.#handleNodeMessage(message)
       if (problem !== undefined) this.dropped(message, problem)
@@ -101,15 +86,15 @@ export class NodeComponents implements ReadyHost {
   }
 
   admits(message: Message): boolean {
-    const { raft, limits } = this.#common
+    const { raft, limits } = this.#context
     if (message.type === 'heartbeat-response') this.health.heartbeatAcknowledged(message.from)
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     return !hasEntries || !isApplyingBehind(raft.logStatus, limits)
   }
 
   submitWaiting(): void {
-    if (this.proposals.hasWaiting) this.proposals.submit(this.#common.raft)
-    if (this.reads.hasWaiting) this.reads.startRound(this.#common.raft)
+    if (this.proposals.hasWaiting) this.proposals.submit(this.#context.raft)
+    if (this.reads.hasWaiting) this.reads.startRound(this.#context.raft)
   }
 
   submitSnapshot(): boolean {
@@ -124,12 +109,12 @@ export class NodeComponents implements ReadyHost {
     if (wasLeader) this.#forwardedReads.leadershipLost()
     if (wasLeader && role !== 'leader') this.snapshotSender.leadershipLost()
     this.reads.leaderChanged()
-    this.roles.change(role, this.#common.raft.term)
+    this.roles.change(role, this.#context.raft.term)
     this.conditions.check()
   }
 
   leaderChanged(leaderId: MemberId, term: number): void {
-    this.#common.onLeaderChange?.(leaderId, term)
+    this.#context.onLeaderChange?.(leaderId, term)
   }
 
   sendSnapshotsAmong(messages: readonly Message[]): readonly PeerMessage[] {
@@ -150,7 +135,7 @@ export class NodeComponents implements ReadyHost {
 
   persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {
     const write = { snapshot, entries, hardState, configuration: undefined, mustSync }
-    return this.#common.log.append(write)
+    return this.#context.log.append(write)
   }
 
   logReplaced(): void {
@@ -179,7 +164,7 @@ export class NodeComponents implements ReadyHost {
   }
 
   dropped(message: PeerMessage, problem: string): void {
-    this.#common.onDropped?.(message, problem)
+    this.#context.onDropped?.(message, problem)
   }
 
   entriesLost(message: Message): void {
@@ -188,18 +173,18 @@ export class NodeComponents implements ReadyHost {
 
   /** The member stores no entries until restarted, but serves reads for as long as it can. */
   outOfSpace(error: MetastoreError): void {
-    const { raft } = this.#common
+    const { raft } = this.#context
     this.proposals.outOfSpace(error, raft.status().commit, isSingleMember(raft.configuration))
     this.loop.guard(() => void this.elections.tryTransfer())
   }
 
   failed(cause: unknown): void {
-    this.#common.onFailure(cause)
+    this.#context.onFailure(cause)
   }
 
   /** Returns why the message is invalid, or undefined. */
   #handleNodeMessage(message: NodeMessage): string | undefined {
-    const { memberId, raft } = this.#common
+    const { memberId, raft } = this.#context
     if (message.to !== memberId) return 'addressed to another member'
     if (message.from === memberId) return 'sender and recipient are the same member'
     switch (message.type) {
@@ -219,32 +204,32 @@ export class NodeComponents implements ReadyHost {
     }
   }
 
-  #createSnapshotSender(common: CommonOptions): SnapshotSender {
+  #createSnapshotSender(context: NodeContext): SnapshotSender {
     return new SnapshotSender({
-      ...common,
-      applied: () => (this.applier.isIdle ? this.applier.applied : undefined),
+      ...context,
+      appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
       onEnded: () => this.loop.schedule(),
     })
   }
 
-  #createSnapshotReceiver(common: CommonOptions): SnapshotReceiver {
+  #createSnapshotReceiver(context: NodeContext): SnapshotReceiver {
     return new SnapshotReceiver({
-      ...common,
+      ...context,
       step: (request) => {
-        this.loop.guard(() => common.raft.step(request))
+        this.loop.guard(() => context.raft.step(request))
         this.loop.schedule()
       },
       onStaged: () => this.loop.schedule(),
     })
   }
 
-  #createApplier(common: CommonOptions): Applier {
+  #createApplier(context: NodeContext): Applier {
     return new Applier({
-      ...common,
+      ...context,
       proposalOf: (entry) => this.proposals.proposalOf(entry),
       applyConfigurationChanges: (entries) => this.membership.applyChanges(entries),
       onApplied: ({ index, term }) => {
-        common.raft.applied(index)
+        context.raft.applied(index)
         this.proposals.appliedTo({ index, term })
         this.reads.appliedTo(index)
         this.compactor.afterApply({ index, term })
@@ -256,34 +241,5 @@ export class NodeComponents implements ReadyHost {
         if (this.snapshotReceiver.hasStaged) this.loop.schedule()
       },
     })
-  }
-}
-
-/** Options shared by several components. */
-function commonOptions(
-  options: RaftNodeOptions,
-  settings: NodeSettings,
-  bootstrapped: BootstrappedNode,
-  events: NodeEvents,
-) {
-  const { memberId, clock, transport, stateMachine, onDropped, onLeaderChange } = options
-  let lastId = 0
-  return {
-    ...settings,
-    ...bootstrapped,
-    ...events,
-    memberId,
-    clock,
-    transport,
-    stateMachine,
-    onDropped,
-    onLeaderChange,
-    onBackgroundError: options.onBackgroundError ?? (() => {}),
-    limits: settings.proposalLimits,
-    timeoutMs: settings.requestTimeoutMs,
-    /** A random number for this run of the process. */
-    run: options.random.below(0x1_0000_0000),
-    /** Returns a new id for each ReadIndex round. */
-    nextId: () => ++lastId,
   }
 }

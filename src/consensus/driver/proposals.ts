@@ -1,6 +1,5 @@
 import { asBuffer, emptyBuffer } from '../../base/bytes.js'
 import { writeCanceledError } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import type { ErrorCode } from '../../base/error-catalogue.js'
 import { MetastoreError } from '../../base/errors.js'
 import {
@@ -15,10 +14,11 @@ import {
   type Proposal,
   type Raft,
 } from '../raft/index.js'
+import type { NodeContext } from './context.js'
 import type { ProposalLimits, ProposeOptions } from './options.js'
 import { PendingRequest, type PendingRequestOwner, PendingRequests } from './pending-requests.js'
 import type { AppliedEntry } from './state-machine.js'
-import type { NodeMessage, Transport } from './transport.js'
+import type { NodeMessage } from './transport.js'
 
 type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
 
@@ -26,14 +26,8 @@ type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
 const maxMessageBytes = 1024 * 1024
 const maxMessageCount = 1024
 
-interface ProposalsOptions {
-  readonly memberId: MemberId
-  readonly clock: Clock
-  readonly limits: ProposalLimits
-  readonly timeoutMs: number
+interface ProposalsOptions extends NodeContext {
   readonly encoder: ProposalEncoder
-  /** Undefined if there are no other members. */
-  readonly transport: Transport | undefined
 }
 
 /**

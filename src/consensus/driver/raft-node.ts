@@ -60,7 +60,17 @@ export class RaftNode {
     this.#settings = settings
     this.#raft = bootstrapped.raft
     this.#log = bootstrapped.log
-    this.#components = new NodeComponents(options, settings, bootstrapped, {
+    let lastId = 0
+    this.#components = new NodeComponents({
+      ...options,
+      ...settings,
+      ...bootstrapped,
+      transport: options.transport,
+      limits: settings.proposalLimits,
+      timeoutMs: settings.requestTimeoutMs,
+      run: options.random.below(0x1_0000_0000),
+      nextId: () => ++lastId,
+      onBackgroundError: options.onBackgroundError ?? (() => {}),
       onFailure: (cause) => this.#fail(cause),
       onRemoved: () => this.stopAfterRemoval(),
     })

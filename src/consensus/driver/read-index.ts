@@ -1,29 +1,16 @@
 import { readCanceledError } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import type { MetastoreError } from '../../base/errors.js'
-import { type MemberId, noMember, type Raft, type ReadState } from '../raft/index.js'
+import { noMember, type Raft, type ReadState } from '../raft/index.js'
+import type { NodeContext } from './context.js'
 import type { ReadIndexOptions } from './options.js'
 import { PendingRequest, PendingRequests } from './pending-requests.js'
-import type { NodeMessage, Transport } from './transport.js'
+import type { NodeMessage } from './transport.js'
 
 type ReadIndexResponse = Extract<NodeMessage, { type: 'read-index-response' }>
 
 const maxPendingReads = 65_536
 
 type PendingRead = PendingRequest<void>
-
-interface LinearizableReadsOptions {
-  readonly memberId: MemberId
-  /** Identifies this process run. Responses to an earlier run are ignored. */
-  readonly run: number
-  readonly clock: Clock
-  readonly timeoutMs: number
-  /** Ticks to wait before retrying an unanswered request. */
-  readonly electionTicks: number
-  readonly transport: Transport | undefined
-  /** Returns a new id for each round. */
-  readonly nextId: () => number
-}
 
 /**
  * Serves local linearizable reads. Waiting reads share one ReadIndex round, in which the leader
@@ -34,7 +21,7 @@ interface LinearizableReadsOptions {
  * confirm newer reads.
  */
 export class LinearizableReads {
-  readonly #options: LinearizableReadsOptions
+  readonly #options: NodeContext
   readonly #pending = new PendingRequests<PendingRead>({
     count: maxPendingReads,
     bytes: Number.POSITIVE_INFINITY,
@@ -46,7 +33,7 @@ export class LinearizableReads {
   #ticksSinceRequest: number | undefined
   #confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
 
-  constructor(options: LinearizableReadsOptions) {
+  constructor(options: NodeContext) {
     this.#options = options
   }
 
@@ -164,20 +151,12 @@ function isPending({ settled }: PendingRead): boolean {
 
 type ReadIndexRequest = Extract<NodeMessage, { type: 'read-index-request' }>
 
-interface ForwardedReadsOptions {
-  readonly memberId: MemberId
-  readonly raft: Raft
-  readonly transport: Transport | undefined
-  /** Returns a new id for each round. */
-  readonly nextId: () => number
-}
-
 /** ReadIndex rounds run on behalf of other members. Raft limits their number. */
 export class ForwardedReads {
-  readonly #options: ForwardedReadsOptions
+  readonly #options: NodeContext
   readonly #rounds = new Map<number, ReadIndexRequest>()
 
-  constructor(options: ForwardedReadsOptions) {
+  constructor(options: NodeContext) {
     this.#options = options
   }
 

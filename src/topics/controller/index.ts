@@ -1,3 +1,3 @@
 export type { BackupDatabase } from './metadata-backup.js'
 export { TopicCounts } from './topic-counts.js'
-export { Topics, type TopicsOptions } from './topics.js'
+export { Topics } from './topics.js'

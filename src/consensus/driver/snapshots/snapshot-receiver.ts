@@ -1,23 +1,13 @@
 import { abortable, CancelSource } from '../../../base/cancel-signal.js'
 import type { Clock } from '../../../base/clock.js'
 import { invariant, MetastoreError } from '../../../base/errors.js'
-import { noMember, type Raft } from '../../raft/index.js'
-import type { RaftNodeOptions } from '../options.js'
-import type { RestoredState, StateMachine } from '../state-machine.js'
+import { noMember } from '../../raft/index.js'
+import type { NodeContext } from '../context.js'
+import type { RestoredState } from '../state-machine.js'
 import type { SnapshotRequest } from '../transport.js'
-import {
-  decodeSnapshotStream,
-  encodeSnapshotMetadata,
-  type SnapshotStore,
-} from './snapshot-store.js'
+import { decodeSnapshotStream, encodeSnapshotMetadata } from './snapshot-store.js'
 
-interface SnapshotReceiverOptions {
-  readonly clock: Clock
-  readonly raft: Raft
-  readonly stateMachine: StateMachine
-  /** Present if the state machine is in memory and the member has a data directory. */
-  readonly snapshots: SnapshotStore | undefined
-  readonly onDropped: RaftNodeOptions['onDropped']
+interface SnapshotReceiverOptions extends NodeContext {
   /** Passes a `snapshot-request` to Raft without its data. */
   readonly step: (request: SnapshotRequest) => void
   /**

@@ -1,9 +1,9 @@
 import { CancelSource } from '../../../base/cancel-signal.js'
-import type { Clock } from '../../../base/clock.js'
 import { MetastoreError } from '../../../base/errors.js'
 import type { LogPosition, MemberId, Message, Raft } from '../../raft/index.js'
-import type { SnapshotCapture, StateMachine } from '../state-machine.js'
-import type { PeerMessage, SnapshotRequest, Transport } from '../transport.js'
+import type { NodeContext } from '../context.js'
+import type { SnapshotCapture } from '../state-machine.js'
+import type { PeerMessage, SnapshotRequest } from '../transport.js'
 import { encodeSnapshotStream } from './snapshot-store.js'
 
 /**
@@ -18,17 +18,11 @@ const retryDelayMs = 1_000
  */
 const progressTimeoutMs = 60_000
 
-interface SnapshotSenderOptions {
-  readonly raft: Raft
-  readonly stateMachine: StateMachine
-  readonly transport: Transport | undefined
-  readonly clock: Clock
+interface SnapshotSenderOptions extends NodeContext {
   /** The last applied entry; undefined while entries are being applied. */
-  readonly applied: () => LogPosition | undefined
+  readonly appliedIfIdle: () => LogPosition | undefined
   /** Called when a transfer finishes, after which Raft may have pending work. */
   readonly onEnded: () => void
-  /** Called when a transfer fails. It is retried if the member still needs a snapshot. */
-  readonly onBackgroundError: (what: string, error: unknown) => void
 }
 
 interface Transfer {
@@ -119,7 +113,7 @@ export class SnapshotSender {
   }
 
   #startTransfersIfIdle(): void {
-    const applied = this.#waiting.size === 0 ? undefined : this.#options.applied()
+    const applied = this.#waiting.size === 0 ? undefined : this.#options.appliedIfIdle()
     if (applied !== undefined) this.startTransfers(applied)
   }
 

@@ -1,0 +1,30 @@
+import type { Clock } from '../../base/clock.js'
+import type { MemberId } from '../raft/index.js'
+import type { BootstrappedNode } from './bootstrap.js'
+import type { NodeSettings, ProposalLimits, RaftNodeOptions } from './options.js'
+import type { StateMachine } from './state-machine.js'
+import type { Transport } from './transport.js'
+
+/** What the components of one node share. */
+export interface NodeContext extends NodeSettings, BootstrappedNode {
+  readonly memberId: MemberId
+  readonly clock: Clock
+  readonly limits: ProposalLimits
+  /** The default timeout for requests. */
+  readonly timeoutMs: number
+  readonly stateMachine: StateMachine
+  /** Undefined if there are no other members. */
+  readonly transport: Transport | undefined
+  /** A random number for this run of the process. Responses to an earlier run are ignored. */
+  readonly run: number
+  /** Returns a new id for each ReadIndex round. */
+  readonly nextId: () => number
+  readonly onDropped?: RaftNodeOptions['onDropped']
+  readonly onLeaderChange?: RaftNodeOptions['onLeaderChange']
+  /** Called on a failure from which the node recovers automatically. */
+  readonly onBackgroundError: (what: string, error: unknown) => void
+  /** Called on a fatal error. */
+  readonly onFailure: (cause: unknown) => void
+  /** Called once this member's removal has been applied. */
+  readonly onRemoved: () => void
+}
