@@ -1,9 +1,10 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import { topicKeeper } from '../../base/caller.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import type { CallOptions, MemberInfo, ReplicatedStore } from '../../store/index.js'
 import type { Broker } from '../../wire/index.js'
 import type { Brokers } from './brokers.js'
+import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
 import {
   allHostsOf,
@@ -16,12 +17,9 @@ import { putTopic } from './requests.js'
 
 const intervalMs = 1_000
 
-export interface HealerOptions {
-  readonly store: ReplicatedStore
+export interface HealerOptions extends BrokerContext {
   readonly metadata: Metadata
   readonly brokers: Brokers
-  readonly clock: Clock
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** A broker that is not a cluster member. */

@@ -1,8 +1,8 @@
 import { topicKeeper } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import type { Store } from '../../store/index.js'
+import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
 import { brokerKey, onlineKey } from './metadata-schema.js'
 import { exists, put, txn } from './requests.js'
@@ -13,13 +13,9 @@ const revokeTimeoutMs = 500
 /** Heartbeats per lease TTL, so that one or two can be lost. */
 const beatsPerLease = 3
 
-export interface HeartbeatOptions {
-  readonly memberId: bigint
-  readonly store: Store
+export interface HeartbeatOptions extends BrokerContext {
   readonly metadata: Metadata
-  readonly clock: Clock
   readonly leaseSeconds: number
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** Keeps this broker marked as online by renewing a lease. */

@@ -1,10 +1,7 @@
 import type { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import type { Logger } from '../../base/logger.js'
 import type { Transport } from '../../consensus/driver/index.js'
-import type { ReplicatedStore } from '../../store/index.js'
 import {
   AppendResponse,
   BrokerDone,
@@ -17,12 +14,12 @@ import {
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
+import type { BrokerContext } from './context.js'
 import { Heartbeat } from './heartbeat.js'
 import { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'
 import { Reconciler } from './reconciler.js'
 import { startCleaner } from './retention.js'
-import type { TopicCounts } from './topic-counts.js'
 
 /** Keeps responses below the default 4 MiB limit of gRPC clients. */
 const maxReadBytes = 3 * 1024 * 1024
@@ -35,17 +32,10 @@ export interface BrokerNetwork {
   isConnected(memberId: bigint): boolean
 }
 
-export interface LocalBrokerOptions {
-  readonly memberId: bigint
-  readonly store: ReplicatedStore
+export interface LocalBrokerOptions extends BrokerContext {
   readonly network: BrokerNetwork
-  readonly groups: PartitionGroups
-  readonly clock: Clock
-  readonly logger: Logger
-  readonly counts: TopicCounts
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** A member's topic runtime. Non-brokers also watch the metadata, to locate partition leaders. */
@@ -62,21 +52,15 @@ export class LocalBroker {
 
   /** Starts immediately and takes ownership of `groups`. */
   constructor(options: LocalBrokerOptions) {
-    const { memberId, store, clock, groups, network, onError } = options
+    const { memberId, groups, network } = options
     this.memberId = memberId
     this.groups = groups
     this.#network = network
-    this.metadata = new Metadata({ store, clock, onError })
-    const shared = { memberId, store, clock, onError, metadata: this.metadata }
-    this.reconciler = new Reconciler({
-      ...shared,
-      groups,
-      counts: options.counts,
-      logger: options.logger,
-      ask: (...request) => this.ask(...request),
-    })
+    this.metadata = new Metadata(options)
+    const shared = { ...options, metadata: this.metadata }
+    this.reconciler = new Reconciler({ ...shared, ask: (...request) => this.ask(...request) })
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
-    this.#cleaner = startCleaner({ metadata: this.metadata, groups, clock, onError })
+    this.#cleaner = startCleaner(shared)
     const callsOf = (id: bigint) =>
       new BrokerCalls(network.transport(id), (request, signal) => this.#handle(request, signal))
     this.#calls = callsOf(brokerCallsId)

@@ -1,13 +1,13 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import { topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { reservedSpan } from '../../base/reserved-keys.js'
 import { Watch } from '../../client/concurrency/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { EventType } from '../../wire/index.js'
+import type { BrokerContext } from './context.js'
 import { rangeMetadata } from './metadata-reads.js'
-import type { TopicCounts } from './topic-counts.js'
 
 /** How often a member checks whether it is the leader. */
 const checkMs = 5_000
@@ -27,12 +27,8 @@ export interface BackupDatabase {
   close(): Promise<void>
 }
 
-export interface MetadataBackupOptions {
-  readonly store: ReplicatedStore
-  readonly clock: Clock
+export interface MetadataBackupOptions extends BrokerContext {
   readonly open: () => Promise<BackupDatabase>
-  readonly counts: TopicCounts
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /**

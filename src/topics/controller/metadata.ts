@@ -1,11 +1,11 @@
 import { topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { reservedSpan } from '../../base/reserved-keys.js'
 import { Watch } from '../../client/concurrency/index.js'
-import type { ReplicatedStore } from '../../store/index.js'
 import { type Event, EventType, type KeyValue } from '../../wire/index.js'
+import type { BrokerContext } from './context.js'
 import { rangeMetadata } from './metadata-reads.js'
 import {
   decodeLeader,
@@ -18,12 +18,6 @@ import {
 
 const retryDelayMs = 100
 const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
-
-export interface MetadataOptions {
-  readonly store: ReplicatedStore
-  readonly clock: Clock
-  readonly onError: (what: string, error: unknown) => void
-}
 
 export interface KnownLeader extends Leader {
   readonly modRevision: number
@@ -42,7 +36,7 @@ export class Metadata {
   readonly topics = new Map<string, TopicMetadata>()
   /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
-  readonly #options: MetadataOptions
+  readonly #options: BrokerContext
   readonly #closing = new CancelSource()
   readonly #listeners = new Set<() => void>()
   #revision = 0
@@ -52,7 +46,7 @@ export class Metadata {
   #isReserved = false
 
   /** Starts loading. The cache is empty until {@link until} first resolves. */
-  constructor(options: MetadataOptions) {
+  constructor(options: BrokerContext) {
     this.#options = options
     void this.#follow()
   }

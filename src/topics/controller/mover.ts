@@ -1,10 +1,9 @@
 import { topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import type { Store } from '../../store/index.js'
 import type { BrokerRequest } from '../../wire/index.js'
-import type { PartitionGroups } from '../partitions/index.js'
+import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
 import { groupIdOf, type TopicMetadata, topicKey, withReplicas } from './metadata-schema.js'
 import { putTopic } from './requests.js'
@@ -14,18 +13,13 @@ const retryDelayMs = 200
 /** How long to wait for a broker to start its new replicas before retrying. */
 const startTimeoutMs = 5_000
 
-export interface MoverOptions {
-  readonly memberId: bigint
-  readonly store: Store
+export interface MoverOptions extends BrokerContext {
   readonly metadata: Metadata
-  readonly groups: PartitionGroups
-  readonly clock: Clock
   readonly ask: (
     id: bigint,
     request: Partial<BrokerRequest>,
     signal: CancelSignal,
   ) => Promise<unknown>
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** A moving partition, and the term in which this member leads it. */

@@ -3,8 +3,6 @@ import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
-import type { Logger } from '../../base/logger.js'
-import type { ReplicatedStore } from '../../store/index.js'
 import {
   encodeLeader,
   groupIdOf,
@@ -16,17 +14,10 @@ import {
 } from './metadata-schema.js'
 import { Mover, type MoverOptions } from './mover.js'
 import { createdAt, modifiedAt, put, txn } from './requests.js'
-import type { TopicCounts } from './topic-counts.js'
 
 const retryDelayMs = 200
 /** Minimum interval between passes, which batches changes. */
 const pauseMs = 5
-
-export interface ReconcilerOptions extends MoverOptions {
-  readonly store: ReplicatedStore
-  readonly counts: TopicCounts
-  readonly logger: Logger
-}
 
 /** A partition with a replica on this member. */
 interface Assignment {
@@ -40,7 +31,7 @@ interface Assignment {
  * after every change, so events missed during downtime do not matter.
  */
 export class Reconciler {
-  readonly #options: ReconcilerOptions
+  readonly #options: MoverOptions
   readonly #closing = new CancelSource()
   readonly #releases: readonly (() => void)[]
   readonly #listeners = new Set<() => void>()
@@ -55,7 +46,7 @@ export class Reconciler {
   #isRetryDue = false
   #running: Promise<void> | undefined
 
-  constructor(options: ReconcilerOptions) {
+  constructor(options: MoverOptions) {
     const { metadata, groups, memberId } = options
     this.#options = options
     this.#mover = new Mover(options)

@@ -1,8 +1,9 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { quote } from '../../base/quoting.js'
-import type { PartitionGroups, Retention } from '../partitions/index.js'
+import type { Retention } from '../partitions/index.js'
+import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
 import { groupIdOf, type TopicMetadata } from './metadata-schema.js'
 import { invalidTopic } from './placement.js'
@@ -26,11 +27,8 @@ export function readConfig(name: string, value: string): number | undefined {
   throw invalidTopic(`${name} must be a non-negative integer or -1, got ${quote(value)}`)
 }
 
-export interface CleanerOptions {
+export interface CleanerOptions extends BrokerContext {
   readonly metadata: Metadata
-  readonly groups: PartitionGroups
-  readonly clock: Clock
-  readonly onError: (what: string, error: unknown) => void
 }
 
 /** Enforces retention on the partitions that this member leads. */

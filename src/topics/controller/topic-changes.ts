@@ -1,10 +1,10 @@
 import { topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
-import { type Clock, pause } from '../../base/clock.js'
+import { pause } from '../../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { excerpt } from '../../base/quoting.js'
-import type { CallOptions, Store } from '../../store/index.js'
+import type { CallOptions } from '../../store/index.js'
 import {
   type AlterTopicConfigRequest,
   AlterTopicConfigResponse,
@@ -24,6 +24,7 @@ import {
 } from '../../wire/index.js'
 import type { Brokers } from './brokers.js'
 import type { Catalog, FoundTopic } from './catalog.js'
+import type { BrokerContext } from './context.js'
 import type { LocalBroker } from './local-broker.js'
 import {
   allHostsOf,
@@ -37,7 +38,6 @@ import {
 import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
 import { modifiedAt, putTopic, remove, removeAll, txn } from './requests.js'
 import { readConfig } from './retention.js'
-import type { TopicCounts } from './topic-counts.js'
 import { within } from './within.js'
 
 /** Total time a request may wait for brokers and leaders. */
@@ -52,13 +52,10 @@ const deleteTimeoutMs = 10_000
 /** How long new brokers may take to come online. */
 const onlineTimeoutMs = 5_000
 
-export interface TopicChangesParts {
-  readonly store: Store
-  readonly clock: Clock
+export interface TopicChangesParts extends BrokerContext {
   readonly broker: LocalBroker
   readonly brokers: Brokers
   readonly catalog: Catalog
-  readonly counts: TopicCounts
 }
 
 /** Creates and deletes topics: first the metadata, then the partitions on every broker. */

@@ -167,31 +167,25 @@ export class Topics {
   }
 
   async #open(): Promise<Work> {
-    const { store, network, clock, counts, brokerTimeoutSeconds, openGroups } = this.#options
-    const broker = new LocalBroker({
-      store,
-      network,
-      clock,
-      counts,
-      brokerTimeoutSeconds,
+    const { store, clock, openGroups, openBackup: open } = this.#options
+    const context = {
+      ...this.#options,
       groups: await openGroups(),
-      logger: this.#options.logger,
       memberId: store.getRaftStatus().nodeId,
-      onError: (what, error) => this.#warn(what, error),
-    })
+      onError: (what: string, error: unknown) => this.#warn(what, error),
+    }
+    const broker = new LocalBroker(context)
     const { catalog, brokers } = this
     const refresh = async (name: string, options: CallOptions): Promise<void> => {
       const found = await catalog.find({ name, topicId: 0 }, true, options)
       const revision = found?.stored.modRevision ?? 0
       await broker.metadata.until(() => broker.metadata.revision >= revision, options.signal)
     }
-    const onError = (what: string, error: unknown): void => this.#warn(what, error)
-    const { openBackup: open } = this.#options
     return {
       broker,
-      backup: open && startMetadataBackup({ store, clock, counts, open, onError }),
-      healer: startHealer({ store, clock, brokers, metadata: broker.metadata, onError }),
-      changes: new TopicChanges({ store, clock, broker, brokers, catalog, counts }),
+      backup: open && startMetadataBackup({ ...context, open }),
+      healer: startHealer({ ...context, brokers, metadata: broker.metadata }),
+      changes: new TopicChanges({ ...context, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh }),
     }
   }

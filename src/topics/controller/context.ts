@@ -1,0 +1,17 @@
+import type { Clock } from '../../base/clock.js'
+import type { Logger } from '../../base/logger.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import type { PartitionGroups } from '../partitions/index.js'
+import type { TopicCounts } from './topic-counts.js'
+
+/** What the topic components of one member share. */
+export interface BrokerContext {
+  readonly memberId: bigint
+  readonly store: ReplicatedStore
+  readonly groups: PartitionGroups
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly counts: TopicCounts
+  /** Called when background work fails. It is retried. */
+  readonly onError: (what: string, error: unknown) => void
+}
