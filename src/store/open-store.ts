@@ -9,7 +9,7 @@ import { backgroundTurnOf } from './background-turn.js'
 import type { StoreContext } from './context.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
-import { type LeaseService, startLeases } from './lease/lease-service.js'
+import { LeaseService } from './lease/lease-service.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
 import { type IndexSaving, startIndexSaver } from './maintenance/index-saver.js'
 import { ClusterService, encodeRemoval } from './membership/cluster.js'
@@ -205,7 +205,7 @@ function connect(
     if (state.keyValues.alarms.stop(options.node.memberId)) options.onCorrupt?.()
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
-  const leases = startLeases({ ...options, ...context, requestTimeoutMs })
+  const leases = new LeaseService({ ...options, ...context, requestTimeoutMs })
   const compactions = new Compactions({ ...context, autoCompaction })
   const indexSaver = indexSaving && startIndexSaver({ ...context, saving: indexSaving })
   const cluster = openCluster(options, context, leases)

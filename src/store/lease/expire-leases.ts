@@ -1,14 +1,9 @@
 import { hasCode } from '../../base/errors.js'
 import { isOlder } from '../../base/version.js'
 import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
 import { type Lease, namedGrantsVersion } from '../mvcc/index.js'
-import { internalHeader, type Proposer } from '../proposer.js'
-import type { ReplicatedState } from '../replicated-state.js'
-
-export interface ExpiryParts {
-  readonly proposer: Pick<Proposer, 'propose'>
-  readonly state: Pick<ReplicatedState, 'keyValues'>
-}
+import { internalHeader } from '../proposer.js'
 
 const namedGrantsHeader = CommandHeader.create({
   ...internalHeader,
@@ -21,7 +16,7 @@ const namedGrantsHeader = CommandHeader.create({
  * is too old to support this, only the ID is sent.
  */
 export async function expireLeases(
-  parts: ExpiryParts,
+  parts: StoreContext,
   ids: readonly bigint[],
   term: number,
 ): Promise<void> {
@@ -52,7 +47,7 @@ export async function expireLeases(
  * it cannot be confused with an earlier grant, which has none.
  * @returns false if any member is too old
  */
-async function enableNamedGrants({ proposer }: ExpiryParts, term: number): Promise<boolean> {
+async function enableNamedGrants({ proposer }: StoreContext, term: number): Promise<boolean> {
   const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }
   try {
     await proposer.propose(command, { onlyInTerm: term })

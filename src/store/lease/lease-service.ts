@@ -8,7 +8,7 @@ import {
 } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import { type Random, randomPositiveId } from '../../base/random.js'
+import { randomPositiveId } from '../../base/random.js'
 import { queueMicrotask } from '../../base/timers.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 import {
@@ -32,7 +32,7 @@ import type { StoreContext } from '../context.js'
 import { followLeadership } from '../membership/leadership.js'
 import { singleKey } from '../mvcc/index.js'
 import type { Proposer } from '../proposer.js'
-import type { Headers, ReplicatedState } from '../replicated-state.js'
+import type { ReplicatedState } from '../replicated-state.js'
 import type { CallOptions } from '../store.js'
 import type { Pace } from './due-batches.js'
 import { expireLeases } from './expire-leases.js'
@@ -42,21 +42,19 @@ import { Lessor } from './lessor.js'
 /** Maximum lease TTL, as in etcd. */
 const maxTtlSeconds = 9_000_000_000
 
-export interface LeaseServiceParts {
-  readonly lessor: Lessor
-  readonly leaderLeases: LeaderLeases
-  readonly node: Pick<RaftNode, 'status' | 'forwardToLeader'>
-  readonly state: Pick<ReplicatedState, 'keyValues' | 'readsOf'>
-  readonly clock: Clock
-  readonly random: Random
-  /** Shorter TTLs are rounded up to this value. */
-  readonly minTtlSeconds: number
+/**
+ * Small batches, so that a put waits a few milliseconds at most. 100,000 leases that expire
+ * together are revoked within tens of seconds.
+ */
+const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
+
+export interface LeasesOptions extends StoreContext {
+  readonly leaseClock?: Clock | undefined
+  readonly electionTimeoutMs: number
+  /** Whether remaining lease TTLs are preserved across leader changes. */
+  readonly leaseCheckpoints?: boolean | undefined
   /** Timeout for a request to the leader, including any elections. */
-  readonly timeoutMs: number
-  readonly proposer: Proposer
-  readonly headers: Headers
-  /** Unsubscribes from leadership changes. */
-  readonly release: () => void
+  readonly requestTimeoutMs: number
 }
 
 interface LeaderCall<Response> {
@@ -71,26 +69,59 @@ interface LeaderCall<Response> {
  * lease deadlines, so they are forwarded to the leader.
  */
 export class LeaseService {
-  readonly #parts: LeaseServiceParts
+  readonly #parts: LeasesOptions
+  readonly #lessor: Lessor
+  readonly #leaderLeases: LeaderLeases
+  /** Unsubscribes from leadership changes. */
+  readonly #release: () => void
+  /** Shorter TTLs are rounded up to this value. */
+  readonly #minTtlSeconds: number
 
-  constructor(parts: LeaseServiceParts) {
-    this.#parts = parts
+  /** Revokes expired leases whenever `node` is the leader, until closed. */
+  constructor(options: LeasesOptions) {
+    const { clock, state, node, proposer, electionTimeoutMs, onBackgroundError } = options
+    this.#parts = options
+    this.#minTtlSeconds = Math.ceil((1.5 * electionTimeoutMs) / 1000)
+    let term = 0
+    this.#lessor = new Lessor({
+      clock,
+      // The lease clock pauses while this leader cannot serve renewals.
+      leaseClock: options.leaseClock ?? node.servingClock,
+      expire: (ids) => expireLeases(options, ids, term),
+      pace: expiryPace,
+      checkpoint: (remainders) => proposeCheckpoints(proposer, remainders, term),
+      checkpoints: options.leaseCheckpoints === true,
+      lateRenewalTimeoutMs: options.requestTimeoutMs,
+      onError: (what, error) => {
+        if (!isExpected(error)) onBackgroundError(what, error)
+      },
+    })
+    state.keyValues.leases.listen(this.#lessor)
+    this.#release = followLeadership(node, clock, {
+      promote: (ledTerm) => {
+        term = ledTerm
+        // An injected lease clock does not advance during elections, so no extra time is needed.
+        this.#lessor.promote(options.leaseClock === undefined ? electionTimeoutMs : 0)
+      },
+      demote: () => this.#lessor.demote(),
+    })
+    this.#leaderLeases = new LeaderLeases({ node, state, lessor: this.#lessor })
   }
 
   /** Handles a request forwarded to the leader by another member. */
   handleForwarded(request: ForwardedRequest, signal: CancelSignal): Promise<Buffer> {
-    return this.#parts.leaderLeases.handleForwarded(request, signal)
+    return this.#leaderLeases.handleForwarded(request, signal)
   }
 
   /** Picks a random ID if the request has none. As in etcd, fails if the lease already exists. */
   grant(init: Partial<LeaseGrantRequest>, options?: CallOptions): Promise<LeaseGrantResponse> {
-    const { random, minTtlSeconds, proposer } = this.#parts
+    const { random, proposer } = this.#parts
     try {
       const { id, ttl } = LeaseGrantRequest.create(init)
       if (ttl > maxTtlSeconds) throw new MetastoreError('lease-ttl-too-large')
       const leaseGrant = LeaseGrantRequest.create({
         id: id === 0n ? randomPositiveId(random) : id,
-        ttl: Math.max(ttl, minTtlSeconds),
+        ttl: Math.max(ttl, this.#minTtlSeconds),
       })
       return proposer.propose({ leaseGrant }, options)
     } catch (error) {
@@ -114,7 +145,7 @@ export class LeaseService {
     return this.#fromLeader(options?.signal, {
       request: { leaseKeepAlive },
       codec: LeaseKeepAliveResponse,
-      own: () => this.#parts.leaderLeases.keepAlive(leaseKeepAlive, options),
+      own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, options),
     })
   }
 
@@ -126,7 +157,7 @@ export class LeaseService {
     const response = await this.#fromLeader(options?.signal, {
       request: { leaseTimeToLive },
       codec: LeaseTimeToLiveResponse,
-      own: () => this.#parts.leaderLeases.timeToLive(leaseTimeToLive, options),
+      own: () => this.#leaderLeases.timeToLive(leaseTimeToLive, options),
     })
     this.#requireKeys(response.keys, 'read', options)
     return response
@@ -136,7 +167,7 @@ export class LeaseService {
     const response = await this.#fromLeader(options?.signal, {
       request: { leaseLeases: LeaseLeasesRequest.create() },
       codec: LeaseLeasesResponse,
-      own: () => this.#parts.leaderLeases.list(options),
+      own: () => this.#leaderLeases.list(options),
     })
     const leases = response.leases.map(({ id }) => id)
     await this.#requireKeysOf(leases, 'read', options)
@@ -149,14 +180,14 @@ export class LeaseService {
    * @throws MetastoreError `request-timed-out`
    */
   async untilExpired(): Promise<void> {
-    await this.#ifLeading(() => this.#parts.lessor.untilExpired())
+    await this.#ifLeading(() => this.#lessor.untilExpired())
   }
 
   /** Stops expiring leases. Idempotent. */
   close(): void {
-    this.#parts.release()
-    this.#parts.leaderLeases.close()
-    this.#parts.lessor.close()
+    this.#release()
+    this.#leaderLeases.close()
+    this.#lessor.close()
   }
 
   /** Leases have no owner, so the user needs permission for every attached key. */
@@ -192,8 +223,8 @@ export class LeaseService {
     signal: CancelSignal | undefined,
     call: LeaderCall<Response>,
   ): Promise<Response> {
-    const { clock, timeoutMs, headers } = this.#parts
-    const deadlineMs = clock.nowMs() + timeoutMs
+    const { clock, requestTimeoutMs, headers } = this.#parts
+    const deadlineMs = clock.nowMs() + requestTimeoutMs
     const own = await this.#ifLeading(call.own)
     const response = own ?? (await this.#ask(signal, call, deadlineMs - clock.nowMs()))
     response.header = headers.now()
@@ -218,64 +249,6 @@ export class LeaseService {
     const encoded = ForwardedRequest.encode(ForwardedRequest.create(request))
     return codec.decode(await this.#parts.node.forwardToLeader(encoded, { signal, timeoutMs }))
   }
-}
-
-/**
- * Small batches, so that a put waits a few milliseconds at most. 100,000 leases that expire
- * together are revoked within tens of seconds.
- */
-const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
-
-export interface LeasesOptions extends StoreContext {
-  readonly leaseClock?: Clock | undefined
-  readonly electionTimeoutMs: number
-  /** Whether remaining lease TTLs are preserved across leader changes. */
-  readonly leaseCheckpoints?: boolean | undefined
-  /** Timeout for a request to the leader. */
-  readonly requestTimeoutMs: number
-}
-
-/** Creates the lease service, which revokes expired leases while `node` is the leader. */
-export function startLeases(options: LeasesOptions): LeaseService {
-  const { clock, state, node, headers, proposer, random, electionTimeoutMs, onBackgroundError } =
-    options
-  let term = 0
-  const lessor = new Lessor({
-    clock,
-    // The lease clock pauses while this leader cannot serve renewals.
-    leaseClock: options.leaseClock ?? node.servingClock,
-    expire: (ids) => expireLeases({ proposer, state }, ids, term),
-    pace: expiryPace,
-    checkpoint: (remainders) => proposeCheckpoints(proposer, remainders, term),
-    checkpoints: options.leaseCheckpoints === true,
-    lateRenewalTimeoutMs: options.requestTimeoutMs,
-    onError: (what, error) => {
-      if (!isExpected(error)) onBackgroundError(what, error)
-    },
-  })
-  state.keyValues.leases.listen(lessor)
-  const release = followLeadership(node, clock, {
-    promote: (ledTerm) => {
-      term = ledTerm
-      // An injected lease clock does not advance during elections, so no extra time is needed.
-      lessor.promote(options.leaseClock === undefined ? electionTimeoutMs : 0)
-    },
-    demote: () => lessor.demote(),
-  })
-  const leaderLeases = new LeaderLeases({ node, state, lessor })
-  return new LeaseService({
-    lessor,
-    leaderLeases,
-    node,
-    state,
-    clock,
-    random,
-    proposer,
-    headers,
-    release,
-    minTtlSeconds: Math.ceil((1.5 * electionTimeoutMs) / 1000),
-    timeoutMs: options.requestTimeoutMs,
-  })
 }
 
 /**
