@@ -10,7 +10,6 @@ import type { MemberId } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
 import { heartbeatGroupId, Presence } from './presence.js'
 import type { ReadLimits, Retention } from './record-store.js'
-import type { ReadRecords } from './records.js'
 import { type AppendOptions, type PartitionStatus, type ReadOptions, Replica } from './replica.js'
 import {
   DiskStorage,
@@ -19,73 +18,6 @@ import {
   type PartitionStorageOptions,
   type StoredReplica,
 } from './storage.js'
-
-/** The partitions that have a replica on this member. Each partition is a Raft group. */
-export interface PartitionGroups {
-  /**
-   * Starts the local replica. Idempotent. If it has existing data, its log overrides `replicas`.
-   */
-  start(group: PartitionGroup): Promise<void>
-  /** Stops the replica, if any, and deletes all its data. */
-  remove(id: bigint): Promise<void>
-  /**
-   * Quarantines a stopped group: its data is kept, but it is unlisted and cannot start, even after
-   * a restart.
-   */
-  quarantine(id: bigint): Promise<void>
-  /** Running groups, plus those found on disk but not started. */
-  list(): readonly bigint[]
-  /** Whether the group is running on this member. */
-  has(id: bigint): boolean
-  /** Undefined if the group is not running here. */
-  status(id: bigint): PartitionStatus | undefined
-  /**
-   * Appends records as a single log entry (leader only). Resolves with the first record's offset
-   * once a majority has stored them. Rejects with `not-leader`, `leader-changed`,
-   * `request-timed-out`, `too-many-requests`, `request-too-large` (over 8 MiB),
-   * `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
-   * `leader-changed` or `request-timed-out`, the append may still commit.
-   */
-  append(
-    id: bigint,
-    records: readonly Uint8Array[],
-    options?: AppendOptions,
-  ): Promise<{ baseOffset: number }>
-  /**
-   * Reads committed records from any replica; followers may lag slightly. Waits up to `waitMs` if
-   * there are no records at the offset yet.
-   * @throws MetastoreError `offset-out-of-range`, `partition-not-found`
-   */
-  read(id: bigint, offset: number, limits?: ReadLimits, options?: ReadOptions): Promise<ReadRecords>
-  /**
-   * On the leader, proposes removal of records beyond retention, without waiting for the commit.
-   * No-op on followers.
-   */
-  removeOld(id: bigint, retention: Retention): Promise<void>
-  /**
-   * Confirms leadership with ReadIndex. Rejects with `not-leader`, `leader-changed` or
-   * `request-timed-out`.
-   */
-  confirmLeadership(id: bigint, options?: WaitOptions): Promise<void>
-  /**
-   * Resolves when `to` is the leader. Rejects with `not-leader`, `bad-leader-transferee` or
-   * `request-timed-out`.
-   */
-  transferLeadership(id: bigint, to: MemberId, options?: WaitOptions): Promise<void>
-  /**
-   * Changes the replica set (leader only, within its term). New replicas must be started with
-   * `joins`, and vote once caught up. After `request-timed-out`, another call resumes the change. A
-   * leader outside the set transfers leadership and rejects with `leader-changed`.
-   */
-  changeReplicas(id: bigint, replicas: readonly MemberId[], options?: WaitOptions): Promise<void>
-  /**
-   * Calls `listener` when this member observes a leader change (0n means no leader). Returns an
-   * unsubscribe function.
-   */
-  onLeaderChange(listener: LeaderListener): () => void
-  /** Stops all replicas and keeps their data. Idempotent. */
-  close(): Promise<void>
-}
 
 export interface PartitionGroup {
   /** Greater than 1 and never reused. */
@@ -132,12 +64,18 @@ export async function openPartitionGroups(
   options: PartitionGroupsOptions,
 ): Promise<PartitionGroups> {
   const { storage, memberId, random, clock } = options
-  if (storage === undefined) return new Groups(options, new MemoryStorage())
-  return new Groups(options, await DiskStorage.open({ ...storage, memberId, random, clock }))
+  if (storage === undefined) return new PartitionGroups(options, new MemoryStorage())
+  return new PartitionGroups(
+    options,
+    await DiskStorage.open({ ...storage, memberId, random, clock }),
+  )
 }
 
-/** All replicas of this process. They share one ticker, one log, and one heartbeat to each other member. */
-class Groups implements PartitionGroups {
+/**
+ * The partitions that have a replica on this member. Each partition is a Raft group. They share one
+ * ticker, one log, and one heartbeat to each other member.
+ */
+export class PartitionGroups {
   readonly #options: PartitionGroupsOptions
   readonly #storage: PartitionStorage
   readonly #replicas = new Map<bigint, Replica>()
@@ -176,6 +114,9 @@ class Groups implements PartitionGroups {
     this.#ticker.start()
   }
 
+  /**
+   * Starts the local replica. Idempotent. If it has existing data, its log overrides `replicas`.
+   */
   start(group: PartitionGroup): Promise<void> {
     return this.#change(group.id, async () => {
       if (this.#replicas.has(group.id)) return
@@ -186,6 +127,7 @@ class Groups implements PartitionGroups {
     })
   }
 
+  /** Stops the replica, if any, and deletes all its data. */
   remove(id: bigint): Promise<void> {
     return this.#change(id, async () => {
       const replica = this.#replicas.get(id)
@@ -196,42 +138,78 @@ class Groups implements PartitionGroups {
     })
   }
 
+  /**
+   * Quarantines a stopped group: its data is kept, but it is unlisted and cannot start, even after
+   * a restart.
+   */
   quarantine(id: bigint): Promise<void> {
     return this.#change(id, () => this.#storage.quarantine(id))
   }
 
+  /** Running groups, plus those found on disk but not started. */
   list(): readonly bigint[] {
     return [...new Set([...this.#replicas.keys(), ...this.#storage.groupIds])]
   }
 
+  /** Whether the group is running on this member. */
   has(id: bigint): boolean {
     return this.#replicas.has(id)
   }
 
+  /** Undefined if the group is not running here. */
   status(id: bigint): PartitionStatus | undefined {
     return this.#replicas.get(id)?.status()
   }
 
+  /**
+   * Appends records as a single log entry (leader only). Resolves with the first record's offset
+   * once a majority has stored them. Rejects with `not-leader`, `leader-changed`,
+   * `request-timed-out`, `too-many-requests`, `request-too-large` (over 8 MiB),
+   * `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
+   * `leader-changed` or `request-timed-out`, the append may still commit.
+   */
   async append(id: bigint, records: readonly Uint8Array[], options: AppendOptions = {}) {
     return { baseOffset: await this.#replica(id).append(records, options) }
   }
 
+  /**
+   * Reads committed records from any replica; followers may lag slightly. Waits up to `waitMs` if
+   * there are no records at the offset yet.
+   * @throws MetastoreError `offset-out-of-range`, `partition-not-found`
+   */
   async read(id: bigint, offset: number, limits: ReadLimits = {}, options: ReadOptions = {}) {
     return this.#replica(id).read(offset, limits, options)
   }
 
+  /**
+   * On the leader, proposes removal of records beyond retention, without waiting for the commit.
+   * No-op on followers.
+   */
   async removeOld(id: bigint, retention: Retention): Promise<void> {
     await this.#replica(id).removeOld(retention)
   }
 
+  /**
+   * Confirms leadership with ReadIndex. Rejects with `not-leader`, `leader-changed` or
+   * `request-timed-out`.
+   */
   async confirmLeadership(id: bigint, options: WaitOptions = {}): Promise<void> {
     await this.#replica(id).confirmLeadership(options)
   }
 
+  /**
+   * Resolves when `to` is the leader. Rejects with `not-leader`, `bad-leader-transferee` or
+   * `request-timed-out`.
+   */
   async transferLeadership(id: bigint, to: MemberId, options: WaitOptions = {}): Promise<void> {
     await this.#replica(id).transferLeadership(to, options)
   }
 
+  /**
+   * Changes the replica set (leader only, within its term). New replicas must be started with
+   * `joins`, and vote once caught up. After `request-timed-out`, another call resumes the change. A
+   * leader outside the set transfers leadership and rejects with `leader-changed`.
+   */
   async changeReplicas(
     id: bigint,
     replicas: readonly MemberId[],
@@ -240,11 +218,16 @@ class Groups implements PartitionGroups {
     await this.#replica(id).changeReplicas(replicas, options)
   }
 
+  /**
+   * Calls `listener` when this member observes a leader change (0n means no leader). Returns an
+   * unsubscribe function.
+   */
   onLeaderChange(listener: LeaderListener): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
+  /** Stops all replicas and keeps their data. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
