@@ -1,13 +1,18 @@
 import type { Clock } from '../../base/clock.js'
-import type { MemberId } from '../raft/index.js'
-import type { BootstrappedNode } from './bootstrap.js'
+import type { MemberId, Raft } from '../raft/index.js'
+import type { LogStorage } from '../wal/log-storage.js'
 import type { NodeSettings, ProposalLimits, RaftNodeOptions } from './options.js'
+import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import type { StateMachine } from './state-machine.js'
 import type { Transport } from './transport.js'
 
 /** What the components of one node share. */
-export interface NodeContext extends NodeSettings, BootstrappedNode {
+export interface NodeContext extends NodeSettings {
   readonly memberId: MemberId
+  readonly raft: Raft
+  readonly log: LogStorage
+  /** Present if the state machine is in memory and the member has a data directory. */
+  readonly snapshots: SnapshotStore | undefined
   readonly clock: Clock
   readonly limits: ProposalLimits
   /** The default timeout for requests. */

@@ -6,6 +6,8 @@ import type { NodeContext } from './context.js'
 import type { SnapshotCapture } from './state-machine.js'
 
 interface LogCompactorOptions extends NodeContext {
+  readonly lastSnapshotBytes: number
+  readonly retention: LogRetention
   /** The oldest index from which a follower resumes after a snapshot, or Infinity. */
   readonly oldestNeededIndex: () => number
 }

@@ -11,6 +11,7 @@ import {
   type SoftState,
 } from '../raft/index.js'
 import { Applier, isSingleMember, Membership } from './applier.js'
+import type { BootstrappedNode } from './bootstrap.js'
 import { CommitUpdateTimer } from './commit-updates.js'
 import type { NodeContext } from './context.js'
 import { ForwardedProposals } from './forwarded-proposals.js'
@@ -45,7 +46,7 @@ export class NodeComponents implements ReadyHost {
   readonly #forwardedProposals: ForwardedProposals
   readonly #forwardedReads: ForwardedReads
 
-  constructor(context: NodeContext) {
+  constructor(context: NodeContext & BootstrappedNode) {
     const { memberId, raft, clock, run, transport, defer } = context
     this.#context = context
     this.proposals = new Proposals({ ...context, encoder: new ProposalEncoder(memberId, run) })
@@ -223,7 +224,7 @@ export class NodeComponents implements ReadyHost {
     })
   }
 
-  #createApplier(context: NodeContext): Applier {
+  #createApplier(context: NodeContext & BootstrappedNode): Applier {
     return new Applier({
       ...context,
       proposalOf: (entry) => this.proposals.proposalOf(entry),

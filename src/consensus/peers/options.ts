@@ -98,23 +98,10 @@ const defaultPeerLimits: PeerLimits = {
 }
 
 /** The options with all defaults filled in. */
-export interface PeerSettings extends PeerLimits {
-  readonly memberId: MemberId
-  readonly clusterId: bigint
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
+export interface PeerSettings
+  extends PeerLimits,
+    Required<Omit<PeerNetworkOptions, 'peers' | 'limits' | 'tls'>> {
   readonly tls: () => ConnectionOptions
-  readonly ownUrls: () => readonly string[]
-  readonly isRemoved: (id: MemberId) => boolean
-  readonly isUntrusted: (id: MemberId) => boolean
-  readonly onRemoved: () => void
-  readonly describeCluster: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
-  readonly onRoundTrip: (peer: MemberId, durationMs: number) => void
-  readonly onSendFailed: (peer: MemberId) => void
-  readonly onSent: (peer: MemberId, bytes: number) => void
-  readonly onReceived: (peer: MemberId, bytes: number) => void
-  readonly defer: (callback: () => void) => void
 }
 
 export function settingsOf(options: PeerNetworkOptions): PeerSettings {
