@@ -18,8 +18,6 @@ export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<
 
 interface LeaderRequestsOptions extends NodeContext {
   readonly conditions: LeaderConditions
-  /** Delay before retrying a member that responded with `not-leader`. */
-  readonly retryMs: number
 }
 
 /** An outstanding request from this member. */
@@ -110,7 +108,7 @@ export class LeaderRequests {
 
   /** Retries the request across leader changes until it is handled. */
   async #sendToLeaders(request: ForwardedRequest): Promise<Buffer> {
-    const { clock, retryMs } = this.#options
+    const { clock, tickMs } = this.#options
     let rejectedBy = noMember
     let retryAtMs = 0
     while (true) {
@@ -125,7 +123,7 @@ export class LeaderRequests {
       }
       rejectedBy = request.leaderId
       request.leaderId = noMember
-      retryAtMs = clock.nowMs() + retryMs
+      retryAtMs = clock.nowMs() + tickMs
     }
   }
 

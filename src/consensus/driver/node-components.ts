@@ -52,8 +52,19 @@ export class NodeComponents implements ReadyHost {
     this.proposals = new Proposals({ ...context, encoder: new ProposalEncoder(memberId, run) })
     this.reads = new LinearizableReads(context)
     this.conditions = new LeaderConditions(raft, clock)
-    this.snapshotSender = this.#createSnapshotSender(context)
-    this.snapshotReceiver = this.#createSnapshotReceiver(context)
+    this.snapshotSender = new SnapshotSender({
+      ...context,
+      appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
+      onEnded: () => this.loop.schedule(),
+    })
+    this.snapshotReceiver = new SnapshotReceiver({
+      ...context,
+      step: (request) => {
+        this.loop.guard(() => context.raft.step(request))
+        this.loop.schedule()
+      },
+      onStaged: () => this.loop.schedule(),
+    })
     const oldestNeededIndex = () => this.snapshotSender.oldestNeededIndex
     this.compactor = new LogCompactor({ ...context, oldestNeededIndex })
     this.membership = new Membership(context)
@@ -68,7 +79,7 @@ export class NodeComponents implements ReadyHost {
     const { conditions } = this
     this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
     this.elections = new Elections({ ...context, conditions, onWork })
-    this.leaderRequests = new LeaderRequests({ ...context, conditions, retryMs: context.tickMs })
+    this.leaderRequests = new LeaderRequests({ ...context, conditions })
   }
 
   /**
@@ -203,25 +214,6 @@ export class NodeComponents implements ReadyHost {
       case 'process-heartbeat':
         return 'process heartbeat sent to a Raft group'
     }
-  }
-
-  #createSnapshotSender(context: NodeContext): SnapshotSender {
-    return new SnapshotSender({
-      ...context,
-      appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
-      onEnded: () => this.loop.schedule(),
-    })
-  }
-
-  #createSnapshotReceiver(context: NodeContext): SnapshotReceiver {
-    return new SnapshotReceiver({
-      ...context,
-      step: (request) => {
-        this.loop.guard(() => context.raft.step(request))
-        this.loop.schedule()
-      },
-      onStaged: () => this.loop.schedule(),
-    })
   }
 
   #createApplier(context: NodeContext & BootstrappedNode): Applier {

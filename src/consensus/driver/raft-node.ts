@@ -292,10 +292,8 @@ export class RaftNode {
     this.#components.proposals.rejectWaiting(new MetastoreError('server-stopped'))
     if (this.#leadsFollowers) await this.#components.elections.tryTransfer()
     this.halt()
-    const snapshots = [
-      this.#components.snapshotSender.close(),
-      this.#components.snapshotReceiver.close(),
-    ]
+    const { snapshotSender, snapshotReceiver } = this.#components
+    const snapshots = [snapshotSender.close(), snapshotReceiver.close()]
     await this.#components.applier.stop()
     await this.#components.compactor.stop()
     await this.#options.transport?.close()

@@ -27,17 +27,6 @@ export type WatcherState = 'synced' | 'unsynced' | 'ended'
 /** The key range as given in the request. */
 export type WatchKeys = Partial<Pick<WatchCreateRequest, 'key' | 'rangeEnd'>>
 
-export interface WatcherOptions {
-  readonly keys: WatchKeys
-  readonly interval: KeyInterval
-  readonly filter: EventFilter
-  readonly fragment: boolean
-  readonly progressNotify: boolean
-  /** As in the request: 0 means "from now on". */
-  readonly startRevision: number
-  readonly nextRevision: number
-}
-
 /** One watch of a stream. */
 export class Watcher {
   readonly keys: WatchKeys
@@ -45,6 +34,7 @@ export class Watcher {
   readonly filter: EventFilter
   readonly fragment: boolean
   readonly progressNotify: boolean
+  /** As in the request: 0 means "from now on". */
   readonly startRevision: number
   state: WatcherState = 'unsynced'
   /**
@@ -58,7 +48,7 @@ export class Watcher {
   constructor(
     readonly stream: WatcherStream,
     readonly id: bigint,
-    options: WatcherOptions,
+    options: Omit<Watcher, 'stream' | 'id' | 'state' | 'isIdle'>,
   ) {
     this.keys = options.keys
     this.interval = options.interval

@@ -15,6 +15,7 @@ import {
   type Leader,
   type TopicMetadata,
 } from './metadata-schema.js'
+import { until } from './until.js'
 
 const retryDelayMs = 100
 const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
@@ -71,24 +72,7 @@ export class Metadata {
    * @throws the signal's reason, or MetastoreError `server-stopped`
    */
   until(holds: () => boolean, signal: CancelSignal = this.#closing): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const end = (): void => {
-        release()
-        signal.removeEventListener('abort', look)
-        this.#closing.removeEventListener('abort', look)
-      }
-      const look = (): void => {
-        const stopped = signal.aborted ? signal : this.#closing
-        if (stopped.aborted) reject(stopped.reason)
-        else if (this.#revision > 0 && holds()) resolve()
-        else return
-        end()
-      }
-      const release = this.onChange(look)
-      signal.addEventListener('abort', look)
-      this.#closing.addEventListener('abort', look)
-      look()
-    })
+    return until(() => this.#revision > 0 && holds(), this.#listeners, signal, this.#closing)
   }
 
   /** Idempotent. */

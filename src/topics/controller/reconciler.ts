@@ -14,6 +14,7 @@ import {
 } from './metadata-schema.js'
 import { Mover, type MoverOptions } from './mover.js'
 import { createdAt, modifiedAt, put, txn } from './requests.js'
+import { until } from './until.js'
 
 const retryDelayMs = 200
 /** Minimum interval between passes, which batches changes. */
@@ -94,28 +95,7 @@ export class Reconciler {
 
   /** Resolves when `holds` returns true, checking after every pass. */
   #until(holds: () => boolean, signal: CancelSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const end = (): void => {
-        this.#listeners.delete(look)
-        signal.removeEventListener('abort', look)
-        this.#closing.removeEventListener('abort', look)
-      }
-      const look = (): void => {
-        const stopped = signal.aborted ? signal : this.#closing
-        try {
-          if (stopped.aborted) reject(stopped.reason)
-          else if (holds()) resolve()
-          else return
-        } catch (error) {
-          reject(error)
-        }
-        end()
-      }
-      this.#listeners.add(look)
-      signal.addEventListener('abort', look)
-      this.#closing.addEventListener('abort', look)
-      look()
-    })
+    return until(holds, this.#listeners, signal, this.#closing)
   }
 
   #wake(): void {

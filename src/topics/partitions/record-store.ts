@@ -1,3 +1,4 @@
+import { firstIndex } from '../../base/collections.js'
 import { countRecords, headerOf, visitRecords } from './record-batch.js'
 
 /** The records of one log entry and their offsets. */
@@ -85,14 +86,7 @@ export function readBatches(
 
 /** Returns the index of the batch that contains `offset`, or the array length. */
 function findBatch(batches: readonly RecordBatch[], offset: number): number {
-  let low = 0
-  let high = batches.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (endOffsetOf(batches[middle] as RecordBatch) > offset) high = middle
-    else low = middle + 1
-  }
-  return low
+  return firstIndex(batches.length, (at) => endOffsetOf(batches[at] as RecordBatch) > offset)
 }
 
 /** Limits for a read. The first record is returned regardless of its size. */
