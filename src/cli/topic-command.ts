@@ -161,16 +161,14 @@ class TopicCommand {
   }
 
   async #listReassignments(): Promise<void> {
-    const request = { name: this.#name }
-    const { topics } = await this.#retried(TopicsService.listReassignments, request)
+    const { topics } = await this.#retried(TopicsService.listReassignments, { name: this.#name })
     for (const topic of topics) this.#printTopic(topic)
     if (topics.length === 0) this.#print('no reassignments in progress')
   }
 
   async #elect(): Promise<void> {
-    const request = { name: this.#name }
     const { topic } = await this.#showing('waiting for partition leaders', () =>
-      this.#retried(TopicsService.electPreferredLeaders, request),
+      this.#retried(TopicsService.electPreferredLeaders, { name: this.#name }),
     )
     if (topic !== undefined) this.#printTopic(topic)
   }

@@ -48,10 +48,7 @@ export interface ChannelOptions {
 
 /** A lazily established connection to one of several servers. */
 export class Channel {
-  readonly #addresses: readonly ServerAddress[]
-  readonly #clock: Clock
-  readonly #login: Login | undefined
-  readonly #firstContactTimeoutMs: number
+  readonly #options: ChannelOptions
   /** Connections on which authentication has started. */
   readonly #links = new WeakMap<ClientConnection, Promise<Link>>()
   readonly #connections = new Set<ClientConnection>()
@@ -63,30 +60,28 @@ export class Channel {
   /** Whether any server has ever accepted a connection. */
   #wasReached = false
 
-  constructor({ addresses, clock, login, firstContactTimeoutMs }: ChannelOptions) {
-    this.#addresses = addresses
-    this.#clock = clock
-    this.#login = login
-    this.#firstContactTimeoutMs = firstContactTimeoutMs
+  constructor(options: ChannelOptions) {
+    this.#options = options
   }
 
   /** No delay until every server has been tried, then exponential backoff. */
   retryDelayMs(failures: number): number {
-    const rounds = failures - this.#addresses.length
+    const rounds = failures - this.#options.addresses.length
     return rounds < 0 ? 0 : Math.min(firstRetryDelayMs * 2 ** rounds, maxRetryDelayMs)
   }
 
   /** Whether to give up on an operation started at `startMs` because no server was ever reached. */
   isHopeless(error: unknown, startMs: number): boolean {
-    const isLate = this.#clock.nowMs() - startMs >= this.#firstContactTimeoutMs
-    const wereAllTried = this.#attempts >= this.#addresses.length
+    const { clock, firstContactTimeoutMs, addresses } = this.#options
+    const isLate = clock.nowMs() - startMs >= firstContactTimeoutMs
+    const wereAllTried = this.#attempts >= addresses.length
     return isLate && wereAllTried && !this.#wasReached && hasCode(error, 'unreachable')
   }
 
   /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
   needsLogin(error: unknown): boolean {
     const isRejected = hasCode(error, 'invalid-auth-token', 'auth-revision-old', 'user-name-empty')
-    return isRejected && this.#login !== undefined
+    return isRejected && this.#options.login !== undefined
   }
 
   /**
@@ -96,10 +91,10 @@ export class Channel {
    */
   async connect(signal: CancelSignal): Promise<Link> {
     const connection = await this.#connect(signal)
-    if (this.#login === undefined) return { connection, metadata: callMetadata }
+    if (this.#options.login === undefined) return { connection, metadata: callMetadata }
     let link = this.#links.get(connection)
     if (link === undefined) {
-      link = logIn(connection, this.#login)
+      link = logIn(connection, this.#options.login)
       this.#links.set(connection, link)
       link.catch(() => this.retire(connection))
     }
@@ -132,7 +127,8 @@ export class Channel {
   }
 
   #connectToNext(): Promise<ClientConnection> {
-    const address = this.#addresses[this.#attempts % this.#addresses.length] as ServerAddress
+    const { addresses, clock } = this.#options
+    const address = addresses[this.#attempts % addresses.length] as ServerAddress
     return new Promise((resolve, reject) => {
       let isConnected = false
       const fail = (reason: string): void => {
@@ -143,10 +139,10 @@ export class Channel {
         else this.#attempts++
         reject(new MetastoreError('unreachable', `cannot reach ${endpointOf(address)}: ${reason}`))
       }
-      const timer = this.#clock.schedule(connectTimeoutMs, () => fail('connection timed out'))
+      const timer = clock.schedule(connectTimeoutMs, () => fail('connection timed out'))
       const connection = new ClientConnection({
         ...address,
-        clock: this.#clock,
+        clock,
         pingIntervalMs,
         maxReceiveBytes,
         onConnected: () => {

@@ -235,12 +235,9 @@ export class Client<Value = string> implements AsyncDisposable {
     const { signal } = options
     const source = new CancelSource()
     const first = watchFirst(this.#calls, textBytes(name, 'the name'), { signal: source })
+    const { processRef } = this.#connection
     const stop = (): void => source.abort(undefined)
-    return new Subscription(this.#valuesOf(first), {
-      stop,
-      processRef: this.#connection.processRef,
-      signal,
-    })
+    return new Subscription(this.#valuesOf(first), { stop, processRef, signal })
   }
 
   /**
@@ -259,12 +256,9 @@ export class Client<Value = string> implements AsyncDisposable {
     checkOptions(options, 'from', 'signal')
     const { from, signal } = options
     const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0 })
+    const { processRef } = this.#connection
     const stop = (): void => watch.close()
-    return new Subscription(this.#changesOf(watch), {
-      stop,
-      processRef: this.#connection.processRef,
-      signal,
-    })
+    return new Subscription(this.#changesOf(watch), { stop, processRef, signal })
   }
 
   async *#changesOf(watch: Watch): AsyncGenerator<Change<Value>, void> {

@@ -1,3 +1,4 @@
+import { abortable } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode } from '../base/errors.js'
 import type { Store } from '../store/index.js'
@@ -43,14 +44,10 @@ export class ClusterWait {
 
   /** Returns true once `work` is done, or false on timeout, in which case the work continues. */
   async untilDone(work: Promise<void>): Promise<boolean> {
-    let stop = () => {}
-    const timedOut = new Promise<boolean>((resolve) => {
-      stop = () => resolve(false)
-      this.#ended.addEventListener('abort', stop, { once: true })
-      if (this.#ended.aborted) stop()
-    })
-    const isDone = await Promise.race([work.then(() => true), timedOut])
-    this.#ended.removeEventListener('abort', stop)
+    const isDone = await abortable(work, this.#ended).then(
+      () => true,
+      (error: unknown) => (error === this.#ended.reason ? false : Promise.reject(error)),
+    )
     this.#options.signal?.throwIfAborted()
     return isDone
   }

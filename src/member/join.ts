@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { type PeerCluster, type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
+import { type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
 import type { MemberNetwork } from './environment.js'
@@ -53,7 +53,12 @@ export async function findCluster(
       try {
         const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
         const cluster = await network.describeCluster(url, PeerClusterRequest.create(request), tls)
-        if (cluster.joiningId !== 0n) return foundCluster(cluster, { name, engine })
+        const { clusterId, joiningId: memberId } = cluster
+        if (memberId !== 0n) {
+          const founders = cluster.founders.map(clusterMember)
+          const identity = { name, engine, clusterId, memberId, founders }
+          return { identity, members: cluster.members.map(clusterMember) }
+        }
         const flag = `--peer-urls=${ownUrls.join(',')}`
         problems.add(
           `the cluster has no member with these URLs; run: etcdctl member add ${name} ${flag}`,
@@ -67,16 +72,6 @@ export async function findCluster(
       throw new MetastoreError('data-directory-unusable', message)
     }
     await pause(clock, retryIntervalMs, signal ?? new CancelSource())
-  }
-}
-
-function foundCluster(
-  { clusterId, founders, members, joiningId: memberId }: PeerCluster,
-  own: Pick<MemberIdentity, 'name' | 'engine'>,
-): FoundCluster {
-  return {
-    identity: { ...own, clusterId, memberId, founders: founders.map(clusterMember) },
-    members: members.map(clusterMember),
   }
 }
 

@@ -29,11 +29,12 @@ export interface MemberStoreOptions extends IdentifiedStartup {
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
 export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
-  const { configuration, identity, directory, fatalErrors } = options
+  const { configuration, identity, directory, peers, fatalErrors } = options
   const { clock, leaseClock, random, logger, tuning } = options.environment
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
   const engine = await openEngine(options)
+  const log = new ClusterLog(logger)
   return openStore({
     engine,
     clusterId: identity.clusterId,
@@ -68,7 +69,14 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       directory?.minVersion.raise(version).catch((error: unknown) => {
         logger.warn('failed to write the min-version file', { error })
       }),
-    ...clusterListeners(options),
+    onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
+    onHealed: (learner, replaced) => log.healed(learner, replaced),
+    openToPeers: () => peers.listen().catch(rejectAddition),
+    onMembers: (members) => {
+      log.members(members)
+      peers.follow(members)
+      if (members.length > 1) peers.listen().catch(fatalErrors.report)
+    },
     onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
   })
 }
@@ -100,23 +108,6 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
       logger.warn('truncated a torn write at the end of the WAL', { file, offset })
     },
     ...(storage === undefined ? {} : { storage }),
-  }
-}
-
-function clusterListeners(
-  options: MemberStoreOptions,
-): Pick<OpenStoreOptions, 'onAlarms' | 'onHealed' | 'openToPeers' | 'onMembers'> {
-  const { peers, fatalErrors } = options
-  const log = new ClusterLog(options.environment.logger)
-  return {
-    onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
-    onHealed: (learner, replaced) => log.healed(learner, replaced),
-    openToPeers: () => peers.listen().catch(rejectAddition),
-    onMembers: (members) => {
-      log.members(members)
-      peers.follow(members)
-      if (members.length > 1) peers.listen().catch(fatalErrors.report)
-    },
   }
 }
 

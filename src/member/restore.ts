@@ -84,12 +84,10 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   if (dataDirectory === undefined) throw directoryError('--data-dir is required')
   const configured = configuredIdentity(configuration)
   const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
-  await DataDirectory.checkVersions({ disk: systemDisk, dataDirectory, walDirectory, configured })
+  const target = { disk: systemDisk, dataDirectory, walDirectory, configured }
+  await DataDirectory.checkVersions(target)
   for (const folder of folders) await files.remove(join(folder, buildingFolder))
-  if (
-    (await DataDirectory.inspect({ disk: systemDisk, dataDirectory, walDirectory, configured })) !==
-    undefined
-  ) {
+  if ((await DataDirectory.inspect(target)) !== undefined) {
     throw directoryError(`data directory ${dataDirectory}: already contains member data`)
   }
   const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy

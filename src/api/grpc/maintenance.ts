@@ -1,6 +1,6 @@
 import { errorCatalogue } from '../../base/error-catalogue.js'
 import { type Route, unary } from '../../net/rpc/method.js'
-import type { CallOptions, Store } from '../../store/store.js'
+import type { Store } from '../../store/store.js'
 import {
   type AlarmMember,
   AlarmType,
@@ -28,31 +28,20 @@ export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
     storeRoute(MaintenanceService.hash, (_request, options) => store.hash(options)),
     storeRoute(MaintenanceService.hashKv, (request, options) => store.hashKv(request, options)),
     streamingRoute(MaintenanceService.snapshot, (_request, options) => store.snapshot(options)),
-    storeRoute(MaintenanceService.defragment, (_request, options) => defragment(store, options)),
     storeRoute(MaintenanceService.alarm, (request, options) => store.alarm(request, options)),
     storeRoute(MaintenanceService.downgrade, (request, options) =>
       store.downgrade(request, options),
     ),
-    storeRoute(MaintenanceService.moveLeader, ({ targetId }, options) =>
-      moveLeader(store, targetId, options),
-    ),
+    // As in etcd, these two responses have no header.
+    storeRoute(MaintenanceService.defragment, async (_request, options) => {
+      await store.defragment(options)
+      return DefragmentResponse.create()
+    }),
+    storeRoute(MaintenanceService.moveLeader, async ({ targetId }, options) => {
+      await store.moveLeader(targetId, options)
+      return MoveLeaderResponse.create()
+    }),
   ]
-}
-
-/** As in etcd, the response has no header. */
-async function defragment(store: Store, options: CallOptions): Promise<DefragmentResponse> {
-  await store.defragment(options)
-  return DefragmentResponse.create()
-}
-
-/** As in etcd, the response has no header. */
-async function moveLeader(
-  store: Store,
-  targetId: bigint,
-  options: CallOptions,
-): Promise<MoveLeaderResponse> {
-  await store.moveLeader(targetId, options)
-  return MoveLeaderResponse.create()
 }
 
 /** Builds the Status response from the Raft and storage status. */

@@ -100,13 +100,9 @@ class Session {
   }
 }
 
-export interface OwnershipOptions {
-  readonly calls: StoreCalls
-  readonly clock: Clock
+export interface OwnershipOptions extends SessionOptions {
   readonly name: Buffer
   readonly value: Buffer
-  readonly ttlSeconds: number
-  readonly signal: CancelSignal | undefined
 }
 
 /** A held lock or leadership, with its own session. */

@@ -86,8 +86,7 @@ export class MetastoreCluster implements AsyncDisposable {
    */
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
     if (!Number.isInteger(size) || size < 1 || size > maxMembers) {
-      const problem = `cluster size must be between 1 and ${maxMembers}, not ${size}`
-      throw configurationError(problem)
+      throw configurationError(`cluster size must be between 1 and ${maxMembers}, not ${size}`)
     }
     for (let attempt = 1; ; attempt++) {
       const cluster = new MetastoreCluster(size, await freePorts(2 * size), options)

@@ -1,8 +1,7 @@
-import type { WorkCounts } from '../../api/http/index.js'
 import { systemClock } from '../../base/clock.js'
-import { type Logger, RateLimitedLogger } from '../../base/logger.js'
+import { RateLimitedLogger } from '../../base/logger.js'
 import { ConnectionLimit, type ConnectionPool } from '../../net/rpc/connection-limit.js'
-import type { MemberConfiguration } from '../configuration/index.js'
+import type { ListenerOptions } from '../environment.js'
 import {
   type DescriptorBudget,
   descriptorBudget,
@@ -24,16 +23,10 @@ function readProcessBudget(): ProcessBudget {
   return { descriptorLimit, budget, clientPool: { max: budget.client, open: 0 } }
 }
 
-export interface PortLimitOptions {
-  readonly configuration: Pick<MemberConfiguration, 'maxClientConnections'>
-  readonly work: WorkCounts
-  readonly logger: Logger
-}
-
 /** Creates the connection limit for all listeners of one kind, and registers it for `/metrics`. */
 export function limitConnections(
   listener: keyof DescriptorBudget,
-  options: PortLimitOptions,
+  options: ListenerOptions,
 ): ConnectionLimit {
   processBudget ??= readProcessBudget()
   const { descriptorLimit, budget, clientPool } = processBudget

@@ -7,13 +7,7 @@ import {
   type RequestHeaders,
 } from '../http2/index.js'
 import { SocketPeer } from './call-context.js'
-import {
-  BaseHost,
-  type HostOptions,
-  type RouteTable,
-  type RunningCalls,
-  type WebHandler,
-} from './host.js'
+import { BaseHost, type HostOptions } from './host.js'
 import {
   type CallHeaders,
   Http2Call,
@@ -60,11 +54,7 @@ export class Http2Host extends BaseHost {
   protected override serve(socket: Socket): void {
     const { maxReceiveBytes, maxConcurrentStreams, clock, onInternalError, onWrongProtocol } =
       this.#options
-    const calls = new ConnectionCalls(
-      socket,
-      { routes: this.routes, calls: this.calls, web: this.web },
-      this.#callSettings,
-    )
+    const peer = new SocketPeer(socket)
     const connection = new Http2Connection(socket, {
       settings: {
         maxConcurrentStreams,
@@ -74,10 +64,10 @@ export class Http2Host extends BaseHost {
       },
       flushScheduler: this.#flushScheduler,
       nowMs: () => clock.nowMs(),
-      onStream: (stream, headers) => calls.start(stream, headers),
+      onStream: this.#callStarter(peer),
       onClose: (closed) => this.#connections.delete(closed),
       onInternalError,
-      onWrongProtocol: (reason) => onWrongProtocol?.(calls.clientAddress, reason),
+      onWrongProtocol: (reason) => onWrongProtocol?.(peer.address, reason),
     })
     this.#connections.add(connection)
     socket.resume()
@@ -91,68 +81,32 @@ export class Http2Host extends BaseHost {
     this.#stopTicking()
   }
 
+  /** Returns the function that starts a call for each request on one connection. */
+  #callStarter(peer: SocketPeer): (stream: Http2Stream, request: RequestHeaders) => void {
+    // Caches the last parsed headers. Most clients repeat the same call, in which case the
+    // connection supplies the same headers object.
+    let lastRequest: RequestHeaders | undefined
+    let headers: CallHeaders | RejectedRequest | undefined
+    return (stream, request) => {
+      if (request !== lastRequest || headers === undefined) {
+        headers = readCallHeaders(request, this.routes)
+        lastRequest = request
+      }
+      if (headers.route === undefined) {
+        if (headers.isGrpc || this.web === undefined) stream.respond(headers.response, true)
+        else this.web.serve(stream, request, peer)
+        return
+      }
+      const call = new Http2Call(stream, headers, peer, this.#callSettings)
+      call.start(this.calls.add(headers.route, call))
+    }
+  }
+
   #scheduleTick(): () => void {
     const timer = this.#options.clock.schedule(this.#keepaliveTickMs, () => {
       for (const connection of this.#connections) connection.tick(this.#keepaliveTicks)
       this.#stopTicking = this.#scheduleTick()
     })
     return () => timer.cancel()
-  }
-}
-
-/** Request handlers shared by all connections. */
-interface RequestHandlers {
-  readonly routes: RouteTable
-  readonly calls: RunningCalls
-  readonly web: WebHandler | undefined
-}
-
-/** Starts a call for each request on a connection. */
-class ConnectionCalls {
-  readonly #peer: SocketPeer
-  readonly #routes: RouteTable
-  readonly #calls: RunningCalls
-  readonly #web: WebHandler | undefined
-  readonly #settings: Http2CallSettings
-  /**
-   * Caches the last parsed headers. Most clients repeat the same call, in which case the connection
-   * supplies the same headers object.
-   */
-  #lastRequest: RequestHeaders | undefined
-  #lastResult: CallHeaders | RejectedRequest | undefined
-
-  constructor(
-    socket: Socket,
-    { routes, calls, web }: RequestHandlers,
-    settings: Http2CallSettings,
-  ) {
-    this.#peer = new SocketPeer(socket)
-    this.#routes = routes
-    this.#calls = calls
-    this.#web = web
-    this.#settings = settings
-  }
-
-  get clientAddress(): string {
-    return this.#peer.address
-  }
-
-  start(stream: Http2Stream, request: RequestHeaders): void {
-    const headers = this.#readHeaders(request)
-    if (headers.route === undefined) {
-      if (headers.isGrpc || this.#web === undefined) stream.respond(headers.response, true)
-      else this.#web.serve(stream, request, this.#peer)
-      return
-    }
-    const call = new Http2Call(stream, headers, this.#peer, this.#settings)
-    call.start(this.#calls.add(headers.route, call))
-  }
-
-  #readHeaders(request: RequestHeaders): CallHeaders | RejectedRequest {
-    if (request === this.#lastRequest && this.#lastResult !== undefined) return this.#lastResult
-    const result = readCallHeaders(request, this.#routes)
-    this.#lastRequest = request
-    this.#lastResult = result
-    return result
   }
 }

@@ -121,24 +121,16 @@ async function isAbandonedSocket(path: string): Promise<boolean> {
   })
 }
 
-function unusable(address: string, error: NodeJS.ErrnoException): MetastoreError {
-  const message = `cannot listen on ${address}: ${reason(error)}`
-  return new MetastoreError('address-unusable', message, { cause: error })
+const reasons: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'the address is already in use',
+  EADDRNOTAVAIL: 'the address is not available on this machine',
+  EACCES: 'permission denied',
+  ENOTFOUND: 'unknown host name',
+  ENOENT: 'the directory does not exist',
 }
 
-function reason(error: NodeJS.ErrnoException): string {
-  switch (error.code) {
-    case 'EADDRINUSE':
-      return 'the address is already in use'
-    case 'EADDRNOTAVAIL':
-      return 'the address is not available on this machine'
-    case 'EACCES':
-      return 'permission denied'
-    case 'ENOTFOUND':
-      return 'unknown host name'
-    case 'ENOENT':
-      return 'the directory does not exist'
-    default:
-      return messageOf(error)
-  }
+function unusable(address: string, error: NodeJS.ErrnoException): MetastoreError {
+  const reason = reasons[error.code ?? ''] ?? messageOf(error)
+  const message = `cannot listen on ${address}: ${reason}`
+  return new MetastoreError('address-unusable', message, { cause: error })
 }
