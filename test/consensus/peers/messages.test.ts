@@ -1,5 +1,6 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect } from 'node:net'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { PeerMessage } from '../../../src/consensus/driver/index.js'
 import { PeerService } from '../../../src/consensus/peers/generated/services.js'
 import { fromWire } from '../../../src/consensus/peers/message-codec.js'
@@ -304,18 +305,30 @@ describe('the connection to a peer', () => {
   })
 
   test('leaks no sockets or timers on close, even if closed twice', async () => {
-    const sockets = () => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'))
-    await waitFor('those of other tests are gone', () => sockets().length === 0)
+    // Test files share a process, so only the sockets that reach these peers are tracked.
+    const sockets = []
+    const track = ({ socket }) => sockets.push(socket)
+    for (const name of ['net.client.socket', 'net.server.socket']) {
+      subscribe(name, track)
+      onTestFinished(() => void unsubscribe(name, track))
+    }
     const a = await TestPeer.start({ id: 1n })
     const b = await TestPeer.start({ id: 2n })
     const nobody = await TestPeer.start({ id: 3n })
     await nobody.close()
     connectPeers(a, b, nobody)
     await waitUntilConnected(a, b)
+    const ports = [a.port, b.port]
+    const open = () =>
+      sockets.filter(
+        ({ destroyed, localPort, remotePort }) =>
+          !destroyed && (ports.includes(localPort) || ports.includes(remotePort)),
+      )
+    expect(open().length).toBeGreaterThanOrEqual(4)
     await Promise.all([a.close(), b.close()])
     await Promise.all([a.close(), b.close()])
     a.transport.send([heartbeat(1n, 2n, 1)])
-    await waitFor('all sockets are gone', () => sockets().length === 0)
+    await waitFor('all sockets are closed', () => open().length === 0)
     expect([a.clock.running.size, b.clock.running.size, nobody.clock.running.size]).toEqual([
       0, 0, 0,
     ])
