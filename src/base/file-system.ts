@@ -57,6 +57,29 @@ export async function readingFile<T>(
   }
 }
 
+export function readWholeFile(fileSystem: FileSystem, path: string): Promise<Buffer> {
+  return readingFile(fileSystem, path, async (file) => file.read(await file.size(), 0))
+}
+
+/** Creates or replaces a file atomically and durably. A crash can leave `<path>.new` behind. */
+export async function replaceFile(
+  fileSystem: FileSystem,
+  path: string,
+  contents: Uint8Array,
+): Promise<void> {
+  const staged = `${path}.new`
+  await fileSystem.remove(staged)
+  const file = await fileSystem.open(staged, 'create')
+  try {
+    await file.write(contents, 0)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  await fileSystem.rename(staged, path)
+  await fileSystem.syncDirectory(dirname(path))
+}
+
 const openFlags = { read: 'r', 'read-write': 'r+', create: 'wx+' } as const
 
 /** Builds a file system on the primitives of one platform. */
@@ -88,7 +111,7 @@ export function createFileSystem(system: PlatformFiles): FileSystem {
 export const systemFileSystem: FileSystem = createFileSystem(platformFiles)
 
 /**
- * Creates a directory and its parents. Node's recursive mkdir hangs on paths under /proc, which
+ * Creates a directory and its parents. Node's recursive mkdir never returns for paths under /proc, which
  * reports ENOENT even though the parent exists.
  */
 async function makeDirectory(directory: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { dirname, isAbsolute, join, relative, sep } from 'node:path'
 import * as v from 'valibot'
 import { MetastoreError, messageOf } from '../../base/errors.js'
-import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileSystem, readWholeFile, replaceFile } from '../../base/file-system.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import { systemCodeOf } from '../../base/io-errors.js'
@@ -252,11 +252,7 @@ async function inspectDirectory(spec: DirectorySpec): Promise<MemberIdentity | u
       await spec.disk.checkWritable(spec.path)
       return undefined
     }
-    const record = await readingFile(
-      spec.disk.fileSystem,
-      join(spec.path, recordFileName),
-      async (file) => file.read(await file.size(), 0),
-    )
+    const record = await readWholeFile(spec.disk.fileSystem, join(spec.path, recordFileName))
     const found = readRecord(record.toString(), spec.configured, spec.holds)
     if (typeof found === 'string') throw unusable(spec, found)
     await spec.disk.checkWritable(spec.path)
@@ -315,17 +311,8 @@ async function removeDiscarded({ disk, path }: DirectorySpec): Promise<void> {
 async function createContents(spec: DirectorySpec): Promise<void> {
   const files = spec.disk.fileSystem
   for (const folder of spec.folders) await files.makeDirectory(join(spec.path, folder))
-  const newRecord = join(spec.path, newRecordFileName)
-  await files.remove(newRecord)
-  const handle = await files.open(newRecord, 'create')
-  try {
-    await handle.write(Buffer.from(encodeRecord(spec.configured.identity, spec.holds)), 0)
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-  await files.rename(newRecord, join(spec.path, recordFileName))
-  await files.syncDirectory(spec.path)
+  const record = encodeRecord(spec.configured.identity, spec.holds)
+  await replaceFile(files, join(spec.path, recordFileName), Buffer.from(record))
 }
 
 /** Rejects a directory with unrelated files. Leftovers from an interrupted start are allowed. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { type FileSystem, readingFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile, replaceFile } from '../../base/file-system.js'
 import { systemCodeOf } from '../../base/io-errors.js'
 import { isOlder } from '../../base/version.js'
 
@@ -55,17 +55,6 @@ export class MinVersion {
     const files = this.#files
     const recorded = await readMinVersion(files, directory)
     if (recorded !== undefined && !isOlder(recorded, version)) return
-    const path = join(directory, minVersionFileName)
-    const staged = `${path}.new`
-    await files.remove(staged)
-    const file = await files.open(staged, 'create')
-    try {
-      await file.write(Buffer.from(`${version}\n`), 0)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await files.rename(staged, path)
-    await files.syncDirectory(directory)
+    await replaceFile(files, join(directory, minVersionFileName), Buffer.from(`${version}\n`))
   }
 }

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path'
 import { MetastoreError, messageOf } from '../../base/errors.js'
-import type { FileSystem } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/file-system.js'
 import { isNoSpace } from '../../base/io-errors.js'
 import type { Logger } from '../../base/logger.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
@@ -148,14 +148,7 @@ async function sizeOfLevel(fileSystem: FileSystem, folder: string): Promise<numb
 
 async function sizeOf(fileSystem: FileSystem, paths: readonly string[]): Promise<number> {
   let bytes = 0
-  for (const path of paths) {
-    const handle = await fileSystem.open(path, 'read')
-    try {
-      bytes += await handle.size()
-    } finally {
-      await handle.close()
-    }
-  }
+  for (const path of paths) bytes += await readingFile(fileSystem, path, (file) => file.size())
   return bytes
 }
 

@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, readWholeFile } from '../../base/file-system.js'
 import { proposalIdBytes } from '../../consensus/driver/index.js'
 import type { Entry } from '../../consensus/raft/index.js'
 import {
@@ -55,7 +55,7 @@ export async function stageLog(
   let previousEnd = 0
   for (const [at, segment] of segments.entries()) {
     if (!segment.isFormat1) {
-      previousEnd = endOfFrames(segment, await readFile(fileSystem, segment.path))
+      previousEnd = endOfFrames(segment, await readWholeFile(fileSystem, segment.path))
       continue
     }
     const staged = join(context.stagingFolder, basename(segment.path))
@@ -86,7 +86,7 @@ async function convertSegment(
   { fileSystem, logger, advance }: MigrationContext,
 ): Promise<number> {
   const { path, header } = segment
-  const payloads = readPayloads(segment, await readFile(fileSystem, path), end, (offset) => {
+  const payloads = readPayloads(segment, await readWholeFile(fileSystem, path), end, (offset) => {
     logger.warn('dropping a torn write at the end of the log', { file: path, offset })
   })
   const frame = new ByteWriter()
@@ -148,14 +148,5 @@ function endOfFrames({ header, headerBytes }: Segment, file: Buffer): number {
     const frame = parseFrameHeader(file.subarray(position), header.salt)
     if (frame === undefined) return position
     position += frameBytes(frame.payloadBytes)
-  }
-}
-
-async function readFile(fileSystem: FileSystem, path: string): Promise<Buffer> {
-  const handle = await fileSystem.open(path, 'read')
-  try {
-    return await handle.read(await handle.size(), 0)
-  } finally {
-    await handle.close()
   }
 }

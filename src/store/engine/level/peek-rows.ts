@@ -1,6 +1,11 @@
 import { join } from 'node:path'
 import type { ByteString } from '../../../base/bytes.js'
-import { type FileHandle, type FileSystem, readingFile } from '../../../base/file-system.js'
+import {
+  type FileHandle,
+  type FileSystem,
+  readingFile,
+  readWholeFile,
+} from '../../../base/file-system.js'
 import { formatName, formatPrefix, internalPrefix } from './batch-writer.js'
 import { RowChecksum } from './level-database.js'
 import {
@@ -84,14 +89,10 @@ function verified(key: ByteString, stored: Buffer | undefined): Buffer | undefin
   }
 }
 
-function readWhole(files: FileSystem, path: string): Promise<Buffer> {
-  return readingFile(files, path, async (file) => file.read(await file.size(), 0))
-}
-
 async function readManifest(files: FileSystem, folder: string): Promise<Map<number, TableRange>> {
-  const name = (await readWhole(files, join(folder, 'CURRENT'))).toString('latin1').trimEnd()
+  const name = (await readWholeFile(files, join(folder, 'CURRENT'))).toString('latin1').trimEnd()
   if (!/^MANIFEST-\d+$/.test(name)) throw new RangeError('CURRENT does not name a manifest')
-  const tables = liveTables(await readWhole(files, join(folder, name)))
+  const tables = liveTables(await readWholeFile(files, join(folder, name)))
   if (tables.size === 0) throw new RangeError('the manifest lists no tables')
   return tables
 }
@@ -103,7 +104,7 @@ function keepNewest(lookup: Lookup, sequence: number, stored: Buffer | undefined
 }
 
 async function searchLog(files: FileSystem, path: string, lookups: Lookup[]): Promise<void> {
-  for (const batch of logRecords(await readWhole(files, path))) {
+  for (const batch of logRecords(await readWholeFile(files, path))) {
     try {
       searchBatch(batch, lookups)
     } catch {
