@@ -326,10 +326,15 @@ class LeaderLeases {
     { id }: LeaseKeepAliveRequest,
     options?: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
-    this.#parts.lessor.renewalArrived(id)
-    await this.#confirm(options)
-    const ttl = (await this.#parts.lessor.renew(id, options)) ?? 0
-    return LeaseKeepAliveResponse.create({ id, ttl })
+    const { lessor } = this.#parts
+    const settled = lessor.renewalArrived(id)
+    try {
+      await this.#confirm(options)
+      const ttl = (await lessor.renew(id, options)) ?? 0
+      return LeaseKeepAliveResponse.create({ id, ttl })
+    } finally {
+      settled()
+    }
   }
 
   /** Returns TTL -1 for an unknown lease. */

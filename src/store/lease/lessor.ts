@@ -4,6 +4,8 @@ import { MetastoreError } from '../../base/errors.js'
 import { DueBatches, type Expiring, type Pace } from './due-batches.js'
 import { LeaseCheckpoints, type LeaseRemainder } from './lease-checkpoints.js'
 
+const never = Number.POSITIVE_INFINITY
+
 export interface LessorOptions {
   readonly clock: Clock
   /** The clock for lease expiry. Defaults to `clock`. */
@@ -45,6 +47,8 @@ interface Lease extends Expiring {
  */
 export class Lessor {
   readonly #leases = new Map<bigint, Lease>()
+  /** The number of timely renewals in progress, by lease ID. One may precede its lease's grant. */
+  readonly #pendingRenewals = new Map<bigint, number>()
   readonly #expiry: DueBatches<Lease>
   readonly #checkpoints: LeaseCheckpoints
   readonly #clock: Clock
@@ -60,7 +64,7 @@ export class Lessor {
       clock,
       paceClock,
       pace,
-      dueMs: ({ deadlineMs }) => deadlineMs,
+      dueMs: (lease) => this.#expiresAtMs(lease),
       execute: (batch) => options.expire(batch.map(({ id }) => id)),
       mustRepeat: (lease) => this.#leases.get(lease.id) === lease,
       onError: (error) => onError?.('revoking expired leases', error),
@@ -156,14 +160,20 @@ export class Lessor {
   }
 
   /**
-   * Extends a lease as soon as its renewal arrives, because {@link renew} may be delayed, for
-   * example by a slow entry. The lease then expires only if the delay exceeds its TTL.
+   * Keeps a lease from expiring while its renewal is pending, because confirming leadership before
+   * {@link renew} may take longer than the TTL. Also extends the lease, in case the renewal fails.
+   * Has no effect on an expired lease, whose revocation may already be proposed.
+   * @returns a function to call exactly once, when the renewal has succeeded or failed
    */
-  renewalArrived(id: bigint): void {
+  renewalArrived(id: bigint): () => void {
     const lease = this.#leases.get(id)
-    const nowMs = this.#nowMs()
-    if (lease === undefined || lease.deadlineMs <= nowMs) return
-    lease.deadlineMs = Math.max(lease.deadlineMs, nowMs + lease.ttlSeconds * 1000)
+    if (lease !== undefined && this.#leading) {
+      const nowMs = this.#nowMs()
+      if (this.#expiresAtMs(lease) <= nowMs) return () => {}
+      lease.deadlineMs = Math.max(lease.deadlineMs, nowMs + lease.ttlSeconds * 1000)
+    }
+    this.#pendingRenewals.set(id, (this.#pendingRenewals.get(id) ?? 0) + 1)
+    return () => this.#renewalSettled(id)
   }
 
   /**
@@ -183,7 +193,7 @@ export class Lessor {
     const lease = this.#leases.get(id)
     if (lease === undefined) return undefined
     const nowMs = this.#nowMs()
-    if (lease.deadlineMs <= nowMs) {
+    if (this.#expiresAtMs(lease) <= nowMs) {
       await this.#untilGone(lease, signal)
       return undefined
     }
@@ -217,7 +227,7 @@ export class Lessor {
   async untilExpired(options: { readonly signal?: CancelSignal } = {}): Promise<void> {
     this.#checkLeading()
     const nowMs = this.#nowMs()
-    const expired = [...this.#leases.values()].filter((lease) => lease.deadlineMs <= nowMs)
+    const expired = [...this.#leases.values()].filter((lease) => this.#expiresAtMs(lease) <= nowMs)
     // Wait in revocation order, so that each timeout starts only after the earlier leases are gone.
     expired.sort((left, right) => left.deadlineMs - right.deadlineMs)
     for (const lease of expired) {
@@ -237,6 +247,24 @@ export class Lessor {
     if (this.#closed) return
     this.demote()
     this.#closed = true
+  }
+
+  #expiresAtMs(lease: Lease): number {
+    return this.#pendingRenewals.has(lease.id) ? never : lease.deadlineMs
+  }
+
+  #renewalSettled(id: bigint): void {
+    const others = (this.#pendingRenewals.get(id) ?? 0) - 1
+    if (others > 0) {
+      this.#pendingRenewals.set(id, others)
+      return
+    }
+    this.#pendingRenewals.delete(id)
+    const lease = this.#leases.get(id)
+    if (lease?.dueMs !== never) return
+    // The queue checked the lease during the renewal, and postponed it indefinitely.
+    this.#expiry.remove(lease)
+    this.#expiry.add(lease, lease.deadlineMs)
   }
 
   #untilGone(lease: Lease, signal: CancelSignal | undefined): Promise<void> {

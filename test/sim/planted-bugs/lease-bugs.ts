@@ -1,5 +1,6 @@
 import { RaftNode, type RaftNodeOptions } from '../../../src/consensus/driver/index.js'
 import { LeaderHealth } from '../../../src/consensus/driver/leader-health.js'
+import { Lessor } from '../../../src/store/lease/lessor.js'
 import { patch } from '../check/patch.js'
 import { reliableNetwork } from '../world/network.js'
 import type { PlantedBug } from './planted-bug.js'
@@ -24,12 +25,29 @@ export const leaseBugs: readonly PlantedBug[] = [
       'a leader with a stalled disk keeps its leadership and expires leases that it cannot renew',
     members: 3,
     scenario: { ...manyLeases, faults: [], stallsDisks: true },
-    inject: () =>
-      patch<(this: LeaderHealth) => void>(LeaderHealth.prototype, 'tick', () => {
+    inject: () => {
+      const undoHealth = patch<(this: LeaderHealth) => void>(LeaderHealth.prototype, 'tick', () => {
         return function () {
           this.clock.served()
         }
-      }),
+      })
+      // Pending renewals would otherwise keep their leases alive through the stall.
+      const undoRenewals = patch<Lessor['renewalArrived']>(
+        Lessor.prototype,
+        'renewalArrived',
+        (arrived) => {
+          return function (this: Lessor, id) {
+            const settle = arrived.call(this, id)
+            settle()
+            return () => {}
+          }
+        },
+      )
+      return () => {
+        undoRenewals()
+        undoHealth()
+      }
+    },
   },
   {
     name: 'lease expires during a pause',

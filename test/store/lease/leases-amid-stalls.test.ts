@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { assert, describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.js'
 import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { electionTimeoutMs, idOf, type Store, StoreCluster } from '../store-cluster.js'
@@ -114,5 +114,21 @@ test('a lease expires on a leader whose event loop is repeatedly blocked', async
     cluster.resume(leader)
     await pass(cluster, 1)
   }
+  expect(await leaseIds(cluster, leader)).toEqual([])
+})
+
+test('a lease survives while its renewal waits longer than the TTL for a lagging quorum', async () => {
+  await using cluster = await StoreCluster.start()
+  const leader = await cluster.leader()
+  const transport = cluster.network.transportOf(idOf(leader))
+  assert(transport !== undefined)
+  const take = transport.take.bind(transport)
+  let delayMs = 0
+  transport.take = (waiting) => void cluster.clock.schedule(delayMs, () => take(waiting))
+  // The delay builds up gradually, so responses keep arriving and the lease clock keeps running.
+  for (; delayMs < 2500; delayMs += 50) await pass(cluster, 50)
+  await cluster.wait(leader.leaseGrant({ id, ttl: 2 }))
+  expect(await cluster.wait(leader.leaseKeepAlive({ id }))).toMatchObject({ ttl: 2 })
+  await pass(cluster, 2100)
   expect(await leaseIds(cluster, leader)).toEqual([])
 })
