@@ -1,10 +1,12 @@
 export { type Configuration, entriesLost, type MemberChange, membersOf } from '../raft/index.js'
+export { segmentNamePattern } from '../wal/segment.js'
 export { createLogOfRestored, restoredPosition } from './bootstrap.js'
 export { chooseSuccessor } from './leadership.js'
 export type { NodeStorage, ProposeOptions, RaftNodeOptions, WaitOptions } from './options.js'
 export { peekSegmentFormat, peekSnapshotFormat, snapshotChunksFromEnd } from './peek-files.js'
 export { type Envelope, envelopeOf, proposalIdBytes } from './proposals.js'
 export { RaftNode, type RaftStatus } from './raft-node.js'
+export { snapshotNamePattern } from './snapshots/snapshot-store.js'
 export type {
   AppliedEntry,
   RestoredState,

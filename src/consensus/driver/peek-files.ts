@@ -1,21 +1,20 @@
 import { crc32c } from '../../base/crc32c.js'
 import type { FileHandle } from '../../base/file-system.js'
 import { knownFormats } from '../../base/formats.js'
+import { segmentMagic } from '../wal/segment.js'
+import { frameHeaderBytes, snapshotMagic } from './snapshots/snapshot-store.js'
 
 /**
  * Reads version information from WAL segments and snapshot files, whichever release wrote them. Every format keeps the
  * magic number and the version after it in place; nothing else is assumed of a newer one.
  */
 
-const segmentMagic = 'MSTRWAL\n'
-const snapshotMagic = 'MSTRSNP\n'
-const frameHeaderBytes = 8
 const headerReadBytes = 4096
 
 /** Returns undefined if the file is not a WAL segment. */
 export async function peekSegmentFormat(file: FileHandle): Promise<number | undefined> {
   const header = await file.read(headerReadBytes, 0)
-  if (header.length < 20 || header.toString('latin1', 0, 8) !== segmentMagic) return undefined
+  if (header.length < 20 || !header.subarray(0, 8).equals(segmentMagic)) return undefined
   return formatAt(header, 8, knownFormats('wal'), () => {
     return crc32c(header, crc32c(header, 0, 0, 16), 20) === header.readUInt32LE(16)
   })
@@ -24,7 +23,7 @@ export async function peekSegmentFormat(file: FileHandle): Promise<number | unde
 /** Returns undefined if the file is not a snapshot. */
 export async function peekSnapshotFormat(file: FileHandle): Promise<number | undefined> {
   const start = await file.read(headerReadBytes, 0)
-  if (start.length < 20 || start.toString('latin1', 8, 16) !== snapshotMagic) return undefined
+  if (start.length < 20 || !start.subarray(8, 16).equals(snapshotMagic)) return undefined
   const frame = start.subarray(0, frameHeaderBytes + start.readUInt32LE(0))
   return formatAt(start, 16, knownFormats('snapshot'), () => isIntact(frame, 0))
 }

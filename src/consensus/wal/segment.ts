@@ -15,7 +15,7 @@ import {
 } from './format.js'
 import type { LoggedConfiguration } from './log-storage.js'
 
-const namePattern = /^[0-9a-f]{16}\.log$/
+export const segmentNamePattern = /^[0-9a-f]{16}\.log$/
 
 /** One file of the log. */
 export interface Segment {
@@ -35,11 +35,11 @@ function segmentPath(directory: string, sequence: number): string {
 
 /** The sequence number in a file name; undefined if the file is not a segment. */
 export function segmentSequence(name: string): number | undefined {
-  return namePattern.test(name) ? Number.parseInt(name, 16) : undefined
+  return segmentNamePattern.test(name) ? Number.parseInt(name, 16) : undefined
 }
 
 const formatVersion = currentFormat('wal')
-const magic = Buffer.from('MSTRWAL\n', 'latin1')
+export const segmentMagic = Buffer.from('MSTRWAL\n', 'latin1')
 const fixedBytes = 20
 export const headerUnitBytes = 4096
 
@@ -69,8 +69,8 @@ export type LogOwner = Pick<SegmentHeader, 'groupId' | 'memberId'>
 /** Encodes a header in blocks of 4 KiB: magic, version, length, checksum, fields. */
 export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   const writer = new ByteWriter()
-  writer.bytes(magic)
-  writer.zeros(fixedBytes - magic.length)
+  writer.bytes(segmentMagic)
+  writer.zeros(fixedBytes - segmentMagic.length)
   writer.uint64(header.groupId)
   writer.uint64(header.memberId)
   writer.uint53(header.sequence)
@@ -94,7 +94,8 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
  * @throws MetastoreError `log-corrupt`; `data-directory-unusable` for an unknown format version
  */
 export function segmentHeaderBytes(start: Buffer): number {
-  const corrupt = start.length < headerUnitBytes || !start.subarray(0, magic.length).equals(magic)
+  const corrupt =
+    start.length < headerUnitBytes || !start.subarray(0, segmentMagic.length).equals(segmentMagic)
   if (corrupt) throw new MetastoreError('log-corrupt')
   const version = start.readUInt32LE(8)
   const bytes = start.readUInt32LE(12)

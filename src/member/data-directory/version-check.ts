@@ -7,7 +7,9 @@ import { isOlder, metastoreVersion } from '../../base/version.js'
 import {
   peekSegmentFormat,
   peekSnapshotFormat,
+  segmentNamePattern,
   snapshotChunksFromEnd,
+  snapshotNamePattern,
 } from '../../consensus/driver/index.js'
 import { peekRows } from '../../store/engine/index.js'
 import {
@@ -17,9 +19,6 @@ import {
   versionRows,
 } from '../../store/mvcc/index.js'
 import { readMinVersion } from './min-version.js'
-
-const segmentName = /^[0-9a-f]{16}\.log$/
-const snapshotName = /^[0-9a-f]{16}\.snapshot$/
 
 interface CheckedDirectory {
   readonly path: string
@@ -77,7 +76,7 @@ class VersionCheck {
   }
 
   async snapshots(): Promise<void> {
-    const names = await this.#list('snapshots', snapshotName)
+    const names = await this.#list('snapshots', snapshotNamePattern)
     for (const name of names) {
       this.#format(name, 'snapshot', await this.#peek(name, peekSnapshotFormat))
     }
@@ -88,7 +87,7 @@ class VersionCheck {
   }
 
   async segments(folder: string): Promise<void> {
-    for (const name of await this.#list(folder, segmentName)) {
+    for (const name of await this.#list(folder, segmentNamePattern)) {
       this.#format(name, 'wal', await this.#peek(name, peekSegmentFormat))
     }
   }

@@ -1,11 +1,13 @@
 import { join } from 'node:path'
 import { hasCode, MetastoreError } from '../../base/errors.js'
-import { SnapshotReader, SnapshotStore } from '../../consensus/driver/snapshots/snapshot-store.js'
+import {
+  SnapshotReader,
+  SnapshotStore,
+  snapshotNamePattern,
+} from '../../consensus/driver/snapshots/snapshot-store.js'
 import type { Row } from '../../store/engine/index.js'
 import type { MigrationContext, StagedFile } from './context.js'
 import { isRowFormat2, metaRow, RowConverter } from './rows-v2.js'
-
-const namePattern = /^[0-9a-f]{16}\.snapshot$/
 
 /**
  * Converts snapshots in row format 2, newest first. The file format itself is unchanged. A corrupt
@@ -16,7 +18,9 @@ export async function stageSnapshots(
   folder: string,
   context: MigrationContext,
 ): Promise<StagedFile[]> {
-  const names = (await context.fileSystem.list(folder)).filter((name) => namePattern.test(name))
+  const names = (await context.fileSystem.list(folder)).filter((name) =>
+    snapshotNamePattern.test(name),
+  )
   const files: StagedFile[] = []
   const damaged: Error[] = []
   for (const name of names.toReversed()) {

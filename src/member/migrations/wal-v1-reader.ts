@@ -4,11 +4,10 @@ import { hasCode } from '../../base/errors.js'
 import type { FileSystem } from '../../base/file-system.js'
 import { classifyDamage, frameBytes, frameHeaderBytes, isZero } from '../../consensus/wal/format.js'
 import { corruptAt } from '../../consensus/wal/recovery.js'
-import { decodeSegmentHeader, type Segment } from '../../consensus/wal/segment.js'
+import { decodeSegmentHeader, type Segment, segmentMagic } from '../../consensus/wal/segment.js'
 
 // WAL format 1 differs from format 2 in its frame checksums only: CRC-32C instead of CRC-32.
 
-const magic = Buffer.from('MSTRWAL\n', 'latin1')
 const frameMark = Buffer.from('MSWL', 'latin1')
 const endMark = 0xe5d1_c0a7
 const versionAt = 8
@@ -58,7 +57,7 @@ async function readHeaderBytes(fileSystem: FileSystem, path: string): Promise<Bu
 function isFormat1Header(bytes: Buffer): boolean {
   return (
     bytes.length >= headerBlockBytes &&
-    bytes.subarray(0, magic.length).equals(magic) &&
+    bytes.subarray(0, segmentMagic.length).equals(segmentMagic) &&
     bytes.readUInt32LE(versionAt) === 1 &&
     bytes.readUInt32LE(headerChecksumAt) === headerChecksum(bytes)
   )

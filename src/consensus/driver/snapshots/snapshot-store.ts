@@ -14,7 +14,7 @@ import type { SnapshotCapture, SnapshotSource } from '../state-machine.js'
 const retainedCount = 2
 const temporaryName = 'next.tmp'
 const receivedName = 'received.tmp'
-const namePattern = /^([0-9a-f]{16})\.snapshot$/
+export const snapshotNamePattern = /^([0-9a-f]{16})\.snapshot$/
 
 interface SnapshotStoreOptions {
   readonly fileSystem: FileSystem
@@ -69,7 +69,7 @@ export class SnapshotStore {
     const store = new SnapshotStore(options)
     for (const name of [temporaryName, receivedName]) await fileSystem.remove(join(directory, name))
     for (const name of await fileSystem.list(directory)) {
-      const [, hex] = namePattern.exec(name) ?? []
+      const [, hex] = snapshotNamePattern.exec(name) ?? []
       if (hex !== undefined) store.#indexes.push(Number.parseInt(hex, 16))
     }
     return store
@@ -230,7 +230,7 @@ export class SnapshotStore {
     const keep = this.#indexes.map((index) => this.#pathOf(index))
     for (const name of await fileSystem.list(directory)) {
       const path = join(directory, name)
-      if (namePattern.test(name) && !keep.includes(path)) await fileSystem.remove(path)
+      if (snapshotNamePattern.test(name) && !keep.includes(path)) await fileSystem.remove(path)
     }
     await fileSystem.syncDirectory(directory)
   }
@@ -357,9 +357,9 @@ function corruptSnapshot(path: string, offset: number, reason: string): Metastor
  */
 const formatVersion = currentFormat('snapshot')
 const metadataVersion = currentFormat('snapshotMetadata')
-const magic = Buffer.from('MSTRSNP\n', 'latin1')
+export const snapshotMagic = Buffer.from('MSTRSNP\n', 'latin1')
 
-const frameHeaderBytes = 8
+export const frameHeaderBytes = 8
 const endFrameBytes = frameHeaderBytes + 16
 const maxChunkBytes = 64 * 1024 * 1024
 
@@ -372,7 +372,7 @@ export interface SnapshotHeader extends SnapshotMetadata {
 
 function encodeSnapshotHeader(header: SnapshotHeader): Buffer {
   const writer = new ByteWriter()
-  writer.bytes(magic)
+  writer.bytes(snapshotMagic)
   writer.uint32(formatVersion)
   writer.uint64(header.groupId)
   writer.uint64(header.memberId)
@@ -408,7 +408,8 @@ export function decodeSnapshotMetadata(bytes: Buffer): SnapshotMetadata {
  */
 function decodeSnapshotHeader(bytes: Buffer): SnapshotHeader {
   const reader = new ByteReader(bytes)
-  if (!reader.bytes(magic.length).equals(magic)) throw new MetastoreError('log-corrupt')
+  if (!reader.bytes(snapshotMagic.length).equals(snapshotMagic))
+    throw new MetastoreError('log-corrupt')
   const version = reader.uint32()
   if (version !== formatVersion) throw unknownVersion(version)
   return {
