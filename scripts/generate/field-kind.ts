@@ -24,6 +24,7 @@ const idFields = new Set([
   'member_id',
   'replaced_id',
   'joining_id',
+  'membership_id',
   'memberID',
   'targetID',
   'leader',

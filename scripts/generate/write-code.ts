@@ -15,8 +15,10 @@ import { fitted, indented } from './text.js'
  * if truthy. Booleans and fields with presence need no entry.
  */
 const addedFields = new Set([
+  'AddedMember.membershipId',
   'CommandHeader.requiredVersion',
   'PeerAcknowledgement.protocolVersion',
+  'PeerClusterRequest.membershipId',
   'PublishMember.apiVersion',
   'PublishMember.replacedId',
   'PublishMember.version',

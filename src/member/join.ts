@@ -2,7 +2,8 @@ import type { ConnectionOptions } from 'node:tls'
 import { CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
+import { clusterIdOf } from '../base/ids.js'
+import { type PeerCluster, type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
 import type { MemberNetwork } from './environment.js'
@@ -51,8 +52,13 @@ export async function findCluster(
     for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
       signal?.throwIfAborted()
       try {
+        const ask = (request: Partial<PeerClusterRequest>) =>
+          network.describeCluster(url, PeerClusterRequest.create(request), tls)
         const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
-        const cluster = await network.describeCluster(url, PeerClusterRequest.create(request), tls)
+        // A request that fails here may still be executed later. Tying it to the current members
+        // keeps it from removing the one that a later request adds.
+        const membershipId = replaces === '' ? 0n : membershipIdOf(await ask({}))
+        const cluster = await ask({ ...request, membershipId })
         const { clusterId, joiningId: memberId } = cluster
         if (memberId !== 0n) {
           const founders = cluster.founders.map(clusterMember)
@@ -73,6 +79,10 @@ export async function findCluster(
     }
     await pause(clock, retryIntervalMs, signal ?? new CancelSource())
   }
+}
+
+function membershipIdOf({ members }: PeerCluster): bigint {
+  return clusterIdOf(members.map(({ memberId }) => memberId))
 }
 
 function clusterMember({ memberId: id, name, peerUrls }: PeerClusterMember): ClusterMember {

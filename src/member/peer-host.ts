@@ -219,7 +219,7 @@ class KnownMembers {
     const { history } = this
     if (history === undefined) return undefined
     requireFreeName(await history.members(), request)
-    const { peerUrls, replaces, silentMs } = request
+    const { peerUrls, replaces, silentMs, membershipId } = request
     // The leader checks too, but it may be an earlier release or have other TLS settings.
     if (replaces !== '' && hasOpenPeerPort(this.#options.configuration)) {
       await history.checkAnonymousReplacement(replaces, peerUrls)
@@ -228,7 +228,8 @@ class KnownMembers {
     const joiningId =
       replaces === ''
         ? this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
-        : (await history.cluster.replaceMember(replaces, peerUrls, silentMs)).member?.id
+        : (await history.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member
+            ?.id
     const wire = ({ id: memberId, name, peerUrls }: ClusterMember) =>
       PeerClusterMember.create({ memberId, name, peerUrls: [...peerUrls] })
     return PeerCluster.create({

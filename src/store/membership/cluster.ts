@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { pause, type Timer } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
+import { toHexId } from '../../base/ids.js'
 import { excerpt } from '../../base/quoting.js'
 import { randomPositiveId } from '../../base/random.js'
 import { chooseSuccessor, type MemberChange } from '../../consensus/driver/index.js'
@@ -37,6 +38,7 @@ import {
   requirePromotable,
   requireRemovable,
   requireReplaceable,
+  requireUnchanged,
 } from './member-rules.js'
 import { type MemberInfo, type Members, wireMember } from './members.js'
 
@@ -111,7 +113,7 @@ export class ClusterService implements Cluster {
   /**
    * Adds a learner that replaces an unavailable member once it has caught up. The swap is atomic,
    * so the quorum never grows. The learner may reuse the old member's URLs. The old member must
-   * have been unreachable for `silentMs`.
+   * have been unreachable for `silentMs`. For `membershipId`, see {@link requireUnchanged}.
    * @throws MetastoreError `member-not-found`, `member-runs`, `member-name-exists`, and the errors
    * of {@link addMember}
    */
@@ -119,13 +121,14 @@ export class ClusterService implements Cluster {
     replaces: string,
     urls: readonly string[],
     silentMs = 0,
+    membershipId = 0n,
   ): Promise<MemberAddResponse> {
-    return this.#add({ peerUrls: urls, isLearner: true }, { replaces, silentMs })
+    return this.#add({ peerUrls: urls, isLearner: true }, { replaces, silentMs, membershipId })
   }
 
   async #add(
     { peerUrls, isLearner }: Pick<MemberInfo, 'peerUrls' | 'isLearner'>,
-    replacement?: Pick<AddedMember, 'replaces' | 'silentMs'>,
+    replacement?: Pick<AddedMember, 'replaces' | 'silentMs' | 'membershipId'>,
     options?: CallOptions,
   ): Promise<MemberAddResponse> {
     const memberId = randomPositiveId(this.#parts.random)
@@ -276,6 +279,11 @@ export class ClusterService implements Cluster {
     const { members } = condition
     if (add !== undefined) {
       if (members.some(({ id }) => id === add.memberId)) return undefined
+      // A retry can also arrive after the member's removal, and IDs are never reused.
+      if (this.members.isRemoved(add.memberId)) {
+        const message = `member ${toHexId(add.memberId)} was added, but has since been removed`
+        throw new MetastoreError('member-not-found', message)
+      }
       if (add.replaces !== '') return this.#planReplacement(condition, add)
       requireAddable(condition, add, limits)
       return addition(add)
@@ -313,6 +321,7 @@ export class ClusterService implements Cluster {
       const message = `member ${excerpt(add.replaces)} must be unreachable for another ${seconds} s before it can be replaced`
       throw new MetastoreError('member-runs', message)
     }
+    requireUnchanged(condition.members, add.membershipId)
     const earlier = condition.members.filter(({ replaces }) => replaces === replaced.id)
     const left = [replaced, ...earlier]
     const members = condition.members.filter((member) => !left.includes(member))
@@ -340,7 +349,7 @@ export class ClusterService implements Cluster {
 
 /** For an existing member, updates its role and peer URLs. */
 function addition(
-  { memberId, peerUrls, isLearner }: Omit<AddedMember, 'replaces' | 'silentMs'>,
+  { memberId, peerUrls, isLearner }: Pick<AddedMember, 'memberId' | 'peerUrls' | 'isLearner'>,
   replaces = 0n,
 ): PlannedChange {
   return {

@@ -1,5 +1,5 @@
 import { MetastoreError } from '../../base/errors.js'
-import { toHexId } from '../../base/ids.js'
+import { clusterIdOf, toHexId } from '../../base/ids.js'
 import { excerpt, quote } from '../../base/quoting.js'
 import type { MemberInfo } from './members.js'
 
@@ -67,6 +67,18 @@ export function requireReplaceable(
     )
   }
   return replaced
+}
+
+/**
+ * A request for a replacement can reach the leader after its sender has timed out or restarted, and
+ * has joined through a later request. Executing it would remove that new member. `membershipId` is
+ * the {@link clusterIdOf} the members that the sender saw, or 0 for no condition.
+ * @throws MetastoreError `unhealthy-cluster`
+ */
+export function requireUnchanged(members: readonly MemberInfo[], membershipId: bigint): void {
+  if (membershipId === 0n || membershipId === clusterIdOf(members.map(({ id }) => id))) return
+  const message = 'the membership has changed since the replacement was requested; try again'
+  throw new MetastoreError('unhealthy-cluster', message)
 }
 
 /**

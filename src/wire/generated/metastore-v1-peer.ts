@@ -20,6 +20,7 @@ export interface PeerClusterRequest {
   replaces: string
   silentMs: number
   name: string
+  membershipId: bigint
 }
 
 export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
@@ -29,6 +30,7 @@ export const PeerClusterRequest: MessageCodec<PeerClusterRequest> = {
     replaces: init.replaces ?? '',
     silentMs: init.silentMs ?? 0,
     name: init.name ?? '',
+    membershipId: init.membershipId ?? 0n,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -45,6 +47,7 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
   let replaces = ''
   let silentMs = 0
   let name = ''
+  let membershipId = 0n
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -60,6 +63,9 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
       case 34:
         name = reader.string()
         break
+      case 40:
+        membershipId = reader.unsignedId()
+        break
       default:
         reader.skip(tag)
     }
@@ -69,10 +75,12 @@ function readPeerClusterRequest(reader: Reader): PeerClusterRequest {
     replaces,
     silentMs,
     name,
+    membershipId,
   }
 }
 
 function writePeerClusterRequest(message: PeerClusterRequest, writer: Writer): void {
+  if (message.membershipId) writer.id(40, message.membershipId)
   if (message.name !== '') writer.string(34, message.name)
   if (message.silentMs !== 0) writer.uint64(24, message.silentMs)
   if (message.replaces !== '') writer.string(18, message.replaces)

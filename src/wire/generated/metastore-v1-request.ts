@@ -234,6 +234,7 @@ export interface AddedMember {
   isLearner: boolean
   replaces: string
   silentMs: number
+  membershipId: bigint
 }
 
 export const AddedMember: MessageCodec<AddedMember> = {
@@ -244,6 +245,7 @@ export const AddedMember: MessageCodec<AddedMember> = {
     isLearner: init.isLearner ?? false,
     replaces: init.replaces ?? '',
     silentMs: init.silentMs ?? 0,
+    membershipId: init.membershipId ?? 0n,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -261,6 +263,7 @@ function readAddedMember(reader: Reader): AddedMember {
   let isLearner = false
   let replaces = ''
   let silentMs = 0
+  let membershipId = 0n
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -279,6 +282,9 @@ function readAddedMember(reader: Reader): AddedMember {
       case 40:
         silentMs = reader.uint64()
         break
+      case 48:
+        membershipId = reader.unsignedId()
+        break
       default:
         reader.skip(tag)
     }
@@ -289,10 +295,12 @@ function readAddedMember(reader: Reader): AddedMember {
     isLearner,
     replaces,
     silentMs,
+    membershipId,
   }
 }
 
 function writeAddedMember(message: AddedMember, writer: Writer): void {
+  if (message.membershipId) writer.id(48, message.membershipId)
   if (message.silentMs !== 0) writer.uint64(40, message.silentMs)
   if (message.replaces !== '') writer.string(34, message.replaces)
   if (message.isLearner) writer.bool(24, message.isLearner)

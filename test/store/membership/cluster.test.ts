@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { CancelSource } from '../../../src/base/cancel-signal.js'
+import { AddedMember, MemberChangeRequest } from '../../../src/wire/index.js'
 import {
   type ClusterOptions,
   electionTimeoutMs,
@@ -70,6 +72,17 @@ test('a member that lost its data is replaced in one step, reusing its URL', asy
   const members = await leader.members()
   expect(members.find((member) => member.id === id)).toMatchObject({ name, isLearner: false })
   expect(members).toHaveLength(3)
+})
+
+test('a retried addition does not bring back a member that was removed meanwhile', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const add = AddedMember.create({ memberId: 77n, peerUrls, isLearner: true })
+  const send = () =>
+    leader.cluster.handleForwarded(MemberChangeRequest.create({ add }), new CancelSource())
+  await cluster.wait(send())
+  await cluster.wait(leader.cluster.removeMember({ id: add.memberId }))
+  await expect(cluster.wait(send())).rejects.toMatchObject({ code: 'member-not-found' })
 })
 
 test('a manually promoted replacement also replaces the lost member', async () => {
