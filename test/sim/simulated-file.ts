@@ -93,6 +93,8 @@ export class SimulatedFile {
     this.flipped = []
     for (const sector of mended) this.stored.patch(sector)
     this.cached.become(this.stored)
+    // Writes by a killed process are still in the page cache.
+    for (const change of this.unsynced) this.cached.patch(change)
     return mended.length > 0
   }
 
