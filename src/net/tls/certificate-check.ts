@@ -21,7 +21,7 @@ export function problemOf(
 ): string | undefined {
   if (isRevoked(certificate, revokedSerialNumbers)) return 'has been revoked'
   if (allowedCommonNames !== undefined) {
-    const commonName = commonNameOf(certificate.toLegacyObject())
+    const commonName = commonNameOf(certificate)
     if (!allowedCommonNames.some((name) => name === commonName)) {
       return 'has a common name that is not allowed'
     }

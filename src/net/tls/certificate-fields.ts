@@ -1,7 +1,7 @@
 // Node's types declare these fields as always present and well-formed, but a remote certificate
 // guarantees neither.
 import type { X509Certificate } from 'node:crypto'
-import type { PeerCertificate } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 
 const maxSubjectLength = 200
 
@@ -12,11 +12,31 @@ export function subjectText(certificate: X509Certificate): string {
 }
 
 /** Returns undefined unless the subject has exactly one common name. */
-export function commonNameOf(
-  certificate: Partial<PeerCertificate> | undefined,
-): string | undefined {
-  const name: unknown = certificate?.subject?.CN
-  return typeof name === 'string' ? name : undefined
+export function commonNameOf(certificate: X509Certificate): string | undefined {
+  const subject: string | undefined = certificate.subject
+  // OpenSSL escapes newlines and plus signs in values, so only separators match.
+  const names = (subject ?? '').split(/\n| \+ /).filter((part) => part.startsWith('CN='))
+  if (names.length !== 1) return undefined
+  return names[0]
+    ?.slice('CN='.length)
+    .replace(/\\(?:([0-9A-F]{2})|(.))/g, (_escape, hex: string | undefined, literal: string) =>
+      hex === undefined ? literal : String.fromCharCode(Number.parseInt(hex, 16)),
+    )
+}
+
+/**
+ * Makes `socket.getPeerCertificate()`, which Node and grpc-js call, return only the fields in use.
+ * Node 24's own version aborts the process if the subject has an attribute that is not a string.
+ */
+export function guardPeerCertificate(socket: TLSSocket): void {
+  let fields: object | undefined
+  const read = (): object => {
+    const certificate = socket.getPeerX509Certificate()
+    if (certificate === undefined) return {}
+    const { raw, subjectAltName: subjectaltname } = certificate
+    return { raw, subjectaltname, subject: { CN: commonNameOf(certificate) } }
+  }
+  Object.defineProperty(socket, 'getPeerCertificate', { value: () => (fields ??= read()) })
 }
 
 /** RFC 5280 forbids negative serial numbers, but some CAs issue them and OpenSSL accepts them. */

@@ -5,6 +5,7 @@ import type { Address } from '../../base/address.js'
 import { containErrors } from '../../base/contain-errors.js'
 import { messageOf } from '../../base/errors.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
+import { guardPeerCertificate } from './certificate-fields.js'
 import type { Credentials } from './credentials.js'
 
 /** Connects to an HTTP/2 server over TLS. Its certificate must be valid for the host. */
@@ -17,6 +18,7 @@ export function connectTls({ host, port }: Address, options: ConnectionOptions):
     // SNI does not allow IP addresses (RFC 6066).
     ...(isIP(host) === 0 && { servername: host }),
   })
+  guardPeerCertificate(socket)
   // Node inspects the server's certificate in a listener, and throws on some malformed ones.
   containErrors(socket, (cause) => {
     socket.destroy(new Error(`the TLS connection failed: ${messageOf(cause)}`, { cause }))

@@ -4,7 +4,7 @@ import { endpointOf } from '../../base/address.js'
 import { messageOf } from '../../base/errors.js'
 import type { RateLimitedLogger } from '../../base/logger.js'
 import { type CertificateCheck, problemOf } from './certificate-check.js'
-import { subjectText } from './certificate-fields.js'
+import { guardPeerCertificate, subjectText } from './certificate-fields.js'
 import type { Credentials, LoadedCredentials } from './credentials.js'
 import { certificateProblem, describeTlsFailure } from './failures.js'
 
@@ -112,6 +112,7 @@ export class TlsServer {
     }
     const problem = this.#problemOf(socket)
     if (problem === undefined) {
+      guardPeerCertificate(socket)
       this.#onSecure(socket)
       return
     }
