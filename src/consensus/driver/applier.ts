@@ -5,6 +5,7 @@ import {
   type Entry,
   isMember,
   type LogPosition,
+  type SnapshotMetadata,
 } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import { PendingProposal, payloadOf, proposalDataOf } from './proposals.js'
@@ -192,15 +193,28 @@ function isConfigurationChange({ kind }: Entry): boolean {
 /** Applies membership changes and detects this member's removal. */
 export class Membership {
   readonly #options: NodeContext
-  /** The latest durable configuration. Updated before the state machine applies the change. */
-  configuration: Configuration
+  #configuration: Configuration
+  /** The last snapshot whose installation began, until a later change supersedes it. */
+  #snapshot: SnapshotMetadata | undefined
   #wasMember: boolean
   #removed = false
 
   constructor(options: NodeContext) {
     this.#options = options
-    this.configuration = options.raft.configuration
-    this.#wasMember = isMember(this.configuration, options.memberId)
+    this.#configuration = options.raft.configuration
+    this.#wasMember = isMember(this.#configuration, options.memberId)
+  }
+
+  /**
+   * The latest durable configuration, which is never behind the state machine. A change in the log
+   * takes effect before the state machine applies it. A snapshot's configuration takes effect in
+   * the same step as its state, because the state machine notifies its listeners in that step.
+   */
+  get configuration(): Configuration {
+    const snapshot = this.#snapshot
+    if (snapshot === undefined) return this.#configuration
+    const isInstalled = this.#options.stateMachine.appliedIndex >= snapshot.index
+    return isInstalled ? snapshot.configuration : this.#configuration
   }
 
   /**
@@ -224,7 +238,8 @@ export class Membership {
       configuration: { ...configuration, index: raft.configurationIndex },
       mustSync: true,
     })
-    this.configuration = configuration
+    this.#configuration = configuration
+    this.#snapshot = undefined
   }
 
   /** Called when the state machine has applied the entries given to {@link applyChanges}. */
@@ -232,10 +247,15 @@ export class Membership {
     if (this.#removed) this.#options.onRemoved()
   }
 
+  /** Called before a snapshot replaces the state. The applier must be idle. */
+  installingSnapshot(snapshot: SnapshotMetadata): void {
+    this.#configuration = this.configuration
+    this.#snapshot = snapshot
+  }
+
   /** Called when a snapshot has replaced state, log and configuration. */
   snapshotInstalled(): void {
-    this.configuration = this.#options.raft.configuration
-    this.#update(this.configuration)
+    this.#update(this.#options.raft.configuration)
     this.applied()
   }
 

@@ -8,6 +8,7 @@ import {
   type Message,
   type ReadState,
   type Ready,
+  type SnapshotMetadata,
   type SoftState,
 } from '../raft/index.js'
 import { Applier, isSingleMember, Membership } from './applier.js'
@@ -134,7 +135,8 @@ export class NodeComponents implements ReadyHost {
   }
 
   /** After a crash before the log is replaced, recovery finds it behind the state and replaces it. */
-  installSnapshot(): Promise<void> {
+  installSnapshot(snapshot: SnapshotMetadata): Promise<void> {
+    this.membership.installingSnapshot(snapshot)
     return this.snapshotReceiver.install()
   }
 
