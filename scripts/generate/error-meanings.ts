@@ -56,6 +56,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'not-elected': 'The caller is not the current leader of this application-level election.',
   'not-leader': 'The request must be sent to the leader, and this member is not the leader.',
   'offset-out-of-range': 'The requested offset is outside the range that the partition holds.',
+  'partition-data-lost':
+    'The partition lost data that no other replica can restore: see `metastore topic accept-loss`.',
   'partition-failed': 'A broker could not start its replica of the partition.',
   'peer-url-exists': 'Another member already uses one of the peer URLs.',
   'permission-denied': "The user's roles do not permit this operation or key range.",

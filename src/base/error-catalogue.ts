@@ -125,6 +125,8 @@ export const errorCatalogue = {
   'too-few-brokers': row('FailedPrecondition', 'not enough brokers'),
   'broker-in-use': row('FailedPrecondition', 'broker still hosts partitions'),
   'partition-failed': row('Unavailable', 'partition failed to start'),
+  // Not Unavailable: retrying does not help until an operator acts.
+  'partition-data-lost': row('DataLoss', 'the partition has lost data and cannot be rebuilt'),
   'partition-leaderless': row('Unavailable', 'the partition has no leader'),
   'partition-not-found': row('NotFound', 'the partition has no replica on this member'),
   'offset-out-of-range': row('OutOfRange', 'the partition has no such offset yet'),
