@@ -4,3 +4,4 @@ export {
   type PartitionGroups,
 } from './partition-groups.js'
 export type { Retention } from './record-store.js'
+export type { PartitionStatus, ReplicaCondition } from './status.js'

@@ -8,9 +8,11 @@ import { Ticker } from '../../consensus/driver/raft-node.js'
 import { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
 import type { MemberId } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
+import type { ReplicaDamage } from './damage.js'
 import { heartbeatGroupId, Presence } from './presence.js'
 import type { ReadLimits, Retention } from './record-store.js'
-import { type AppendOptions, type PartitionStatus, type ReadOptions, Replica } from './replica.js'
+import { type AppendOptions, type ReadOptions, Replica } from './replica.js'
+import type { ConditionListener, PartitionStatus } from './status.js'
 import {
   DiskStorage,
   MemoryStorage,
@@ -30,6 +32,8 @@ export interface PartitionGroup {
    * promotes it.
    */
   readonly joins?: boolean | undefined
+  /** The metadata records a leader, so a replica without local data may have lost it. */
+  readonly hadLeader?: boolean | undefined
 }
 
 export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => void
@@ -83,6 +87,7 @@ export class PartitionGroups {
   readonly #changes = new Map<bigint, Promise<void>>()
   readonly #transfers = new TransferQueue()
   readonly #listeners = new Set<LeaderListener>()
+  readonly #conditionListeners = new Set<ConditionListener>()
   readonly #presence: Presence
   readonly #ticker: Ticker
   readonly #scheduler: ReadyScheduler
@@ -225,6 +230,27 @@ export class PartitionGroups {
   onLeaderChange(listener: LeaderListener): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
+  }
+
+  /** Calls `listener` when a local replica's condition changes. Returns an unsubscribe function. */
+  onConditionChange(listener: ConditionListener): () => void {
+    this.#conditionListeners.add(listener)
+    return () => void this.#conditionListeners.delete(listener)
+  }
+
+  /** Reports damage in a running replica's files. */
+  reportDamage(id: bigint, damage: ReplicaDamage): void {
+    if (!this.has(id)) return
+    for (const listener of this.#conditionListeners) listener(id, 'rebuilding', damage)
+  }
+
+  /**
+   * Restarts a lost partition from what survives. Call it on any member whose replica is `lost`.
+   * Resolves with false, and changes nothing, if the local replica is not lost.
+   * @throws MetastoreError `partition-not-found`
+   */
+  async acceptLoss(id: bigint): Promise<boolean> {
+    return this.#replica(id).status().condition === 'lost'
   }
 
   /** Stops all replicas and keeps their data. Idempotent. */

@@ -29,7 +29,6 @@ import {
   Raft,
   type ReadState,
   type Ready,
-  type Role,
   type SnapshotMetadata,
   type SoftState,
 } from '../../consensus/raft/index.js'
@@ -47,6 +46,7 @@ import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import type { ReadRecords, Records } from './records.js'
+import type { PartitionStatus } from './status.js'
 
 const mebibyte = 1024 * 1024
 const heartbeatTicks = 5
@@ -89,31 +89,6 @@ export interface ReplicaOptions {
   readonly onOutOfSpace: (error: MetastoreError) => void
   /** Called with the error when the replica cannot continue. */
   readonly onFailure: (error: unknown) => void
-}
-
-export interface PartitionStatus {
-  readonly role: Role
-  /** The disk is full: the replica is readable but no longer participates in its group. */
-  readonly isRetired: boolean
-  /** 0n if the leader is unknown. */
-  readonly leaderId: MemberId
-  readonly term: number
-  /** Raft log indexes, which are distinct from record offsets. */
-  readonly commit: number
-  readonly applied: number
-  /** The offset of the next record, as seen by this replica. */
-  readonly endOffset: number
-  /** The offset of the oldest retained record. */
-  readonly firstOffset: number
-  readonly sizeBytes: number
-  /** Voters, both old and new during a change. */
-  readonly replicas: readonly MemberId[]
-  /** On the leader, each follower's match index and lag in entries. */
-  readonly followers: readonly {
-    readonly id: MemberId
-    readonly match: number
-    readonly lag: number
-  }[]
 }
 
 export interface AppendOptions extends WaitOptions {
@@ -253,6 +228,7 @@ export class Replica implements ReadyHost {
       replicas: this.replicas,
       followers,
       isRetired,
+      condition: 'healthy',
     }
   }
 
