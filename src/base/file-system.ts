@@ -23,6 +23,20 @@ export interface FileSystem {
   remove(path: string): Promise<void>
   /** Makes creations, renames and removals inside the directory durable. */
   syncDirectory(directory: string): Promise<void>
+  /** Measures the disk that holds an existing directory. */
+  space(directory: string): Promise<DiskSpace>
+}
+
+/** Both are infinite if the disk has no known limit. */
+export interface DiskSpace {
+  readonly totalBytes: number
+  /** Excludes blocks that only the superuser can use. */
+  readonly freeBytes: number
+}
+
+export const unlimitedSpace: DiskSpace = {
+  totalBytes: Number.POSITIVE_INFINITY,
+  freeBytes: Number.POSITIVE_INFINITY,
 }
 
 export interface FileHandle {
@@ -104,6 +118,12 @@ export function createFileSystem(system: PlatformFiles): FileSystem {
     rename: (from, to) => system.rename(from, to),
     remove: (path) => system.remove(path),
     syncDirectory: (directory) => system.syncDirectory(directory),
+    async space(directory) {
+      const { bsize, blocks, bavail } = await files.statfs(directory)
+      // ramfs and some FUSE file systems report no blocks at all.
+      if (blocks === 0) return unlimitedSpace
+      return { totalBytes: blocks * bsize, freeBytes: bavail * bsize }
+    },
   }
 }
 

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import type { Clock } from '../../src/base/clock.js'
-import type { FileHandle, FileSystem } from '../../src/base/file-system.js'
+import type { DiskSpace, FileHandle, FileSystem } from '../../src/base/file-system.js'
 import type { Random } from '../../src/base/random.js'
 import { SimulatedFile } from './simulated-file.js'
 
@@ -56,6 +56,12 @@ export class SimulatedDisk implements FileSystem {
     const inside = [...this.seen.keys()].filter((path) => path !== '/' && path.startsWith(start))
     const names = inside.map((path) => path.slice(start.length))
     return names.filter((name) => !name.includes('/')).sort()
+  }
+
+  /** Takes no simulated time, so that measuring does not change a seed's schedule. */
+  async space(): Promise<DiskSpace> {
+    const totalBytes = this.capacityBytes
+    return { totalBytes, freeBytes: Math.max(0, totalBytes - this.usedBytes) }
   }
 
   async exists(path: string): Promise<boolean> {

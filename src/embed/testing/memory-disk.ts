@@ -1,5 +1,10 @@
 import { posix } from 'node:path'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import {
+  type DiskSpace,
+  type FileHandle,
+  type FileSystem,
+  unlimitedSpace,
+} from '../../base/file-system.js'
 
 /**
  * An in-memory file system. It outlives a stopped member and is reused when the member restarts.
@@ -14,6 +19,10 @@ export class MemoryDisk implements FileSystem {
     const paths = [...this.#files.keys(), ...this.#directories]
     const inside = paths.filter((path) => path !== directory && posix.dirname(path) === directory)
     return inside.map((path) => path.slice(path.lastIndexOf('/') + 1)).sort()
+  }
+
+  async space(): Promise<DiskSpace> {
+    return unlimitedSpace
   }
 
   async exists(given: string): Promise<boolean> {

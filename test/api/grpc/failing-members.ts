@@ -268,6 +268,7 @@ function withSyncs(files: FileSystem, wait: () => Promise<void>): FileSystem {
     rename: (from, to) => files.rename(from, to),
     remove: (path) => files.remove(path),
     syncDirectory: (directory) => files.syncDirectory(directory),
+    space: (directory) => files.space(directory),
     open,
   }
 }

@@ -1,5 +1,10 @@
 import { dirname } from 'node:path'
-import type { FileHandle, FileSystem } from '../../../src/base/file-system.js'
+import {
+  type DiskSpace,
+  type FileHandle,
+  type FileSystem,
+  unlimitedSpace,
+} from '../../../src/base/file-system.js'
 
 interface MemoryFile {
   path: string
@@ -42,6 +47,10 @@ export class MemoryFiles implements FileSystem {
   async list(directory: string): Promise<string[]> {
     const inside = this.paths.filter((path) => dirname(path) === directory)
     return inside.map((path) => path.slice(directory.length + 1))
+  }
+
+  async space(): Promise<DiskSpace> {
+    return unlimitedSpace
   }
 
   async exists(path: string): Promise<boolean> {
