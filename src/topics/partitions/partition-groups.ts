@@ -126,6 +126,7 @@ export class PartitionGroups {
     return this.#change(group.id, async () => {
       if (this.#replicas.has(group.id)) return
       const stored = await this.#storage.open(group)
+      if ('damage' in stored) throw new MetastoreError('data-corrupt', stored.damage.reason)
       if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
       this.#replicas.set(group.id, this.#newReplica(group, stored))
       this.#peers = undefined

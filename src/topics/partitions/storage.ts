@@ -19,6 +19,7 @@ import {
   type RecoveredGroup,
   SharedLog,
 } from '../../consensus/wal/shared-log.js'
+import type { ReplicaDamage } from './damage.js'
 import { RecordFiles } from './record-files.js'
 import { MemoryRecordStore, type RecordStore } from './record-store.js'
 import { Records } from './records.js'
@@ -49,6 +50,13 @@ interface FoundingGroup {
   readonly id: bigint
   readonly replicas: readonly MemberId[]
   readonly joins?: boolean | undefined
+  /** The metadata records a leader, so the group may have data. */
+  readonly hadLeader?: boolean | undefined
+}
+
+/** A replica whose stored data must not be used. */
+export interface DamagedReplica {
+  readonly damage: ReplicaDamage
 }
 
 /** Callbacks the shared log uses to reclaim space. */
@@ -65,8 +73,22 @@ export interface PartitionStorage {
   readonly groupIds: readonly bigint[]
   /** Must be called once, before any other method. */
   attach(find: FindOwner): void
-  /** Returns a group's stored state, or the initial state for a new group. */
-  open(group: FoundingGroup): Promise<StoredReplica>
+  /** Returns a group's stored state, the initial state for a new group, or its damage. */
+  open(group: FoundingGroup): Promise<StoredReplica | DamagedReplica>
+  /** Makes {@link open} return the damage until {@link markRebuilt}, even after a restart. */
+  markDamaged(id: bigint, damage: ReplicaDamage): Promise<void>
+  /**
+   * Returns an empty joining replica in place of a stopped, damaged one. It stays marked, and its
+   * old data is kept for {@link salvage}.
+   */
+  reset(id: bigint): Promise<StoredReplica>
+  /** Clears the mark and deletes the old data. */
+  markRebuilt(id: bigint): Promise<void>
+  /**
+   * Replaces a stopped, damaged replica with one that has all its readable records and
+   * `group.replicas` as its voters. Clears the mark.
+   */
+  salvage(group: FoundingGroup): Promise<StoredReplica>
   append(id: bigint, write: GroupWrite): Promise<void>
   remove(id: bigint): Promise<void>
   quarantine(id: bigint): Promise<void>
@@ -81,6 +103,18 @@ export class MemoryStorage implements PartitionStorage {
 
   async open(group: FoundingGroup): Promise<StoredReplica> {
     return { ...newReplica(group), records: new Records(new MemoryRecordStore()) }
+  }
+
+  async markDamaged(): Promise<void> {}
+
+  reset(id: bigint): Promise<StoredReplica> {
+    return this.open({ id, replicas: [], joins: true })
+  }
+
+  async markRebuilt(): Promise<void> {}
+
+  salvage(group: FoundingGroup): Promise<StoredReplica> {
+    return this.open(group)
   }
 
   async append(): Promise<void> {}
@@ -103,6 +137,7 @@ export class DiskStorage implements PartitionStorage {
   /** Groups with an incomplete removal. */
   readonly #removing = new Set<bigint>()
   readonly #quarantined = new Set<bigint>()
+  readonly #damaged = new Map<bigint, ReplicaDamage>()
 
   private constructor(
     { fileSystem, directory }: PartitionStorageOptions,
@@ -147,7 +182,9 @@ export class DiskStorage implements PartitionStorage {
     })
   }
 
-  async open(group: FoundingGroup): Promise<StoredReplica> {
+  async open(group: FoundingGroup): Promise<StoredReplica | DamagedReplica> {
+    const damage = this.#damaged.get(group.id)
+    if (damage !== undefined) return { damage }
     if (this.#quarantined.has(group.id)) {
       const message = `cannot start partition group ${toHexId(group.id)}: quarantined data with the same ID exists on this member`
       throw new MetastoreError('partition-failed', message)
@@ -159,6 +196,26 @@ export class DiskStorage implements PartitionStorage {
     const { checkpoint, hardState, entries } = found
     const records = new Records(store, checkpoint.state)
     return { isNew: false, checkpoint: checkpoint.snapshot, hardState, entries, records }
+  }
+
+  async markDamaged(id: bigint, damage: ReplicaDamage): Promise<void> {
+    this.#damaged.set(id, damage)
+  }
+
+  async reset(id: bigint): Promise<StoredReplica> {
+    await this.remove(id)
+    const store = new RecordFiles(this.#fileSystem, this.#recordsOf(id))
+    return this.#create({ id, replicas: [], joins: true }, store)
+  }
+
+  async markRebuilt(id: bigint): Promise<void> {
+    this.#damaged.delete(id)
+  }
+
+  async salvage(group: FoundingGroup): Promise<StoredReplica> {
+    await this.remove(group.id)
+    this.#damaged.delete(group.id)
+    return this.#create(group, new RecordFiles(this.#fileSystem, this.#recordsOf(group.id)))
   }
 
   append(id: bigint, write: GroupWrite): Promise<void> {

@@ -76,5 +76,5 @@ test('a group newer than the known metadata is quarantined', async () => {
   await topic.read()
   await clock.complete(fileSystem.remove(`${partitionsDirectory}/unknown/${toHexId(id)}`))
   const found = await clock.complete((await openStorage()).open({ id, replicas: [1n] }))
-  expect(found.entries).toMatchObject(entries)
+  expect(found).toMatchObject({ entries })
 })
