@@ -13,6 +13,9 @@ interface NameChange {
   readonly node: Node
 }
 
+/** Files and directories by path, parents first. */
+export type DiskCopy = ReadonlyMap<string, Buffer | 'directory'>
+
 type DiskOperation = 'write' | 'sync' | 'open' | 'rename' | 'sync-directory'
 
 /**
@@ -165,6 +168,46 @@ export class SimulatedDisk implements FileSystem {
     return node
   }
 
+  /** The paths of all files under a directory, sorted. */
+  filesUnder(directory: string): string[] {
+    const files = [...this.seen].filter(([, node]) => node !== 'directory').map(([path]) => path)
+    return files.filter((path) => isWithin(path, directory)).sort()
+  }
+
+  /** Copies a file or directory tree atomically, as a file system snapshot does. */
+  copy(root: string): DiskCopy {
+    const inside = [...this.seen].filter(([path]) => isWithin(path, root))
+    return new Map(
+      inside.map(([path, node]) => [path, node === 'directory' ? node : node.read(node.size, 0)]),
+    )
+  }
+
+  /** Durably removes a file or directory tree, without the process's involvement. */
+  erase(root: string): void {
+    for (const names of [this.seen, this.stored]) {
+      for (const path of names.keys()) if (isWithin(path, root)) names.delete(path)
+    }
+    const outside = (path: string | undefined) =>
+      path !== undefined && isWithin(path, root) ? undefined : path
+    for (const [directory, changes] of this.unsynced) {
+      const kept = changes.map(({ removed, added, node }) => {
+        return { removed: outside(removed), added: outside(added), node }
+      })
+      this.unsynced.set(directory, kept)
+    }
+  }
+
+  /** Durably replaces a file or directory tree with its contents in `copy`. */
+  restore(root: string, copy: DiskCopy): void {
+    this.erase(root)
+    for (const [path, content] of copy) {
+      if (!isWithin(path, root)) continue
+      const node = content === 'directory' ? content : syncedFile(content)
+      this.seen.set(path, node)
+      this.stored.set(path, node)
+    }
+  }
+
   get usedBytes(): number {
     let sum = 0
     for (const node of this.seen.values()) if (node !== 'directory') sum += node.size
@@ -243,6 +286,17 @@ export class SimulatedDisk implements FileSystem {
 /** Creates an error in the form of a Node.js system error. */
 export function failed(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code })
+}
+
+function isWithin(path: string, root: string): boolean {
+  return path === root || path.startsWith(`${root}/`)
+}
+
+function syncedFile(content: Buffer): SimulatedFile {
+  const file = new SimulatedFile()
+  file.write(content, 0)
+  file.sync()
+  return file
 }
 
 function apply(names: Map<string, Node>, { removed, added, node }: NameChange): void {

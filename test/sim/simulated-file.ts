@@ -87,6 +87,13 @@ export class SimulatedFile {
     return this.stored.bytes
   }
 
+  /** Inverts one bit, both on disk and in the page cache. */
+  corrupt(position: number, bit: number): void {
+    for (const { bytes } of [this.cached, this.stored]) {
+      if (position < bytes.length) bytes[position] = (bytes[position] as number) ^ (1 << bit)
+    }
+  }
+
   /** Reverts the bit flips caused by power losses. Returns false if there were none. */
   undoBitFlips(): boolean {
     const { flipped: mended } = this

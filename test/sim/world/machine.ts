@@ -135,7 +135,7 @@ export class SimulatedMachine {
     discardsData = false,
   ): Promise<void> {
     const { nextTurn } = options
-    const tuning = { ...options.tuning, partitions }
+    const tuning = { ...options.tuning, partitions: options.tuning?.partitions ?? partitions }
     const environment = simulatedEnvironment(this.#world, {
       name: this.name,
       process,
