@@ -476,6 +476,7 @@ export interface BrokerRequest {
   stopped: TopicAt | undefined
   quorum: TopicAt | undefined
   groupId: bigint
+  roomBytes: number
 }
 
 export const BrokerRequest: MessageCodec<BrokerRequest> = {
@@ -488,6 +489,7 @@ export const BrokerRequest: MessageCodec<BrokerRequest> = {
     stopped: init.stopped,
     quorum: init.quorum,
     groupId: init.groupId ?? 0n,
+    roomBytes: init.roomBytes ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -507,6 +509,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let stopped: TopicAt | undefined
   let quorum: TopicAt | undefined
   let groupId = 0n
+  let roomBytes = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -581,6 +584,9 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
       case 48:
         groupId = reader.unsignedId()
         break
+      case 128:
+        roomBytes = reader.uint32()
+        break
       default:
         reader.skip(tag)
     }
@@ -593,10 +599,12 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     stopped,
     quorum,
     groupId,
+    roomBytes,
   }
 }
 
 function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
+  if (message.roomBytes !== 0) writer.uint32(128, message.roomBytes)
   if (message.quorum !== undefined) {
     const mark = writer.mark()
     writeTopicAt(message.quorum, writer)
