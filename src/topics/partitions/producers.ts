@@ -48,11 +48,6 @@ export class Producers {
     return Buffer.from(writer.view())
   }
 
-  /** The next expected sequence number, or 0 for an unknown producer. */
-  nextSequence(id: bigint): number {
-    return this.#known.get(id)?.nextSequence ?? 0
-  }
-
   /**
    * Returns the append's base offset (the original one for a duplicate), or the rejection error.
    */
@@ -83,7 +78,7 @@ export class Producers {
   }
 }
 
-export function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError {
+function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError {
   const message =
     sequence > next
       ? `sequence number ${sequence} of producer ${id} is out of order: expected ${next}`

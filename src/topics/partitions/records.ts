@@ -137,11 +137,6 @@ export class Records {
     return baseOffset
   }
 
-  /** The producer's next expected sequence number. */
-  nextSequence(producerId: bigint): number {
-    return this.#producers.nextSequence(producerId)
-  }
-
   /** @throws MetastoreError `offset-out-of-range`, `data-corrupt` */
   async read(offset: number, limits: ReadLimits): Promise<ReadRecords> {
     this.#checkOffset(offset)

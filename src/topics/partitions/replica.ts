@@ -33,7 +33,7 @@ import {
   type SoftState,
 } from '../../consensus/raft/index.js'
 import type { GroupWrite } from '../../consensus/wal/shared-log.js'
-import { PendingAppend, PendingAppends } from './appends.js'
+import { invalidSequence, PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import {
   handleReplicaRequest,
@@ -237,14 +237,13 @@ export class Replica implements ReadyHost {
     const { origin = noOrigin } = options
     const sizeBytes = encodedBytes(records)
     const rejection =
-      this.#rejectionOf(records.length, sizeBytes, options) ??
-      this.#appends.gapBefore(origin, this.#options.records)
+      this.#rejectionOf(records.length, sizeBytes, options) ?? invalidSequence(origin)
     if (rejection !== undefined) return Promise.reject(rejection)
     const deadlineMs = this.#deadlineMs(options)
     return new Promise((resolve, reject) => {
       const { signal } = options
       const request = [this.#appends, sizeBytes, deadlineMs, signal, resolve, reject] as const
-      const pending = new PendingAppend(origin, ...request)
+      const pending = new PendingAppend(...request)
       const data = encodeRecords(records, origin, Math.floor(this.#options.dateMs()))
       const error = this.#errorOf(this.#raft.propose([{ data, attachment: pending }]))
       if (error !== undefined) {

@@ -93,6 +93,37 @@ describe('a partition', () => {
     expect(await append(2n, 'b', 1)).toMatch(/is too old: only the last 16 appends can be retried$/)
   })
 
+  test('accepts the next sequence number as soon as a restarted replica leads', async () => {
+    members = await PartitionMembers.start([1n, 2n, 3n], {})
+    await members.create(topic)
+    const append = (to: bigint, sequence: number) =>
+      members.at(to).append(topic, recordsOf('a'), { origin: { producerId: 5n, sequence } })
+    await members.clock.complete(append(1n, 0))
+    const replicas = members.ids
+    for (const id of replicas) members.crash(id, true)
+    let appending: ReturnType<typeof append> | undefined
+    for (const id of replicas) {
+      const groups = await members.open(id)
+      groups.onLeaderChange((_group, leaderId) => {
+        if (leaderId === id) appending ??= Promise.resolve().then(() => append(id, 1))
+      })
+      await members.clock.complete(groups.start({ id: topic, replicas }))
+    }
+    await members.clock.until(() => appending !== undefined)
+    expect(await members.clock.complete(Promise.resolve(appending))).toEqual({ baseOffset: 1 })
+  })
+
+  test('does not judge sequence numbers on a deposed leader or a lagging follower', async () => {
+    members = await PartitionMembers.start()
+    await members.create(topic)
+    const append = (to: bigint, sequence: number) =>
+      members.at(to).append(topic, recordsOf('a'), { origin: { producerId: 5n, sequence } })
+    members.isolate(1n)
+    const early = append(1n, 1).catch((error: unknown) => error)
+    await expect(append(3n, 1)).rejects.toMatchObject({ code: 'not-leader' })
+    expect(await members.clock.complete(early)).toMatchObject({ code: 'leader-changed' })
+  })
+
   test('rejects negative sequences, and is not rewound by a duplicate', async () => {
     members = await PartitionMembers.start()
     const leader = members.at(await members.create(topic))
