@@ -113,6 +113,11 @@ export interface MetastoreOptions {
    */
   readonly maxClientConnections?: number
   /**
+   * Maximum number of topic partition replicas on this member. Default: 0, which derives it from
+   * the heap size.
+   */
+  readonly maxPartitionReplicas?: number
+  /**
    * Initial keys and values, also restored by {@link Metastore.reset}. Strings and bytes are stored
    * as is, and anything else as JSON. They share one revision if they fit in one transaction.
    * Ignored if data already exists.
@@ -150,6 +155,7 @@ const schema = v.strictObject({
   rangeCacheFileBytes: v.optional(v.number()),
   keyFactsBytes: v.optional(v.number()),
   maxClientConnections: v.optional(v.number()),
+  maxPartitionReplicas: v.optional(v.number()),
   tls: v.optional(
     v.strictObject({
       certFile: v.pipe(v.string(), v.nonEmpty()),
@@ -210,6 +216,7 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
     ['quota-alarm-clears', 'quotaAlarmClears', options.quotaAlarmClears?.toString()],
     ['row-cache-bytes', 'rowCacheBytes', options.rowCacheBytes?.toString()],
     ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
+    ['max-partition-replicas', 'maxPartitionReplicas', options.maxPartitionReplicas?.toString()],
     ['grpc-server', 'grpcServer', options.grpcServer],
     ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
     ['cert-file', 'tls.certFile', tls?.certFile],

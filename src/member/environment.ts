@@ -25,6 +25,8 @@ export interface MemberEnvironment {
   readonly network: MemberNetwork
   readonly random: Random
   readonly logger: Logger
+  /** The heap size, which bounds the number of partition replicas. Default: 4 GiB. */
+  readonly heapBytes?: number | undefined
   readonly tuning?: MemberTuning | undefined
   /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined

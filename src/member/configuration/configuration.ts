@@ -95,6 +95,8 @@ export interface Configuration {
   readonly maxConcurrentStreams: number
   /** 0 means as many as the file descriptor limit allows. */
   readonly maxClientConnections: number
+  /** 0 derives the limit from the heap size. */
+  readonly maxPartitionReplicas: number
   /** Additional URLs that serve only metrics and health. */
   readonly listenMetricsUrls: readonly HostUrl[]
   /** Whether to record request latency. */
@@ -198,6 +200,7 @@ export function resolveConfiguration(
     rowCacheBytes: values['row-cache-bytes'],
     maxConcurrentStreams: values['max-concurrent-streams'],
     maxClientConnections: values['max-client-connections'],
+    maxPartitionReplicas: values['max-partition-replicas'],
     ...webSettings,
     slowCallMs: values['warning-unary-request-duration'],
     slowApplyMs: values['warning-apply-duration'],

@@ -272,6 +272,13 @@ export const settings = {
     defaultText: '0',
     schema: integer(0, 4_294_967_295),
   }),
+  'max-partition-replicas': limits.setting<number>({
+    placeholder: '<count>',
+    description:
+      'Maximum number of topic partition replicas on this member; 0 derives it from the heap size',
+    defaultText: '0',
+    schema: integer(0, 4_294_967_295),
+  }),
   ...securitySettings,
   'listen-metrics-urls': serving.setting<readonly HostUrl[] | undefined>({
     placeholder: '<urls>',

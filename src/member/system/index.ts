@@ -3,10 +3,14 @@ import { SystemRandom } from '../../base/random.js'
 import { nextTurn, setImmediate } from '../../base/timers.js'
 import type { MemberEnvironment } from '../environment.js'
 import { systemDisk } from './disk.js'
+import { heapBytes } from './heap.js'
 import { systemNetwork } from './network.js'
 
-/** The real clock, disk, network and randomness. */
-export const system: Pick<MemberEnvironment, 'clock' | 'disk' | 'network' | 'random'> = {
+/** The real clock, disk, network, randomness and heap size. */
+export const system: Pick<
+  MemberEnvironment,
+  'clock' | 'disk' | 'network' | 'random' | 'heapBytes'
+> = {
   clock: {
     ...systemClock,
     dateMs: () => Date.now(),
@@ -16,4 +20,5 @@ export const system: Pick<MemberEnvironment, 'clock' | 'disk' | 'network' | 'ran
   disk: systemDisk,
   network: systemNetwork,
   random: new SystemRandom(),
+  heapBytes: heapBytes(),
 }
