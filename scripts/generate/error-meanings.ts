@@ -59,6 +59,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'partition-data-lost':
     'The partition lost data that no other replica can restore: see `metastore topic accept-loss`.',
   'partition-failed': 'A broker could not start its replica of the partition.',
+  'partition-not-lost': 'AcceptDataLoss names a partition that is intact or can still be rebuilt.',
   'peer-url-exists': 'Another member already uses one of the peer URLs.',
   'permission-denied': "The user's roles do not permit this operation or key range.",
   'permission-not-given': 'A request to grant a permission does not include the permission.',

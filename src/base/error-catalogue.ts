@@ -127,6 +127,7 @@ export const errorCatalogue = {
   'partition-failed': row('Unavailable', 'partition failed to start'),
   // Not Unavailable: retrying does not help until an operator acts.
   'partition-data-lost': row('DataLoss', 'the partition has lost data and cannot be rebuilt'),
+  'partition-not-lost': row('FailedPrecondition', 'the partition has no data loss to accept'),
   'partition-leaderless': row('Unavailable', 'the partition has no leader'),
   'partition-not-found': row('NotFound', 'the partition has no replica on this member'),
   'offset-out-of-range': row('OutOfRange', 'the partition has no such offset yet'),

@@ -34,6 +34,7 @@ const writeMethods: Readonly<Record<string, readonly string[]>> = {
     'CreatePartitions',
     'ReassignPartitions',
     'ElectPreferredLeaders',
+    'AcceptDataLoss',
     'Append',
   ],
 }

@@ -14,7 +14,7 @@ import {
   LeaseTimeToLiveRequest,
 } from './etcdserverpb-lease.js'
 import { HashKVRequest } from './etcdserverpb-maintenance.js'
-import { AppendRequest, ReadRequest } from './metastore-v1-topics.js'
+import { AppendRequest, ImpairedReplica, ReadRequest } from './metastore-v1-topics.js'
 
 export interface ForwardedRequest {
   leaseKeepAlive: LeaseKeepAliveRequest | undefined
@@ -475,6 +475,8 @@ export interface BrokerRequest {
   started: TopicAt | undefined
   stopped: TopicAt | undefined
   quorum: TopicAt | undefined
+  impairments: ImpairmentsRequest | undefined
+  acceptLoss: TopicAt | undefined
   groupId: bigint
   roomBytes: number
 }
@@ -488,6 +490,8 @@ export const BrokerRequest: MessageCodec<BrokerRequest> = {
     started: init.started,
     stopped: init.stopped,
     quorum: init.quorum,
+    impairments: init.impairments,
+    acceptLoss: init.acceptLoss,
     groupId: init.groupId ?? 0n,
     roomBytes: init.roomBytes ?? 0,
   }),
@@ -508,6 +512,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let started: TopicAt | undefined
   let stopped: TopicAt | undefined
   let quorum: TopicAt | undefined
+  let impairments: ImpairmentsRequest | undefined
+  let acceptLoss: TopicAt | undefined
   let groupId = 0n
   let roomBytes = 0
   while (reader.more()) {
@@ -522,6 +528,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        impairments = undefined
+        acceptLoss = undefined
         reader.leave(outer)
         break
       }
@@ -534,6 +542,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        impairments = undefined
+        acceptLoss = undefined
         reader.leave(outer)
         break
       }
@@ -544,6 +554,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        impairments = undefined
+        acceptLoss = undefined
         break
       case 34: {
         const outer = reader.enter()
@@ -554,6 +566,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         stopped = undefined
         quorum = undefined
+        impairments = undefined
+        acceptLoss = undefined
         reader.leave(outer)
         break
       }
@@ -566,6 +580,8 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         started = undefined
         quorum = undefined
+        impairments = undefined
+        acceptLoss = undefined
         reader.leave(outer)
         break
       }
@@ -578,6 +594,36 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         started = undefined
         stopped = undefined
+        impairments = undefined
+        acceptLoss = undefined
+        reader.leave(outer)
+        break
+      }
+      case 162: {
+        const outer = reader.enter()
+        reader.once(impairments)
+        impairments = readImpairmentsRequest(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
+        acceptLoss = undefined
+        reader.leave(outer)
+        break
+      }
+      case 170: {
+        const outer = reader.enter()
+        reader.once(acceptLoss)
+        acceptLoss = readTopicAt(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
+        impairments = undefined
         reader.leave(outer)
         break
       }
@@ -598,12 +644,24 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     started,
     stopped,
     quorum,
+    impairments,
+    acceptLoss,
     groupId,
     roomBytes,
   }
 }
 
 function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
+  if (message.acceptLoss !== undefined) {
+    const mark = writer.mark()
+    writeTopicAt(message.acceptLoss, writer)
+    writer.message(170, mark)
+  }
+  if (message.impairments !== undefined) {
+    const mark = writer.mark()
+    writeImpairmentsRequest(message.impairments, writer)
+    writer.message(162, mark)
+  }
   if (message.roomBytes !== 0) writer.uint32(128, message.roomBytes)
   if (message.quorum !== undefined) {
     const mark = writer.mark()
@@ -696,4 +754,155 @@ export const BrokerDone: MessageCodec<BrokerDone> = {
 function readBrokerDone(reader: Reader): BrokerDone {
   while (reader.more()) reader.skip(reader.tag())
   return {}
+}
+
+export interface ImpairmentsRequest {
+  digest: string
+}
+
+export const ImpairmentsRequest: MessageCodec<ImpairmentsRequest> = {
+  name: 'metastore.v1.ImpairmentsRequest',
+  create: (init = {}) => ({
+    digest: init.digest ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImpairmentsRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImpairmentsRequest(new Reader(bytes)),
+  read: readImpairmentsRequest,
+  write: writeImpairmentsRequest,
+}
+
+function readImpairmentsRequest(reader: Reader): ImpairmentsRequest {
+  let digest = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        digest = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    digest,
+  }
+}
+
+function writeImpairmentsRequest(message: ImpairmentsRequest, writer: Writer): void {
+  if (message.digest !== '') writer.string(10, message.digest)
+}
+
+export interface ImpairmentsResponse {
+  digest: string
+  groups: readonly ImpairedGroup[]
+}
+
+export const ImpairmentsResponse: MessageCodec<ImpairmentsResponse> = {
+  name: 'metastore.v1.ImpairmentsResponse',
+  create: (init = {}) => ({
+    digest: init.digest ?? '',
+    groups: init.groups ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImpairmentsResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImpairmentsResponse(new Reader(bytes)),
+  read: readImpairmentsResponse,
+  write: writeImpairmentsResponse,
+}
+
+function readImpairmentsResponse(reader: Reader): ImpairmentsResponse {
+  let digest = ''
+  const groups: ImpairedGroup[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        digest = reader.string()
+        break
+      case 18: {
+        const outer = reader.enter()
+        groups.push(readImpairedGroup(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    digest,
+    groups,
+  }
+}
+
+function writeImpairmentsResponse(message: ImpairmentsResponse, writer: Writer): void {
+  for (let index = message.groups.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeImpairedGroup(message.groups[index] as ImpairedGroup, writer)
+    writer.message(18, mark)
+  }
+  if (message.digest !== '') writer.string(10, message.digest)
+}
+
+export interface ImpairedGroup {
+  groupId: bigint
+  replica: ImpairedReplica | undefined
+}
+
+export const ImpairedGroup: MessageCodec<ImpairedGroup> = {
+  name: 'metastore.v1.ImpairedGroup',
+  create: (init = {}) => ({
+    groupId: init.groupId ?? 0n,
+    replica: init.replica,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImpairedGroup(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImpairedGroup(new Reader(bytes)),
+  read: readImpairedGroup,
+  write: writeImpairedGroup,
+}
+
+function readImpairedGroup(reader: Reader): ImpairedGroup {
+  let groupId = 0n
+  let replica: ImpairedReplica | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        groupId = reader.unsignedId()
+        break
+      case 18: {
+        const outer = reader.enter()
+        reader.once(replica)
+        replica = ImpairedReplica.read(reader)
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    groupId,
+    replica,
+  }
+}
+
+function writeImpairedGroup(message: ImpairedGroup, writer: Writer): void {
+  if (message.replica !== undefined) {
+    const mark = writer.mark()
+    ImpairedReplica.write(message.replica, writer)
+    writer.message(18, mark)
+  }
+  if (message.groupId !== 0n) writer.id(8, message.groupId)
 }

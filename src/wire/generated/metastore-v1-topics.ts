@@ -487,6 +487,9 @@ export interface Partition {
   term: number
   replicas: readonly Broker[]
   movingTo: readonly Broker[]
+  isOffline: boolean
+  isUnderReplicated: boolean
+  impaired: readonly ImpairedReplica[]
 }
 
 export const Partition: MessageCodec<Partition> = {
@@ -497,6 +500,9 @@ export const Partition: MessageCodec<Partition> = {
     term: init.term ?? 0,
     replicas: init.replicas ?? [],
     movingTo: init.movingTo ?? [],
+    isOffline: init.isOffline ?? false,
+    isUnderReplicated: init.isUnderReplicated ?? false,
+    impaired: init.impaired ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -514,6 +520,9 @@ function readPartition(reader: Reader): Partition {
   let term = 0
   const replicas: Broker[] = []
   const movingTo: Broker[] = []
+  let isOffline = false
+  let isUnderReplicated = false
+  const impaired: ImpairedReplica[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -538,6 +547,18 @@ function readPartition(reader: Reader): Partition {
         reader.leave(outer)
         break
       }
+      case 48:
+        isOffline = reader.bool()
+        break
+      case 56:
+        isUnderReplicated = reader.bool()
+        break
+      case 66: {
+        const outer = reader.enter()
+        impaired.push(readImpairedReplica(reader))
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -548,10 +569,20 @@ function readPartition(reader: Reader): Partition {
     term,
     replicas,
     movingTo,
+    isOffline,
+    isUnderReplicated,
+    impaired,
   }
 }
 
 function writePartition(message: Partition, writer: Writer): void {
+  for (let index = message.impaired.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeImpairedReplica(message.impaired[index] as ImpairedReplica, writer)
+    writer.message(66, mark)
+  }
+  if (message.isUnderReplicated) writer.bool(56, message.isUnderReplicated)
+  if (message.isOffline) writer.bool(48, message.isOffline)
   for (let index = message.movingTo.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeBroker(message.movingTo[index] as Broker, writer)
@@ -565,6 +596,70 @@ function writePartition(message: Partition, writer: Writer): void {
   if (message.term !== 0) writer.uint64(24, message.term)
   if (message.leaderId !== 0n) writer.id(16, message.leaderId)
   if (message.partition !== 0) writer.int32(8, message.partition)
+}
+
+export interface ImpairedReplica {
+  brokerId: bigint
+  condition: string
+  file: string
+  reason: string
+}
+
+export const ImpairedReplica: MessageCodec<ImpairedReplica> = {
+  name: 'metastore.v1.ImpairedReplica',
+  create: (init = {}) => ({
+    brokerId: init.brokerId ?? 0n,
+    condition: init.condition ?? '',
+    file: init.file ?? '',
+    reason: init.reason ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeImpairedReplica(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readImpairedReplica(new Reader(bytes)),
+  read: readImpairedReplica,
+  write: writeImpairedReplica,
+}
+
+function readImpairedReplica(reader: Reader): ImpairedReplica {
+  let brokerId = 0n
+  let condition = ''
+  let file = ''
+  let reason = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        brokerId = reader.unsignedId()
+        break
+      case 18:
+        condition = reader.string()
+        break
+      case 26:
+        file = reader.string()
+        break
+      case 34:
+        reason = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    brokerId,
+    condition,
+    file,
+    reason,
+  }
+}
+
+function writeImpairedReplica(message: ImpairedReplica, writer: Writer): void {
+  if (message.reason !== '') writer.string(34, message.reason)
+  if (message.file !== '') writer.string(26, message.file)
+  if (message.condition !== '') writer.string(18, message.condition)
+  if (message.brokerId !== 0n) writer.id(8, message.brokerId)
 }
 
 export interface CreateTopicRequest {
@@ -1830,6 +1925,7 @@ export interface ReplicaStatus {
   firstOffset: number
   sizeBytes: number
   followers: readonly FollowerStatus[]
+  impaired: ImpairedReplica | undefined
 }
 
 export const ReplicaStatus: MessageCodec<ReplicaStatus> = {
@@ -1846,6 +1942,7 @@ export const ReplicaStatus: MessageCodec<ReplicaStatus> = {
     firstOffset: init.firstOffset ?? 0,
     sizeBytes: init.sizeBytes ?? 0,
     followers: init.followers ?? [],
+    impaired: init.impaired,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1869,6 +1966,7 @@ function readReplicaStatus(reader: Reader): ReplicaStatus {
   let firstOffset = 0
   let sizeBytes = 0
   const followers: FollowerStatus[] = []
+  let impaired: ImpairedReplica | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1908,6 +2006,13 @@ function readReplicaStatus(reader: Reader): ReplicaStatus {
         reader.leave(outer)
         break
       }
+      case 98: {
+        const outer = reader.enter()
+        reader.once(impaired)
+        impaired = readImpairedReplica(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -1924,10 +2029,16 @@ function readReplicaStatus(reader: Reader): ReplicaStatus {
     firstOffset,
     sizeBytes,
     followers,
+    impaired,
   }
 }
 
 function writeReplicaStatus(message: ReplicaStatus, writer: Writer): void {
+  if (message.impaired !== undefined) {
+    const mark = writer.mark()
+    writeImpairedReplica(message.impaired, writer)
+    writer.message(98, mark)
+  }
   for (let index = message.followers.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeFollowerStatus(message.followers[index] as FollowerStatus, writer)
@@ -1999,6 +2110,133 @@ function writeFollowerStatus(message: FollowerStatus, writer: Writer): void {
   if (message.lag !== 0) writer.uint64(24, message.lag)
   if (message.matchIndex !== 0) writer.uint64(16, message.matchIndex)
   if (message.brokerId !== 0n) writer.id(8, message.brokerId)
+}
+
+export interface AcceptDataLossRequest {
+  name: string
+  partition: number
+}
+
+export const AcceptDataLossRequest: MessageCodec<AcceptDataLossRequest> = {
+  name: 'metastore.v1.AcceptDataLossRequest',
+  create: (init = {}) => ({
+    name: init.name ?? '',
+    partition: init.partition ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAcceptDataLossRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAcceptDataLossRequest(new Reader(bytes)),
+  read: readAcceptDataLossRequest,
+  write: writeAcceptDataLossRequest,
+}
+
+function readAcceptDataLossRequest(reader: Reader): AcceptDataLossRequest {
+  let name = ''
+  let partition = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        name = reader.string()
+        break
+      case 16:
+        partition = reader.int32()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    name,
+    partition,
+  }
+}
+
+function writeAcceptDataLossRequest(message: AcceptDataLossRequest, writer: Writer): void {
+  if (message.partition !== 0) writer.int32(16, message.partition)
+  if (message.name !== '') writer.string(10, message.name)
+}
+
+export interface AcceptDataLossResponse {
+  header: ResponseHeader | undefined
+  lost: readonly ImpairedReplica[]
+  firstOffset: number
+  endOffset: number
+}
+
+export const AcceptDataLossResponse: MessageCodec<AcceptDataLossResponse> = {
+  name: 'metastore.v1.AcceptDataLossResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    lost: init.lost ?? [],
+    firstOffset: init.firstOffset ?? 0,
+    endOffset: init.endOffset ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeAcceptDataLossResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readAcceptDataLossResponse(new Reader(bytes)),
+  read: readAcceptDataLossResponse,
+  write: writeAcceptDataLossResponse,
+}
+
+function readAcceptDataLossResponse(reader: Reader): AcceptDataLossResponse {
+  let header: ResponseHeader | undefined
+  const lost: ImpairedReplica[] = []
+  let firstOffset = 0
+  let endOffset = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 18: {
+        const outer = reader.enter()
+        lost.push(readImpairedReplica(reader))
+        reader.leave(outer)
+        break
+      }
+      case 24:
+        firstOffset = reader.int64()
+        break
+      case 32:
+        endOffset = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    lost,
+    firstOffset,
+    endOffset,
+  }
+}
+
+function writeAcceptDataLossResponse(message: AcceptDataLossResponse, writer: Writer): void {
+  if (message.endOffset !== 0) writer.int64(32, message.endOffset)
+  if (message.firstOffset !== 0) writer.int64(24, message.firstOffset)
+  for (let index = message.lost.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeImpairedReplica(message.lost[index] as ImpairedReplica, writer)
+    writer.message(18, mark)
+  }
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
 }
 
 export interface AppendRequest {

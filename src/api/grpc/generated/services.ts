@@ -1,6 +1,8 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
 import type { MethodDescriptor } from '../../../net/rpc/method.js'
 import {
+  AcceptDataLossRequest,
+  AcceptDataLossResponse,
   AlarmRequest,
   AlarmResponse,
   AlterTopicConfigRequest,
@@ -577,6 +579,12 @@ export const TopicsService = {
     kind: 'unary',
     request: DescribeQuorumRequest,
     response: DescribeQuorumResponse,
+  },
+  acceptDataLoss: {
+    path: '/metastore.v1.Topics/AcceptDataLoss',
+    kind: 'unary',
+    request: AcceptDataLossRequest,
+    response: AcceptDataLossResponse,
   },
   append: {
     path: '/metastore.v1.Topics/Append',
