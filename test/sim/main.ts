@@ -5,6 +5,7 @@ import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 import { runSeeds } from './run/pool.js'
 import { runSeed } from './run/run-seed.js'
 import { Summary } from './run/summary.js'
+import { runTopicSeeds } from './topics/run-seeds.js'
 
 const usage = `Usage: npm run sim -- [options]
 
@@ -20,7 +21,10 @@ Runs are deterministic: the same seed gives the same run.
   --planted     inject each planted bug and report how many seeds it takes to find it,
                 up to --seeds N (default 200)
   --plant TEXT  inject only bugs whose names contain TEXT
-  --topics      run the topic workload instead: create, fill, move and delete topics
+  --topics      append to a topic instead, during moves, crashes, full disks and file damage;
+                takes --seeds, --seed, --twice and --trace
+  --topic-changes
+                create, fill, move and delete many topics instead; takes --seeds and --seed
 
 Failures go to stdout and progress to stderr. The exit code is 1 if any seed fails.
 `
@@ -36,12 +40,14 @@ const { values } = parseArgs({
     planted: { type: 'boolean', default: false },
     plant: { type: 'string' },
     topics: { type: 'boolean', default: false },
+    'topic-changes': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 })
 
 if (values.help) process.stdout.write(usage)
 else if (values.topics) await simulateTopics()
+else if (values['topic-changes']) await simulateTopicChanges()
 else if (values.planted || values.plant !== undefined) await findPlantedBugs()
 else await simulate()
 
@@ -67,6 +73,13 @@ async function simulate(): Promise<void> {
 }
 
 async function simulateTopics(): Promise<void> {
+  const { first, count } = wantedSeeds()
+  const seeds = Array.from({ length: count }, (_, at) => first + at)
+  const failed = await runTopicSeeds(seeds, values, (line) => process.stdout.write(`${line}\n`))
+  process.exitCode = failed > 0 ? 1 : 0
+}
+
+async function simulateTopicChanges(): Promise<void> {
   let failed = 0
   const { first, count } = wantedSeeds()
   for (let seed = first; seed < first + count; seed++) {
@@ -75,7 +88,7 @@ async function simulateTopics(): Promise<void> {
     } catch (error) {
       failed += 1
       const text = error instanceof Error ? error.message : String(error)
-      process.stdout.write(`npm run sim -- --topics --seed ${seed}\n${text}\n`)
+      process.stdout.write(`npm run sim -- --topic-changes --seed ${seed}\n${text}\n`)
     }
   }
   process.stdout.write(`${count - failed} of ${count} seeds passed\n`)

@@ -1,0 +1,117 @@
+import type { DiskCopy } from '../simulated-disk.js'
+import { partitionsFolder, type SimulatedBroker } from './broker.js'
+import { affects, type FileFault, fileFaults } from './file-faults.js'
+import type { Placement, Replicas } from './replicas.js'
+import type { TopicWorld } from './topic-world.js'
+
+/** How long the cluster may take to recover once nothing is in its way. */
+export const recoveryLimitMs = 45_000
+
+/** Damages the files of one member at a time, which is a minority of every partition. */
+export class Damage {
+  /** The member that has not yet recovered from the last damage. */
+  victim: SimulatedBroker | undefined
+  readonly #world: TopicWorld
+  readonly #brokers: readonly SimulatedBroker[]
+  readonly #replicas: Replicas
+  readonly #copies = new Map<SimulatedBroker, DiskCopy>()
+
+  constructor(world: TopicWorld, brokers: readonly SimulatedBroker[], replicas: Replicas) {
+    this.#world = world
+    this.#brokers = brokers
+    this.#replicas = replicas
+  }
+
+  /** Takes the copy that a later rollback restores. */
+  copy(broker: SimulatedBroker): void {
+    this.#copies.set(broker, broker.machine.disk.copy(partitionsFolder))
+  }
+
+  /** `calm` ends all other faults. The caller injects none until this resolves. */
+  async inject(calm: () => void): Promise<void> {
+    const world = this.#world
+    const broker = world.pick(this.#brokers)
+    const { machine } = broker
+    const fault = world.pick(fileFaults.filter(({ targets }) => targets(machine.disk).length > 0))
+    if (fault.isRollback) return this.#rollBack(broker, fault, calm)
+    if (!(fault.isLive && world.oneIn(2))) machine.kill(world.pick(['process', 'power']))
+    this.#apply(broker, fault)
+    // Losing the leader as well leaves the damaged replica to decide an election.
+    if (world.oneIn(2)) {
+      const other = world.pick(this.#brokers)
+      world.count('crashes', other.name)
+      other.machine.kill()
+    }
+    broker.start()
+  }
+
+  /** Returns what keeps the victim from counting as recovered, and otherwise releases it. */
+  async check(): Promise<string | undefined> {
+    const { victim } = this
+    if (victim === undefined) return undefined
+    const replicas = this.#replicas
+    const lagOf = (placement: Placement) => replicas.lagOf(victim, placement)
+    const obstacle = await replicas.each(async (placement) => {
+      if (!placement.hosts.includes(victim)) return undefined
+      return lagOf(placement) ?? (await replicas.verify(victim, placement)) ?? lagOf(placement)
+    })
+    if (obstacle !== undefined) return obstacle
+    const { groups, name } = victim
+    const isSettled = groups?.list().every((id) => groups.status(id)?.condition === 'healthy')
+    if (!isSettled) return `${name} has a replica that is not healthy`
+    this.#world.trace.add(`${name} has recovered`)
+    victim.mayBeDamaged = () => false
+    this.victim = undefined
+    return undefined
+  }
+
+  /**
+   * A member cannot tell an old copy of its files from a long downtime. So the others first get all
+   * that it has acknowledged, and stay reachable until it has heard from its leaders.
+   */
+  async #rollBack(broker: SimulatedBroker, fault: FileFault, calm: () => void): Promise<void> {
+    const world = this.#world
+    const replicas = this.#replicas
+    calm()
+    const lagAmong = (placement: Placement, hosts: readonly SimulatedBroker[]) =>
+      hosts.map((host) => replicas.lagOf(host, placement)).find((lag) => lag !== undefined)
+    await this.#untilEach('the replicas to catch up', (each) => lagAmong(each, each.hosts))
+    broker.machine.kill()
+    await world.pause(20)
+    await this.#untilEach('the other replicas to agree', (placement) => {
+      const others = placement.hosts.filter((host) => host !== broker)
+      return lagAmong(placement, others)
+    })
+    this.#apply(broker, fault)
+    broker.start()
+    await this.#untilEach(`${broker.name} to notice its ${fault.name}`, (placement) => {
+      const isKnown = broker.groups?.status(placement.groupId)?.condition === 'rebuilding'
+      const isHost = placement.hosts.includes(broker)
+      return isKnown || !isHost ? undefined : replicas.lagOf(broker, placement)
+    })
+  }
+
+  /** Waits until `check` has held once for each partition, since appends keep replicas lagging. */
+  #untilEach(goal: string, check: (placement: Placement) => string | undefined): Promise<void> {
+    const passed = new Set<bigint>()
+    return this.#world.waitUntil(goal, recoveryLimitMs, () =>
+      this.#replicas.each((placement) => {
+        const obstacle = passed.has(placement.groupId) ? undefined : check(placement)
+        if (obstacle === undefined) passed.add(placement.groupId)
+        return obstacle
+      }),
+    )
+  }
+
+  #apply(broker: SimulatedBroker, { name, targets, inject }: FileFault): void {
+    const { disk } = broker.machine
+    const paths = targets(disk)
+    // A power loss may have removed the only target.
+    if (paths.length === 0) return
+    const path = this.#world.pick(paths)
+    this.#world.count(name, `${broker.name} ${path}${broker.isUp ? ' while running' : ''}`)
+    inject(disk, path, this.#world, this.#copies.get(broker) ?? new Map())
+    broker.mayBeDamaged = (groupId) => affects(path, groupId)
+    this.victim = broker
+  }
+}
