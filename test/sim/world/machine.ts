@@ -31,6 +31,19 @@ export function clusterFlags(name: string, cluster: readonly string[]): string[]
   ]
 }
 
+/** Parsing takes a twentieth of a run that restarts its members often. */
+const parsedFlags = new Map<string, MemberConfiguration>()
+
+function configurationOf(words: readonly string[]): MemberConfiguration {
+  const line = words.join(' ')
+  const known = parsedFlags.get(line)
+  if (known !== undefined) return known
+  const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
+  if (invocation.kind !== 'serve') throw new Error(`not a server command: ${line}`)
+  parsedFlags.set(line, invocation.configuration)
+  return invocation.configuration
+}
+
 /** Observers of a machine's processes. */
 export interface MachineEvents {
   readonly onLog: (line: LogLine) => void
@@ -78,8 +91,7 @@ export class SimulatedMachine {
   /** Starts a process with the flags of the `metastore` command. */
   start(flags: readonly string[], options: StartOptions = {}): void {
     if (this.process !== undefined) throw new Error(`${this.name} is already running`)
-    const invocation = readInvocation({ words: flags, environment: {}, readFile: () => '' })
-    if (invocation.kind !== 'serve') throw new Error(`not a server command: ${flags.join(' ')}`)
+    const configuration = configurationOf(flags)
     this.lives++
     const { clock, random } = this.#world
     const process = new SimulatedProcess(clock, random.below(1000), options.clockRate)
@@ -91,7 +103,7 @@ export class SimulatedMachine {
     })
     this.disk.handTo(process)
     const { signal } = this.#interrupt
-    this.#serve(process, invocation.configuration, options, signal)
+    this.#serve(process, configuration, options, signal)
       .catch((error: unknown) => {
         if (error !== signal.reason) this.#fail(process, error)
       })
