@@ -51,17 +51,18 @@ export abstract class Exchange {
     this.abort()
   }
 
-  /** Sends a complete response. */
-  respond(status: number, fields: Fields, text: string): void {
+  /** Sends a complete response. Returns the size of its body. */
+  respond(status: number, fields: Fields, text: string): number {
     const bytes = Buffer.from(text)
     this.begin(status, { ...fields, 'content-length': String(bytes.length) })
     if (bytes.length > 0 && this.method !== 'HEAD') this.write(bytes)
     this.end()
+    return bytes.length
   }
 
-  respondJson(status: number, value: unknown, fields: Fields = {}): void {
+  respondJson(status: number, value: unknown, fields: Fields = {}): number {
     const text = `${JSON.stringify(value)}\n`
-    this.respond(status, { 'content-type': 'application/json', ...fields }, text)
+    return this.respond(status, { 'content-type': 'application/json', ...fields }, text)
   }
 
   /** Sends plain text with MIME sniffing disabled. */

@@ -328,12 +328,18 @@ class GatewayCall implements CallTransport {
       else if (this.#hasBegun) this.#sendLine({ error })
       else exchange.respondJson(httpStatuses[status.code] ?? 500, { error })
       if (this.#hasBegun) exchange.end()
-    } else if (this.#response !== undefined)
-      exchange.respondJson(200, this.#response, successFields)
-    else {
+    } else if (this.#response !== undefined) {
+      const bytes = exchange.respondJson(200, this.#response, successFields)
+      this.#response = undefined
+      this.#call?.onQueued(bytes)
+    } else {
       if (!this.#hasBegun) this.#begin()
       exchange.end()
     }
+  }
+
+  reset(): void {
+    this.#exchange.abort()
   }
 
   #sendLine(json: JsonValue): number {

@@ -118,9 +118,11 @@ class Http1Exchange extends Exchange {
   }
 
   /** Sends the headers and body in one write. */
-  override respond(status: number, fields: Fields, text: string): void {
-    this.begin(status, { ...fields, 'content-length': String(Buffer.byteLength(text)) })
-    this.#response.end(text)
+  override respond(status: number, fields: Fields, text: string): number {
+    const bytes = Buffer.byteLength(text)
+    this.begin(status, { ...fields, 'content-length': String(bytes) })
+    this.#response.end(text, () => this.listener.onSent(bytes))
+    return bytes
   }
 
   write(bytes: Buffer): void {

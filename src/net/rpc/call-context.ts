@@ -3,6 +3,7 @@ import { type PeerCertificate, TLSSocket } from 'node:tls'
 import { endpointOf } from '../../base/address.js'
 import type { Caller } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Delivery } from '../../base/delivery.js'
 import type { MetastoreError } from '../../base/errors.js'
 import type { RequestTiming } from '../../base/request-timing.js'
 
@@ -17,7 +18,7 @@ export interface Peer {
 export type CallEndListener = (status: CallStatus) => void
 
 /** The transport-independent view of a call, for handlers and interceptors. */
-export interface CallContext {
+export interface CallContext extends Delivery {
   /**
    * Aborts when the client cancels the call or disconnects, when the deadline passes, and when the host closes. The
    * reason is a MetastoreError: `context-canceled`, `deadline-exceeded` or `server-stopped`.

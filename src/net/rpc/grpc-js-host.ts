@@ -1,4 +1,4 @@
-import type { Http2Server } from 'node:http2'
+import { constants, type Http2Server, type Http2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import {
   type ConnectionInjector,
@@ -192,6 +192,12 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     // replaces them.
     const details = Buffer.from(message).toString()
     this.#sendStatus.call(this.#inner, { code, details, metadata: null })
+  }
+
+  /** grpc-js has no public API for resetting a stream, and its status would wait for the messages. */
+  reset(): void {
+    const { stream } = this.#inner as unknown as { stream?: Http2Stream }
+    stream?.close(constants.NGHTTP2_ENHANCE_YOUR_CALM)
   }
 
   onReceiveMetadata(metadata: Metadata): void {

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
 import { isError } from '../../base/realm.js'
 import {
+  errorCodes,
   type Http2Stream,
   type OutgoingField,
   PreparedHeaders,
@@ -114,6 +115,10 @@ export class Http2Call implements CallTransport, StreamListener {
     } else {
       this.#stream.respond(trailersOnly(status), true)
     }
+  }
+
+  reset(): void {
+    this.#stream.reset(errorCodes.enhanceYourCalm)
   }
 
   onData(bytes: Buffer, start: number, end: number): void {

@@ -1,6 +1,7 @@
 import type { Caller } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import type { Linked } from '../../base/collections.js'
+import type { DeliveryListener } from '../../base/delivery.js'
 import { hasCode, invariant, MetastoreError, messageOf } from '../../base/errors.js'
 import { abridge } from '../../base/quoting.js'
 import { isPromise } from '../../base/realm.js'
@@ -37,6 +38,8 @@ export interface CallTransport {
   sendMessageParts(parts: readonly Buffer[]): number
   /** Ends the call. Called once, after all messages. */
   sendStatus(status: CallStatus): void
+  /** Resets the call and frees its unsent messages, even after the status. */
+  reset(): void
 }
 
 /** Receives a call's events from its transport. */
@@ -78,6 +81,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   #statusSent = false
   #caller: Caller | undefined
   #endListeners: CallEndListener[] | undefined
+  #deliveryListener: DeliveryListener | undefined
 
   constructor(transport: CallTransport, registry: CallRegistry, counts: CallCounts) {
     super()
@@ -124,7 +128,17 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.#endListeners.push(listener)
   }
 
+  watchDelivery(listener: DeliveryListener): void {
+    this.#deliveryListener = listener
+  }
+
+  discard(): void {
+    this.transport.reset()
+    this.onCancel()
+  }
+
   onCancel(): void {
+    this.#deliveryListener?.onLost()
     this.abort(new MetastoreError('context-canceled'))
   }
 
@@ -138,7 +152,14 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.abort(new MetastoreError('context-canceled', status.message))
   }
 
-  onSent(_bytes: number): void {}
+  /** Reports bytes that the transport has taken, and will pass to {@link onSent}. */
+  onQueued(bytes: number): void {
+    this.#deliveryListener?.onQueued(bytes)
+  }
+
+  onSent(bytes: number): void {
+    this.#deliveryListener?.onSent(bytes)
+  }
 
   /** Returns an error status if the client is not allowed to send a large message. */
   senderRejection(limits: RequestLimits): CallStatus | undefined {
@@ -174,6 +195,7 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected sent(bytes: number): void {
     this.sentBytes += bytes
     this.counts.sent(bytes)
+    this.onQueued(bytes)
   }
 
   /** Sends the final status, unless one has already been sent. */
@@ -380,6 +402,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   }
 
   override onSent(bytes: number): void {
+    super.onSent(bytes)
     this.#unsentBytes -= bytes
     if (!this.#needsDrain || this.#unsentBytes > lowWaterMarkBytes) return
     this.#needsDrain = false

@@ -102,5 +102,6 @@ function transportTo(sendStatus: (status: CallStatus) => void): CallTransport {
     sendMessage: () => 0,
     sendMessageParts: () => 0,
     sendStatus,
+    reset: () => {},
   }
 }

@@ -151,6 +151,8 @@ class RecordedCall implements CallTransport {
     else this.#call?.onMessage(message)
   }
 
+  reset(): void {}
+
   sendMessageParts(parts: readonly Buffer[]): number {
     return this.sendMessage(Buffer.concat(parts))
   }
