@@ -12,6 +12,8 @@ export interface DeliveryListener {
 export interface Delivery {
   /** Sets the single listener. It is also called after the handler has returned. */
   watchDelivery(listener: DeliveryListener): void
+  /** Calls `listener` when the status has been queued, after which no response follows. */
+  onEnd(listener: () => void): void
   /** Resets the call and frees its unsent responses. The client receives no status. */
   discard(): void
 }

@@ -68,11 +68,6 @@ export class BudgetedReads {
     }
   }
 
-  /** Call when the request ends, because its last response may not have been sent. */
-  release(): void {
-    this.#reader.release()
-  }
-
   /** Returns undefined if the wait for memory timed out. */
   async #next(waitMs: number): Promise<ReadResponse | undefined> {
     if (waitMs > 0 && !this.#isBehind) {

@@ -134,11 +134,13 @@ export class Reader implements DeliveryListener {
   #bytesSinceProgress = 0
   #turnEndsMs = Number.NEGATIVE_INFINITY
   #isLost = false
+  #hasEnded = false
 
   constructor(memory: ReadMemory, delivery: Delivery | undefined) {
     this.#memory = memory
     this.#delivery = delivery
     delivery?.watchDelivery(this)
+    delivery?.onEnd(() => this.#onEnd())
   }
 
   get isStalled(): boolean {
@@ -162,7 +164,7 @@ export class Reader implements DeliveryListener {
 
   /** Reduces the reservation to the size of the response, until the transport has taken it. */
   keep(bytes: number): void {
-    this.#setReserved(this.#delivery === undefined ? 0 : bytes)
+    this.#setReserved(this.#delivery === undefined || this.#hasEnded ? 0 : bytes)
   }
 
   /** Gives up the reservation. Unsent responses still count. */
@@ -191,6 +193,11 @@ export class Reader implements DeliveryListener {
   onLost(): void {
     this.#isLost = true
     this.#charge()
+  }
+
+  #onEnd(): void {
+    this.#hasEnded = true
+    this.release()
   }
 
   #noteProgress(): void {
