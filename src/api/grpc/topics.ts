@@ -1,6 +1,7 @@
-import type { Route } from '../../net/rpc/method.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import { type Route, stream, unary } from '../../net/rpc/method.js'
 import type { Topics } from '../../topics/controller/index.js'
-import { storeRoute, streamingRoute } from './call-options.js'
+import { callOptions, PacedSink, storeRoute } from './call-options.js'
 import { TopicsService } from './generated/services.js'
 
 /** metastore.v1.Topics. */
@@ -32,7 +33,26 @@ export function topicsRoutes(topics: Topics): Route[] {
     ),
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
     storeRoute(service.append, (request, options) => topics.append(request, options)),
-    storeRoute(service.read, (request, options) => topics.read(request, options)),
-    streamingRoute(service.follow, (request, options) => topics.follow(request, options)),
+    unary(service.read, (request, context) => topics.read(request, readOptions(context))),
+    followRoute(topics),
   ]
+}
+
+function readOptions(context: CallContext) {
+  return { ...callOptions(context), delivery: context }
+}
+
+function followRoute(topics: Topics): Route {
+  return stream(TopicsService.follow, async (requests, sink, context) => {
+    const paced = new PacedSink(sink, context.signal)
+    for await (const request of requests) {
+      for await (const response of topics.follow(request, readOptions(context))) {
+        paced.send(response)
+        // The suspended generators still refer to the response, and the budget counts only its encoding.
+        response.records = []
+        await paced.ready()
+      }
+      return
+    }
+  })
 }

@@ -8,7 +8,6 @@ import {
   type BrokerRequest,
   DescribeQuorumResponse,
   FollowerStatus,
-  type ReadRequest,
   ReadResponse,
   ReplicaStatus,
 } from '../../wire/index.js'
@@ -16,14 +15,11 @@ import type { PartitionGroups } from '../partitions/index.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import type { BrokerContext } from './context.js'
 import { Heartbeat } from './heartbeat.js'
+import { readAsLeader } from './leader-reads.js'
 import { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'
 import { Reconciler } from './reconciler.js'
 import { startCleaner } from './retention.js'
-
-/** Keeps responses below the default 4 MiB limit of gRPC clients. */
-const maxReadBytes = 3 * 1024 * 1024
-const maxReadRecords = 100_000
 
 /** Transports to the other members. */
 export interface BrokerNetwork {
@@ -116,22 +112,6 @@ export class LocalBroker {
     return DescribeQuorumResponse.create({ replicas })
   }
 
-  async #read(groupId: bigint, request: ReadRequest, signal: CancelSignal): Promise<ReadResponse> {
-    const { groups } = this
-    const { waitMs, maxRecords, maxBytes, earliest } = request
-    // A leader with a full disk cannot confirm leadership. It serves reads until a new leader is
-    // recorded.
-    if (groups.status(groupId)?.isRetired !== true)
-      await groups.confirmLeadership(groupId, { signal })
-    const firstOffset = groups.status(groupId)?.firstOffset ?? 0
-    const offset = earliest ? Math.max(request.offset, firstOffset) : request.offset
-    const limits = {
-      maxRecords: Math.min(maxRecords, maxReadRecords) || undefined,
-      maxBytes: Math.min(maxBytes, maxReadBytes) || undefined,
-    }
-    return groups.read(groupId, offset, limits, { signal, waitMs })
-  }
-
   async #handle(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     const { append, read, targetId, started, stopped, groupId = 0n } = request
     const { groups, reconciler } = this
@@ -141,7 +121,10 @@ export class LocalBroker {
       const { baseOffset } = await groups.append(groupId, records, { signal, origin })
       return AppendResponse.encode({ baseOffset })
     }
-    if (read !== undefined) return ReadResponse.encode(await this.#read(groupId, read, signal))
+    if (read !== undefined) {
+      const { roomBytes = 0 } = request
+      return ReadResponse.encode(await readAsLeader(groups, { groupId, read, roomBytes }, signal))
+    }
     if (request.quorum !== undefined) {
       return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
     }

@@ -4,16 +4,25 @@ import type { ErrorCode } from '../../base/error-catalogue.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import type { CallOptions } from '../../store/index.js'
-import { AppendRequest, AppendResponse, ReadRequest, ReadResponse } from '../../wire/index.js'
+import {
+  AppendRequest,
+  AppendResponse,
+  type ReadRequest,
+  type ReadResponse,
+} from '../../wire/index.js'
+import {
+  type AskLeader,
+  BudgetedReads,
+  type ReadCallOptions,
+  type SendRead,
+} from './budgeted-reads.js'
 import type { LocalBroker } from './local-broker.js'
 import { groupIdOf } from './metadata-schema.js'
+import { ReadMemory } from './read-memory.js'
 
 /** Timeout for locating the partition leader and getting its response. */
 const timeoutMs = 10_000
 const retryDelayMs = 20
-const maxWaitMs = 30_000
-/** A following reader re-resolves the leader at this interval. */
-const followWaitMs = 5_000
 
 /** Errors indicating that the member is not the partition leader. */
 const leaderIsElsewhere: readonly ErrorCode[] = [
@@ -53,9 +62,11 @@ interface PartitionCallsParts {
 /** Routes appends and reads to partition leaders. */
 export class PartitionCalls {
   readonly #parts: PartitionCallsParts
+  readonly #readMemory: ReadMemory
 
   constructor(parts: PartitionCallsParts) {
     this.#parts = parts
+    this.#readMemory = new ReadMemory(parts.clock)
   }
 
   /**
@@ -83,36 +94,30 @@ export class PartitionCalls {
     }
   }
 
-  /** @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range` */
-  read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
-    return this.#read({ topic: request.topic, partition: request.partition }, request, options)
+  /**
+   * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range`,
+   * `too-many-requests`
+   */
+  read(request: ReadRequest, options: ReadCallOptions): Promise<ReadResponse> {
+    return this.#readsOf(request, options).read()
   }
 
   /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
-  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
-    const called = { topic: request.topic, partition: request.partition }
-    let { offset } = request
-    while (options.signal?.aborted !== true) {
-      const found = await this.#read(called, { ...request, offset, waitMs: followWaitMs }, options)
-      yield found
-      offset = found.nextOffset
-    }
+  follow(request: ReadRequest, options: ReadCallOptions): AsyncGenerator<ReadResponse, void> {
+    return this.#readsOf(request, options).follow(options.signal)
   }
 
-  async #read(
-    called: CalledPartition,
-    request: ReadRequest,
-    options: CallOptions,
-  ): Promise<ReadResponse> {
-    const waitMs = Math.min(Math.max(request.waitMs, 0), maxWaitMs)
-    const read = ReadRequest.create({ ...request, topic: '', waitMs })
-    const response = await this.#askLeader(
-      called,
-      options,
-      (leader, groupId, signal) => this.#parts.broker.ask(leader, { read, groupId }, signal),
-      waitMs,
-    )
-    return ReadResponse.decode(response)
+  #readsOf(request: ReadRequest, options: ReadCallOptions): BudgetedReads {
+    const called = { topic: request.topic, partition: request.partition }
+    const askLeader: AskLeader = (attempt, waitMs) => {
+      const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
+        const send: SendRead = (read, roomBytes) =>
+          this.#parts.broker.ask(leader, { read, groupId, roomBytes }, signal)
+        return attempt(send, signal)
+      }
+      return this.#askLeader(called, options, ask, waitMs)
+    }
+    return new BudgetedReads(this.#readMemory, askLeader, request, options.delivery)
   }
 
   /** Sends a request to the partition leader, following leader changes until the timeout. */

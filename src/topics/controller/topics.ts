@@ -21,6 +21,7 @@ import type {
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import { Brokers } from './brokers.js'
+import type { ReadCallOptions } from './budgeted-reads.js'
 import { Catalog } from './catalog.js'
 import { startHealer } from './healer.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
@@ -121,7 +122,7 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.read}. */
-  async read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+  async read(request: ReadRequest, options: ReadCallOptions): Promise<ReadResponse> {
     this.catalog.require('read', request.topic, options)
     const found = await (await this.#begin()).partitions.read(request, options)
     this.#requireStillReadable(request.topic, options)
@@ -129,7 +130,10 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.follow}. */
-  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
+  async *follow(
+    request: ReadRequest,
+    options: ReadCallOptions,
+  ): AsyncGenerator<ReadResponse, void> {
     this.catalog.require('read', request.topic, options)
     for await (const found of (await this.#begin()).partitions.follow(request, options)) {
       this.#requireStillReadable(request.topic, options)
