@@ -14,7 +14,12 @@ import {
   LeaseTimeToLiveRequest,
 } from './etcdserverpb-lease.js'
 import { HashKVRequest } from './etcdserverpb-maintenance.js'
-import { AppendRequest, ImpairedReplica, ReadRequest } from './metastore-v1-topics.js'
+import {
+  AppendRequest,
+  ExportRecordsRequest,
+  ImpairedReplica,
+  ReadRequest,
+} from './metastore-v1-topics.js'
 
 export interface ForwardedRequest {
   leaseKeepAlive: LeaseKeepAliveRequest | undefined
@@ -475,6 +480,7 @@ export interface BrokerRequest {
   started: TopicAt | undefined
   stopped: TopicAt | undefined
   quorum: TopicAt | undefined
+  exportRecords: ExportRecordsRequest | undefined
   impairments: ImpairmentsRequest | undefined
   acceptLoss: TopicAt | undefined
   groupId: bigint
@@ -490,6 +496,7 @@ export const BrokerRequest: MessageCodec<BrokerRequest> = {
     started: init.started,
     stopped: init.stopped,
     quorum: init.quorum,
+    exportRecords: init.exportRecords,
     impairments: init.impairments,
     acceptLoss: init.acceptLoss,
     groupId: init.groupId ?? 0n,
@@ -512,6 +519,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let started: TopicAt | undefined
   let stopped: TopicAt | undefined
   let quorum: TopicAt | undefined
+  let exportRecords: ExportRecordsRequest | undefined
   let impairments: ImpairmentsRequest | undefined
   let acceptLoss: TopicAt | undefined
   let groupId = 0n
@@ -528,6 +536,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
         reader.leave(outer)
@@ -542,6 +551,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
         reader.leave(outer)
@@ -554,6 +564,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
         break
@@ -566,6 +577,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
         reader.leave(outer)
@@ -580,6 +592,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         started = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         acceptLoss = undefined
         reader.leave(outer)
@@ -594,6 +607,22 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         targetId = undefined
         started = undefined
         stopped = undefined
+        exportRecords = undefined
+        impairments = undefined
+        acceptLoss = undefined
+        reader.leave(outer)
+        break
+      }
+      case 122: {
+        const outer = reader.enter()
+        reader.once(exportRecords)
+        exportRecords = ExportRecordsRequest.read(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
         impairments = undefined
         acceptLoss = undefined
         reader.leave(outer)
@@ -609,6 +638,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         acceptLoss = undefined
         reader.leave(outer)
         break
@@ -623,6 +653,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         started = undefined
         stopped = undefined
         quorum = undefined
+        exportRecords = undefined
         impairments = undefined
         reader.leave(outer)
         break
@@ -644,6 +675,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     started,
     stopped,
     quorum,
+    exportRecords,
     impairments,
     acceptLoss,
     groupId,
@@ -663,6 +695,11 @@ function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
     writer.message(162, mark)
   }
   if (message.roomBytes !== 0) writer.uint32(128, message.roomBytes)
+  if (message.exportRecords !== undefined) {
+    const mark = writer.mark()
+    ExportRecordsRequest.write(message.exportRecords, writer)
+    writer.message(122, mark)
+  }
   if (message.quorum !== undefined) {
     const mark = writer.mark()
     writeTopicAt(message.quorum, writer)

@@ -1,4 +1,5 @@
 // Generated from proto/ by `npm run generate`. Do not edit.
+import { emptyBuffer } from '../../base/bytes.js'
 import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
@@ -2504,5 +2505,159 @@ function writeReadResponse(message: ReadResponse, writer: Writer): void {
   if (message.nextOffset !== 0) writer.int64(16, message.nextOffset)
   for (let index = message.records.length - 1; index >= 0; index--) {
     writer.bytes(10, message.records[index] as Buffer)
+  }
+}
+
+export interface ExportRecordsRequest {
+  topic: string
+  topicId: number
+  partition: number
+  offset: number
+  endOffset: number
+}
+
+export const ExportRecordsRequest: MessageCodec<ExportRecordsRequest> = {
+  name: 'metastore.v1.ExportRecordsRequest',
+  create: (init = {}) => ({
+    topic: init.topic ?? '',
+    topicId: init.topicId ?? 0,
+    partition: init.partition ?? 0,
+    offset: init.offset ?? 0,
+    endOffset: init.endOffset ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeExportRecordsRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readExportRecordsRequest(new Reader(bytes)),
+  read: readExportRecordsRequest,
+  write: writeExportRecordsRequest,
+}
+
+function readExportRecordsRequest(reader: Reader): ExportRecordsRequest {
+  let topic = ''
+  let topicId = 0
+  let partition = 0
+  let offset = 0
+  let endOffset = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        topic = reader.string()
+        break
+      case 16:
+        topicId = reader.uint64()
+        break
+      case 24:
+        partition = reader.int32()
+        break
+      case 32:
+        offset = reader.int64()
+        break
+      case 40:
+        endOffset = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    topic,
+    topicId,
+    partition,
+    offset,
+    endOffset,
+  }
+}
+
+function writeExportRecordsRequest(message: ExportRecordsRequest, writer: Writer): void {
+  if (message.endOffset !== 0) writer.int64(40, message.endOffset)
+  if (message.offset !== 0) writer.int64(32, message.offset)
+  if (message.partition !== 0) writer.int32(24, message.partition)
+  if (message.topicId !== 0) writer.uint64(16, message.topicId)
+  if (message.topic !== '') writer.string(10, message.topic)
+}
+
+export interface ExportRecordsResponse {
+  batches: readonly Buffer[]
+  offset: number
+  nextOffset: number
+  endOffset: number
+  summary: Buffer
+  topicDeleted: boolean
+}
+
+export const ExportRecordsResponse: MessageCodec<ExportRecordsResponse> = {
+  name: 'metastore.v1.ExportRecordsResponse',
+  create: (init = {}) => ({
+    batches: init.batches ?? [],
+    offset: init.offset ?? 0,
+    nextOffset: init.nextOffset ?? 0,
+    endOffset: init.endOffset ?? 0,
+    summary: init.summary ?? emptyBuffer,
+    topicDeleted: init.topicDeleted ?? false,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeExportRecordsResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readExportRecordsResponse(new Reader(bytes)),
+  read: readExportRecordsResponse,
+  write: writeExportRecordsResponse,
+}
+
+function readExportRecordsResponse(reader: Reader): ExportRecordsResponse {
+  const batches: Buffer[] = []
+  let offset = 0
+  let nextOffset = 0
+  let endOffset = 0
+  let summary = emptyBuffer
+  let topicDeleted = false
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        batches.push(reader.bytes())
+        break
+      case 16:
+        offset = reader.int64()
+        break
+      case 24:
+        nextOffset = reader.int64()
+        break
+      case 32:
+        endOffset = reader.int64()
+        break
+      case 42:
+        summary = reader.bytes()
+        break
+      case 48:
+        topicDeleted = reader.bool()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    batches,
+    offset,
+    nextOffset,
+    endOffset,
+    summary,
+    topicDeleted,
+  }
+}
+
+function writeExportRecordsResponse(message: ExportRecordsResponse, writer: Writer): void {
+  if (message.topicDeleted) writer.bool(48, message.topicDeleted)
+  if (message.summary.length > 0) writer.bytes(42, message.summary)
+  if (message.endOffset !== 0) writer.int64(32, message.endOffset)
+  if (message.nextOffset !== 0) writer.int64(24, message.nextOffset)
+  if (message.offset !== 0) writer.int64(16, message.offset)
+  for (let index = message.batches.length - 1; index >= 0; index--) {
+    writer.bytes(10, message.batches[index] as Buffer)
   }
 }
