@@ -83,6 +83,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'too-few-brokers': 'The replication factor exceeds the number of online brokers.',
   'too-few-started-members':
     'The membership change would leave too few started members for a quorum.',
+  'too-many-replicas':
+    'The partitions would exceed the replica limit of a broker. See `--max-partition-replicas`.',
   'too-many-requests': 'The server is overloaded, so the client should back off and retry.',
   'unhealthy-cluster':
     'A membership change was rejected because members are unreachable or another change is pending.',

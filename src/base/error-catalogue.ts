@@ -123,6 +123,7 @@ export const errorCatalogue = {
     'the prefix __metastore/ is required for topics but contains other keys',
   ),
   'too-few-brokers': row('FailedPrecondition', 'not enough brokers'),
+  'too-many-replicas': row('FailedPrecondition', 'too many partition replicas on a broker'),
   'broker-in-use': row('FailedPrecondition', 'broker still hosts partitions'),
   'partition-failed': row('Unavailable', 'partition failed to start'),
   // Not Unavailable: retrying does not help until an operator acts.
