@@ -46,6 +46,8 @@ export class SimulatedBrokers {
   readonly fatal: unknown[] = []
   /** Opens a member's metadata backup, if set. */
   openBackup: ((memberId: bigint) => Promise<BackupDatabase>) | undefined
+  /** Each member's heap size at its next start, if not the default. */
+  readonly heapBytes = new Map<bigint, number>()
   readonly #running = new Map<bigint, RunningBroker>()
   readonly #processes = new Map<bigint, SimulatedProcess>()
   readonly #disks = new Map<bigint, MachineDisk>()
@@ -152,6 +154,7 @@ export class SimulatedBrokers {
     await this.#recordIdentity(id, disk)
     await Member.start(configurationOf(id), {
       ...environment,
+      heapBytes: this.heapBytes.get(id),
       disk: openBackup === undefined ? disk : { ...disk, openTopicsBackup: () => openBackup(id) },
       network: { ...network, openPeers: () => this.#peers(id, process) },
       tuning: {
