@@ -14,7 +14,7 @@ export {
   type RaftOptions,
   type StoredLog,
 } from './options.js'
-export { isMember, membersOf, reachedByQuorum } from './quorum.js'
+export { isMember, isVoter, membersOf, reachedByQuorum } from './quorum.js'
 export { Raft } from './raft.js'
 export { entriesLost } from './step.js'
 export {

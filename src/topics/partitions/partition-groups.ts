@@ -6,12 +6,15 @@ import { setImmediate } from '../../base/timers.js'
 import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
 import { Ticker } from '../../consensus/driver/raft-node.js'
 import { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
-import type { MemberId } from '../../consensus/raft/index.js'
+import { type MemberId, noMember } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
 import { heartbeatGroupId, Presence } from './presence.js'
+import { Rebuild } from './rebuild.js'
+import type { RebuildSources } from './rebuild-plan.js'
 import type { ReadLimits, Retention } from './record-store.js'
-import { type AppendOptions, type ReadOptions, Replica } from './replica.js'
+import { Replica } from './replica.js'
+import type { AppendOptions, ReadOptions } from './replica-options.js'
 import type { ConditionListener, PartitionStatus } from './status.js'
 import {
   DiskStorage,
@@ -83,6 +86,8 @@ export class PartitionGroups {
   readonly #options: PartitionGroupsOptions
   readonly #storage: PartitionStorage
   readonly #replicas = new Map<bigint, Replica>()
+  /** Damaged replicas. One that is being copied is also in `#replicas`. */
+  readonly #rebuilds = new Map<bigint, Rebuild>()
   /** Pending starts and removals, serialized per group. */
   readonly #changes = new Map<bigint, Promise<void>>()
   readonly #transfers = new TransferQueue()
@@ -110,6 +115,7 @@ export class PartitionGroups {
       run: random.below(0x1_0000_0000),
       onAppeared: (peer) => {
         for (const replica of this.#replicas.values()) replica.appeared(peer)
+        for (const rebuild of this.#rebuilds.values()) rebuild.appeared(peer)
       },
       onGone: (peer) => {
         for (const replica of this.#replicas.values()) replica.gone(peer)
@@ -124,19 +130,21 @@ export class PartitionGroups {
    */
   start(group: PartitionGroup): Promise<void> {
     return this.#change(group.id, async () => {
-      if (this.#replicas.has(group.id)) return
+      if (this.has(group.id)) return
       const stored = await this.#storage.open(group)
-      if ('damage' in stored) throw new MetastoreError('data-corrupt', stored.damage.reason)
       if (this.#closing !== undefined) throw new MetastoreError('server-stopped')
-      this.#replicas.set(group.id, this.#newReplica(group, stored))
-      this.#peers = undefined
+      if ('damage' in stored) this.#rebuild(group, stored.damage)
+      else this.#startReplica(group, stored)
     })
   }
 
   /** Stops the replica, if any, and deletes all its data. */
   remove(id: bigint): Promise<void> {
     return this.#change(id, async () => {
+      const rebuild = this.#rebuilds.get(id)
+      if (rebuild !== undefined) await rebuild.close()
       const replica = this.#replicas.get(id)
+      this.#rebuilds.delete(id)
       this.#replicas.delete(id)
       this.#peers = undefined
       await replica?.stop()
@@ -154,17 +162,20 @@ export class PartitionGroups {
 
   /** Running groups, plus those found on disk but not started. */
   list(): readonly bigint[] {
-    return [...new Set([...this.#replicas.keys(), ...this.#storage.groupIds])]
+    return [
+      ...new Set([...this.#replicas.keys(), ...this.#rebuilds.keys(), ...this.#storage.groupIds]),
+    ]
   }
 
   /** Whether the group is running on this member. */
   has(id: bigint): boolean {
-    return this.#replicas.has(id)
+    return this.#replicas.has(id) || this.#rebuilds.has(id)
   }
 
   /** Undefined if the group is not running here. */
   status(id: bigint): PartitionStatus | undefined {
-    return this.#replicas.get(id)?.status()
+    const status = this.#replicas.get(id)?.status()
+    return this.#rebuilds.get(id)?.status(status) ?? status
   }
 
   /**
@@ -241,8 +252,11 @@ export class PartitionGroups {
 
   /** Reports damage in a running replica's files. */
   reportDamage(id: bigint, damage: ReplicaDamage): void {
-    if (!this.has(id)) return
-    for (const listener of this.#conditionListeners) listener(id, 'rebuilding', damage)
+    const replica = this.#replicas.get(id)
+    if (replica === undefined || this.#closing !== undefined) return
+    const rebuild = this.#rebuilds.get(id)
+    if (rebuild === undefined) this.#rebuild({ id, replicas: replica.replicas }, damage)
+    else rebuild.spoil()
   }
 
   /**
@@ -251,7 +265,9 @@ export class PartitionGroups {
    * @throws MetastoreError `partition-not-found`
    */
   async acceptLoss(id: bigint): Promise<boolean> {
-    return this.#replica(id).status().condition === 'lost'
+    const rebuild = this.#rebuilds.get(id)
+    if (rebuild === undefined) this.#replica(id)
+    return rebuild?.acceptLoss() ?? false
   }
 
   /** Stops all replicas and keeps their data. Idempotent. */
@@ -263,6 +279,8 @@ export class PartitionGroups {
   async #close(): Promise<void> {
     this.#ticker.stop()
     await Promise.allSettled(this.#changes.values())
+    await Promise.all([...this.#rebuilds.values()].map((rebuild) => rebuild.close()))
+    this.#rebuilds.clear()
     await Promise.all([...this.#replicas.values()].map((replica) => replica.stop()))
     this.#replicas.clear()
     await this.#presence.close()
@@ -281,9 +299,38 @@ export class PartitionGroups {
     return changed
   }
 
-  #newReplica({ id, replicas }: PartitionGroup, stored: StoredReplica): Replica {
+  #rebuild(group: PartitionGroup, damage: ReplicaDamage): void {
+    const { memberId, network, clock, onFatal } = this.#options
+    const { id, replicas } = group
+    const replica = this.#replicas.get(id)
+    const rebuild = new Rebuild({
+      groupId: id,
+      memberId,
+      replicas,
+      damage,
+      replica,
+      storage: this.#storage,
+      clock,
+      connect: () => network.transport(id),
+      startReplica: (stored, sources) => this.#startReplica(group, stored, sources),
+      onReplicaStopped: () => this.#replicas.delete(id),
+      onPeersChange: () => {
+        this.#peers = undefined
+      },
+      onConditionChange: (condition) => {
+        if (condition === 'healthy') this.#rebuilds.delete(id)
+        for (const listener of this.#conditionListeners) listener(id, condition, damage)
+      },
+      onFailure: onFatal,
+    })
+    this.#rebuilds.set(id, rebuild)
+    for (const listener of this.#listeners) listener(id, noMember, replica?.status().term ?? 0)
+  }
+
+  #startReplica(group: PartitionGroup, stored: StoredReplica, sources?: RebuildSources): Replica {
+    const { id, replicas } = group
     const { memberId, network, clock, dateMs, random } = this.#options
-    return new Replica({
+    const replica = new Replica({
       groupId: id,
       memberId,
       clock,
@@ -291,6 +338,9 @@ export class PartitionGroups {
       random,
       replicas,
       ...stored,
+      sources,
+      directory: this.#options.storage?.directory ?? 'memory',
+      onDamage: (damage) => this.reportDamage(id, damage),
       store: (write) => this.#storage.append(id, write),
       transfers: this.#transfers,
       transport: network.transport(id),
@@ -305,6 +355,9 @@ export class PartitionGroups {
       onOutOfSpace: (error) => this.#retireAll(error),
       onFailure: this.#options.onFatal,
     })
+    this.#replicas.set(id, replica)
+    this.#peers = undefined
+    return replica
   }
 
   /** The log is shared, so a full disk affects every replica. */
@@ -316,8 +369,10 @@ export class PartitionGroups {
     this.#options.onOutOfSpace?.(error)
   }
 
-  /** @throws MetastoreError `partition-not-found` */
+  /** @throws MetastoreError `partition-not-found`, `partition-data-lost`, `not-leader` */
   #replica(id: bigint): Replica {
+    const rebuild = this.#rebuilds.get(id)
+    if (rebuild !== undefined) throw rebuild.rejection
     const replica = this.#replicas.get(id)
     if (replica !== undefined) return replica
     const message = `partition group ${toHexId(id)} has no replica on this member`
@@ -325,7 +380,7 @@ export class PartitionGroups {
   }
 
   #tick(): void {
-    if (this.#replicas.size === 0) return
+    if (this.#replicas.size === 0 && this.#rebuilds.size === 0) return
     this.#presence.tick(this.#countPeers())
     const nowMs = this.#options.clock.nowMs()
     let newBytes = 0
@@ -351,6 +406,7 @@ export class PartitionGroups {
     this.#peers ??= new Set(
       [...this.#replicas.values()]
         .flatMap(({ members }) => members)
+        .concat([...this.#rebuilds.values()].flatMap(({ peers }) => [...peers]))
         .filter((id) => id !== this.#options.memberId),
     )
     return this.#peers

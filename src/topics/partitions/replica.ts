@@ -1,26 +1,14 @@
 import { asBuffer } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
-import type { Random } from '../../base/random.js'
-import type {
-  PeerMessage,
-  SnapshotRequest,
-  Transport,
-  WaitOptions,
-} from '../../consensus/driver/index.js'
+import type { PeerMessage, SnapshotRequest, WaitOptions } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
-import {
-  type ReadyHost,
-  ReadyLoop,
-  type ReadyScheduler,
-} from '../../consensus/driver/ready-loop.js'
+import { type ReadyHost, ReadyLoop } from '../../consensus/driver/ready-loop.js'
 import { isNodeMessage } from '../../consensus/driver/transport.js'
 import {
   defaultRaftLimits,
   type Entry,
-  type HardState,
   type LogPosition,
   type MemberId,
   type Message,
@@ -32,20 +20,18 @@ import {
   type SnapshotMetadata,
   type SoftState,
 } from '../../consensus/raft/index.js'
-import type { GroupWrite } from '../../consensus/wal/shared-log.js'
 import { invalidSequence, PendingAppend, PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
-import {
-  handleReplicaRequest,
-  RecordSender,
-  receiveRecords,
-  type TransferQueue,
-} from './catch-up.js'
+import { handleReplicaRequest, RecordSender, receiveRecords } from './catch-up.js'
 import { Idleness } from './idleness.js'
+import { abandonedHistory, Integrity, lostEntries } from './integrity.js'
 import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
+import { damageOf } from './record-errors.js'
 import type { ReadLimits, Retention } from './record-store.js'
-import type { ReadRecords, Records } from './records.js'
+import type { ReadRecords } from './records.js'
+import type { AppendOptions, ReadOptions, ReplicaOptions } from './replica-options.js'
+import { decodeReportRequest, encodeReport } from './replica-reports.js'
 import type { PartitionStatus } from './status.js'
 
 const mebibyte = 1024 * 1024
@@ -61,47 +47,6 @@ const maxNewBytes = 8 * checkpointBytes
 
 const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
 
-export interface ReplicaOptions {
-  readonly groupId: bigint
-  readonly memberId: MemberId
-  /** Used until the log provides a configuration. */
-  readonly replicas: readonly MemberId[]
-  /** The group has never had a leader. */
-  readonly isNew: boolean
-  /** The log position covered by the stored records. */
-  readonly checkpoint: SnapshotMetadata
-  readonly hardState: HardState
-  /** The log after the checkpoint. */
-  readonly entries: readonly Entry[]
-  readonly records: Records
-  /** Persists Raft state. Resolves when it is durable. */
-  readonly store: (write: GroupWrite) => Promise<void>
-  readonly transfers: TransferQueue
-  readonly transport: Transport
-  readonly isPresent: (member: MemberId) => boolean
-  readonly clock: Clock
-  /** Returns the Unix time in milliseconds. */
-  readonly dateMs: () => number
-  readonly random: Random
-  readonly scheduler: ReadyScheduler
-  readonly onLeaderChange: (leaderId: MemberId, term: number) => void
-  readonly onReplicasChange: () => void
-  readonly onOutOfSpace: (error: MetastoreError) => void
-  /** Called with the error when the replica cannot continue. */
-  readonly onFailure: (error: unknown) => void
-}
-
-export interface AppendOptions extends WaitOptions {
-  /** Enables deduplication. */
-  readonly origin?: AppendOrigin | undefined
-}
-
-export interface ReadOptions {
-  readonly signal?: CancelSignal | undefined
-  /** How long to wait if there is no record at the offset yet. Defaults to 0. */
-  readonly waitMs?: number | undefined
-}
-
 /** A partition replica: a Raft group member whose state is the committed records. */
 export class Replica implements ReadyHost {
   readonly #options: ReplicaOptions
@@ -109,6 +54,7 @@ export class Replica implements ReadyHost {
   readonly #loop: ReadyLoop
   readonly #idleness: Idleness
   readonly #campaigns: Campaigns
+  readonly #integrity: Integrity
   readonly #leadership: PartitionLeader
   readonly #appends = new PendingAppends()
   readonly #reads = new PendingRequests<PendingRequest<void>>({
@@ -154,17 +100,24 @@ export class Replica implements ReadyHost {
     }
     this.#campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
     this.#leadership = new PartitionLeader({ raft, clock, onWork: () => this.#wake() })
+    this.#integrity = new Integrity({
+      ...options,
+      raft,
+      applied: () => this.#applied,
+      resume: (request) => this.#resumeElection(request),
+    })
     transport.start({
       receive: (message) => this.#loop.guard(() => this.#receive(message)),
       connected: () => {},
-      receiveSnapshot: (request, pieces) => this.#receiveRecords(request, pieces),
-      handleRequest: async (_from, request) => handleReplicaRequest(request, records),
+      receiveSnapshot: (request, pieces) => this.#checked(this.#receiveRecords(request, pieces)),
+      handleRequest: (from, request) => this.#handleRequest(from, request),
     })
     this.#sender = new RecordSender({
       records,
       transport,
       clock,
       queue,
+      onError: (error) => this.#isDamage(error),
       onEnded: (to, arrived) => {
         this.#loop.guard(() => raft.reportSnapshot(to, arrived))
         this.#loop.schedule()
@@ -191,6 +144,22 @@ export class Replica implements ReadyHost {
     return this.#options.records.newBytes
   }
 
+  /** The term of the last applied entry. */
+  get appliedTerm(): number {
+    return this.#applied.term
+  }
+
+  /** Resolves when everything written so far is durable. */
+  sync(): Promise<void> {
+    const write = { checkpoint: undefined, entries: [], hardState: undefined, mustSync: true }
+    return this.#options.store(write)
+  }
+
+  /** Lets a replica that started with `sources` take part in elections. */
+  rebuilt(): void {
+    this.#integrity.rebuilt()
+  }
+
   /** Returns all entries after the latest checkpoint. */
   entriesAfter(checkpointIndex: number): readonly Entry[] {
     return this.#raft.entriesAfter(checkpointIndex)
@@ -199,7 +168,9 @@ export class Replica implements ReadyHost {
   /** Flushes new records to the store so that the log can be compacted. */
   makeCheckpoint(): Promise<void> {
     this.#checkpointing ??= this.#makeCheckpoint()
-      .catch((error: unknown) => this.#loop.storageFailed(error))
+      .catch((error: unknown) => {
+        if (!this.#isDamage(error)) this.#loop.storageFailed(error)
+      })
       .finally(() => {
         this.#checkpointing = undefined
       })
@@ -260,13 +231,13 @@ export class Replica implements ReadyHost {
     const { records } = this.#options
     const { waitMs = 0, signal } = options
     if (offset === records.endOffset && waitMs > 0) await this.#nextRecords(waitMs, signal)
-    return records.read(offset, limits)
+    return this.#checked(records.read(offset, limits))
   }
 
   /** See `PartitionGroups.removeOld`. */
   async removeOld(retention: Retention): Promise<void> {
     const { records, dateMs } = this.#options
-    const removal = await records.findOld(retention, dateMs())
+    const removal = await this.#checked(records.findOld(retention, dateMs()))
     if (removal === undefined || this.#stopped || this.#retired !== undefined) return
     this.#raft.propose([{ data: encodeRemoval(removal) }])
     this.#wake()
@@ -315,7 +286,9 @@ export class Replica implements ReadyHost {
 
   /** Called when a peer process starts. */
   appeared(member: MemberId): void {
-    if (this.members.includes(member)) this.#loop.guard(() => this.#idleness.wake())
+    if (!this.members.includes(member)) return
+    this.#integrity.appeared()
+    this.#loop.guard(() => this.#idleness.wake())
   }
 
   /** Called when a peer process goes down. */
@@ -358,12 +331,15 @@ export class Replica implements ReadyHost {
     if (message.type === 'pre-vote-request' || message.type === 'vote-request') {
       // A member requesting votes is no longer the leader.
       if (message.from === raft.status().leaderId) raft.forgetLeader()
-      // A joining replica may be a former voter, and could elect a replica unaware of its own
-      // removal.
-      return raft.configuration.voters.length > 0
+      return this.#integrity.mayVote(message)
     }
+    if (message.type === 'timeout-now') return !this.#integrity.isRebuilding
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     return !hasEntries || this.newBytes <= maxNewBytes
+  }
+
+  entriesLost(): void {
+    this.#damaged(lostEntries)
   }
 
   roleChanged({ role, leaderId }: SoftState): void {
@@ -381,7 +357,9 @@ export class Replica implements ReadyHost {
     for (const message of messages) {
       if (message.type === 'snapshot-request') this.#sender.start(message)
     }
-    return messages.filter(({ type }) => type !== 'snapshot-request')
+    return messages.filter(({ type }) =>
+      type === 'pre-vote-request' ? this.#integrity.mayCampaign() : type !== 'snapshot-request',
+    )
   }
 
   installSnapshot(): undefined {
@@ -394,7 +372,8 @@ export class Replica implements ReadyHost {
     this.#replicasChanged()
   }
 
-  persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {
+  persist({ snapshot, entries, hardState, mustSync, messagesAfterPersist }: Ready): Promise<void> {
+    this.#integrity.promised(messagesAfterPersist)
     const { records, store } = this.#options
     const checkpoint = snapshot && { snapshot, state: records.state, replacesLog: true }
     const stored = store({ checkpoint, entries, hardState, mustSync })
@@ -440,10 +419,57 @@ export class Replica implements ReadyHost {
   }
 
   #receive(message: PeerMessage): void {
-    if (!isRaftMessage(message) || !this.#loop.step(message)) return
+    if (!isRaftMessage(message)) return
+    const reason = this.#integrity.damageShownBy(message)
+    if (reason !== undefined) this.#damaged(reason)
+    if (reason !== undefined || !this.#loop.step(message)) return
     if (message.type === 'heartbeat-response') this.#campaigns.greeted(message.term)
     this.#idleness.received(message)
     this.#loop.schedule()
+  }
+
+  async #handleRequest(from: MemberId, bytes: Buffer): Promise<Buffer> {
+    const { records } = this.#options
+    const request = decodeReportRequest(bytes)
+    if (request === undefined) return handleReplicaRequest(bytes, records)
+    const { kind, term } = request
+    if (kind === 'fence' && this.#integrity.isAbandonedBy(term)) this.#damaged(abandonedHistory)
+    if (kind === 'damaged') this.gone(from)
+    if (kind === 'fence' || kind === 'seed') {
+      this.#loop.guard(() => {
+        if (this.#integrity.enterTerm(request, from)) this.#leaderGone()
+        this.#loop.run()
+      })
+      if (!this.#stopped) await this.sync()
+    }
+    if (this.#stopped || this.#retired !== undefined) throw new MetastoreError('server-stopped')
+    return encodeReport(this.#integrity.report(records.endOffset))
+  }
+
+  #resumeElection(request: Message | undefined): void {
+    this.#loop.guard(() => {
+      if (request !== undefined) this.#receive(request)
+      else if (this.#raft.status().role === 'pre-candidate') this.#raft.campaign()
+      this.#loop.schedule()
+    })
+  }
+
+  #damaged(reason: string): void {
+    if (!this.#stopped) this.#options.onDamage({ file: this.#options.directory, reason })
+  }
+
+  /** Reports the damage that `error` shows, if any. */
+  #isDamage(error: unknown): boolean {
+    const damage = damageOf(error, this.#options.directory)
+    if (damage !== undefined && !this.#stopped) this.#options.onDamage(damage)
+    return damage !== undefined
+  }
+
+  /** After damage, the caller must retry on another replica. */
+  #checked<T>(work: Promise<T>): Promise<T> {
+    return work.catch((error: unknown) => {
+      throw this.#isDamage(error) ? new MetastoreError('leader-changed') : error
+    })
   }
 
   /** Forgets a leader that was removed from the group. */
@@ -486,6 +512,7 @@ export class Replica implements ReadyHost {
 
   /** Receives records directly, because the leader has compacted the entries this replica needs. */
   async #receiveRecords(request: SnapshotRequest, pieces: AsyncIterable<Buffer>): Promise<void> {
+    if (this.#integrity.isAbandonedBy(request.term)) this.#damaged(abandonedHistory)
     if (this.#stopped) throw new MetastoreError('server-stopped')
     if (this.#raft.validate(request) !== undefined) throw new MetastoreError('malformed-message')
     const { records } = this.#options

@@ -1,0 +1,60 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import type { MetastoreError } from '../../base/errors.js'
+import type { Random } from '../../base/random.js'
+import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
+import type { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
+import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../consensus/raft/index.js'
+import type { GroupWrite } from '../../consensus/wal/shared-log.js'
+import type { TransferQueue } from './catch-up.js'
+import type { ReplicaDamage } from './damage.js'
+import type { RebuildSources } from './rebuild-plan.js'
+import type { AppendOrigin } from './record-batch.js'
+import type { Records } from './records.js'
+
+export interface ReplicaOptions {
+  readonly groupId: bigint
+  readonly memberId: MemberId
+  /** Used until the log provides a configuration. */
+  readonly replicas: readonly MemberId[]
+  /** The group has never had a leader. */
+  readonly isNew: boolean
+  /** The log position covered by the stored records. */
+  readonly checkpoint: SnapshotMetadata
+  readonly hardState: HardState
+  /** The log after the checkpoint. */
+  readonly entries: readonly Entry[]
+  readonly records: Records
+  /** Set if the replica starts empty in place of a damaged one. */
+  readonly sources?: RebuildSources | undefined
+  /** Names the replica's files in a damage report. */
+  readonly directory: string
+  /** Persists Raft state. Resolves when it is durable. */
+  readonly store: (write: GroupWrite) => Promise<void>
+  readonly transfers: TransferQueue
+  readonly transport: Transport
+  readonly isPresent: (member: MemberId) => boolean
+  readonly clock: Clock
+  /** Returns the Unix time in milliseconds. */
+  readonly dateMs: () => number
+  readonly random: Random
+  readonly scheduler: ReadyScheduler
+  readonly onLeaderChange: (leaderId: MemberId, term: number) => void
+  readonly onReplicasChange: () => void
+  readonly onOutOfSpace: (error: MetastoreError) => void
+  /** Called when the stored data turns out to be incomplete or corrupt. Must stop the replica. */
+  readonly onDamage: (damage: ReplicaDamage) => void
+  /** Called with the error when the replica cannot continue. */
+  readonly onFailure: (error: unknown) => void
+}
+
+export interface AppendOptions extends WaitOptions {
+  /** Enables deduplication. */
+  readonly origin?: AppendOrigin | undefined
+}
+
+export interface ReadOptions {
+  readonly signal?: CancelSignal | undefined
+  /** How long to wait if there is no record at the offset yet. Defaults to 0. */
+  readonly waitMs?: number | undefined
+}
