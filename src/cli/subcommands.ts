@@ -83,7 +83,9 @@ const topicFlags = {
   replicas: flag('--replicas <number>', 'Replication factor (default: 1)'),
   dryRun: flag('--dry-run', 'Validate the request without creating the topic'),
   partition: flag('--partition <number>', 'Partition index (default: 0)'),
-  from: flag('--from <offset>', 'Offset of the first record to read (default: the oldest)'),
+  readPartition: flag('--partition <number>', 'Partition index (default: all partitions)'),
+  lostPartition: flag('--partition <number>', 'Index of the lost partition (required)'),
+  from: flag('--from <offset>', 'First offset to read in each partition (default: the oldest)'),
   follow: flag('--follow', 'Keep printing new records until interrupted'),
   cancel: flag('--cancel', 'Cancel the reassignment (omit the brokers)'),
 }
@@ -95,7 +97,7 @@ const topicCommands = [
     flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun],
   },
   { name: 'list', summary: 'List topics', operands: [] },
-  { name: 'describe', summary: 'Show the leader and replicas of each partition' },
+  { name: 'describe', summary: 'Show the leader, replicas and health of each partition' },
   { name: 'delete', summary: 'Delete a topic and all its records' },
   {
     name: 'alter',
@@ -115,7 +117,7 @@ const topicCommands = [
   {
     name: 'read',
     summary: 'Print records, one per line',
-    flags: [topicFlags.partition, topicFlags.from, topicFlags.follow],
+    flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow],
   },
   {
     name: 'reassign',
@@ -130,6 +132,13 @@ const topicCommands = [
   },
   { name: 'elect', summary: "Elect each partition's preferred leader, if it is online" },
   { name: 'quorum', summary: 'Show the offsets and lag of each replica' },
+  {
+    name: 'accept-loss',
+    summary: 'Restart a lost partition from the records that survive',
+    details:
+      'Only for a partition that cannot be rebuilt from other replicas. This cannot be undone.',
+    flags: [topicFlags.lostPartition],
+  },
 ] as const satisfies readonly CommandDefinition[]
 
 export type TopicVerb = (typeof topicCommands)[number]['name']

@@ -7,18 +7,25 @@ import { ProcessRef } from '../base/process-ref.js'
 import { excerpt } from '../base/quoting.js'
 import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
-import { Broker, Reassignment, type Topic, TopicConfig } from '../wire/index.js'
+import { acceptLossCommand, isLost } from '../topics/controller/partition-health.js'
+import {
+  Broker,
+  type ImpairedReplica,
+  type Partition,
+  Reassignment,
+  type Topic,
+  TopicConfig,
+} from '../wire/index.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
 import type { Subcommand } from './command-line.js'
-import { drained, printLine, printProblem } from './printing.js'
+import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 import type { TopicVerb } from './subcommands.js'
+import { TopicReader } from './topic-reader.js'
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
-/** Long-poll duration for `--follow`. */
-const followWaitMs = 10_000
 /** Limits for a batch of lines from standard input. */
 const maxBatchRecords = 1000
 const maxBatchBytes = 1024 * 1024
@@ -79,6 +86,8 @@ class TopicCommand {
         return this.#elect()
       case 'quorum':
         return this.#printQuorum()
+      case 'accept-loss':
+        return this.#acceptLoss()
     }
   }
 
@@ -117,9 +126,12 @@ class TopicCommand {
       'waiting for the partitions to stop',
       () => this.#store.call(TopicsService.deleteTopic, { name: this.#name }),
     )
-    const stopped = `stopped ${raftGroupsStopped} Raft groups`
-    this.#print(`deleted topic ${this.#name} with ${partitionsDeleted} partitions; ${stopped}`)
-    for (const failure of failures) printProblem(this.#process.stderr, failure)
+    const deleted = `deleted topic ${this.#name} with ${counted(partitionsDeleted, 'partition')}`
+    const stopped = `; stopped ${counted(raftGroupsStopped, 'Raft group')}`
+    this.#print(failures.length === 0 ? `${deleted}${stopped}` : deleted)
+    for (const failure of failures) {
+      this.#print(`  ${failure}; it will clean up later, when it is back`)
+    }
   }
 
   async #alter(settings: readonly string[]): Promise<void> {
@@ -179,10 +191,12 @@ class TopicCommand {
     const nameOf = (id: bigint) =>
       brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
     const { replicas, failures } = await this.#retried(TopicsService.describeQuorum, named)
-    for (const { partition, brokerId, state, firstOffset, endOffset, followers } of replicas) {
+    for (const replica of replicas) {
+      const { partition, brokerId, state, firstOffset, endOffset, followers, impaired } = replica
       const lags = followers.map((each) => `${nameOf(each.brokerId)} lags by ${each.lag}`)
       const records = `offsets ${firstOffset} up to ${endOffset}`
       const known = [`${state} ${nameOf(brokerId)}`, records, ...lags]
+      if (impaired !== undefined) known.push(describeImpairment(impaired))
       this.#print(`partition ${partition}: ${known.join(', ')}`)
     }
     for (const failure of failures) printProblem(this.#process.stderr, failure)
@@ -207,25 +221,45 @@ class TopicCommand {
     }
   }
 
-  async #read(): Promise<void> {
-    const partition = this.#number('partition', 0)
-    const isFollowing = this.#flags.has('follow')
-    const waitMs = isFollowing ? followWaitMs : 0
-    const signal = isFollowing ? stopSignal(this.#process) : new AbortController().signal
-    const options = { signal, repeatable: true }
-    const earliest = this.#flags.get('from') === undefined
-    for (let offset = this.#number('from', 0); ; ) {
-      const request = { topic: this.#name, partition, offset, waitMs, earliest }
-      const reading = this.#store.call(TopicsService.read, request, options)
-      const found = await reading.catch((error: unknown) => {
-        if (!signal.aborted) throw error
-      })
-      if (found === undefined) return
-      for (const record of found.records) this.#print(record)
-      await drained(this.#process.stdout, signal)
-      offset = found.nextOffset
-      if (!isFollowing && offset >= found.endOffset) return
+  #read(): Promise<void> {
+    const given = (flag: string) =>
+      this.#flags.get(flag) === undefined ? undefined : this.#number(flag, 0)
+    const reader = new TopicReader({
+      store: this.#store,
+      process: this.#process,
+      topic: this.#name,
+      partition: given('partition'),
+      from: given('from'),
+    })
+    return this.#flags.has('follow') ? reader.follow(stopSignal(this.#process)) : reader.read()
+  }
+
+  async #acceptLoss(): Promise<void> {
+    if (this.#flags.get('partition') === undefined) {
+      throw configurationError('topic accept-loss: requires --partition')
     }
+    const request = { name: this.#name, partition: this.#number('partition', 0) }
+    const nameOf = await this.#brokerNames()
+    const { lost, firstOffset, endOffset } = await this.#showing('restarting the partition', () =>
+      this.#store.call(TopicsService.acceptDataLoss, request),
+    )
+    this.#print(`accepted data loss in partition ${request.partition} of topic ${this.#name}`)
+    for (const { brokerId, file, reason } of lost) {
+      this.#print(`  lost on ${nameOf(brokerId)}: ${file}: ${reason}`)
+    }
+    const kept =
+      endOffset > firstOffset ? `offsets ${firstOffset} to ${endOffset - 1}` : 'no records'
+    this.#print(`  kept ${kept}; any other records are gone`)
+    this.#print(`  the next record gets offset ${endOffset}`)
+  }
+
+  /** Names the topic's brokers. Unlike ListBrokers, this needs only permission on the topic. */
+  async #brokerNames(): Promise<(id: bigint) => string> {
+    const describing = this.#retried(TopicsService.describeTopic, { name: this.#name })
+    // A user with only write permission sees IDs.
+    const partitions = (await describing.catch(() => undefined))?.topic?.partitions ?? []
+    const brokers = partitions.flatMap(({ replicas, movingTo }) => [...replicas, ...movingTo])
+    return (id) => brokers.find(({ brokerId }) => brokerId === id)?.name || toHexId(id)
   }
 
   /** Makes an idempotent request, which is retried if its response is lost. */
@@ -235,13 +269,27 @@ class TopicCommand {
   #printTopic(topic: Topic): void {
     this.#print(summaryOf(topic))
     for (const { name, value } of topic.config) this.#print(`  ${name}=${value}`)
-    for (const { partition, leaderId, replicas, movingTo } of topic.partitions) {
-      const nameOf = ({ brokerId, name }: Broker) => name || toHexId(brokerId)
-      const leader = replicas.find(({ brokerId }) => brokerId === leaderId)
-      const places = replicas.map((each) => `${nameOf(each)}${each.isOnline ? '' : ' (offline)'}`)
-      const led = leader === undefined ? 'no leader' : `leader ${nameOf(leader)}`
-      const moving = movingTo.length > 0 ? `, moving to ${movingTo.map(nameOf).join(', ')}` : ''
-      this.#print(`  partition ${partition}: ${led}, replicas on ${places.join(', ')}${moving}`)
+    for (const partition of topic.partitions) this.#printPartition(topic.name, partition)
+  }
+
+  #printPartition(topic: string, described: Partition): void {
+    const { partition, leaderId, replicas, movingTo, impaired } = described
+    const nameOf = ({ brokerId, name }: Broker) => name || toHexId(brokerId)
+    const leader = replicas.find(({ brokerId }) => brokerId === leaderId)
+    const places = replicas.map((each) => `${nameOf(each)}${each.isOnline ? '' : ' (offline)'}`)
+    const led = leader === undefined ? 'no leader' : `leader ${nameOf(leader)}`
+    const moving = movingTo.length > 0 ? `, moving to ${movingTo.map(nameOf).join(', ')}` : ''
+    const placement = `${led}, replicas on ${places.join(', ')}${moving}`
+    this.#print(`  partition ${partition}: ${placement}${healthOf(described)}`)
+    for (const each of impaired) {
+      const broker = [...replicas, ...movingTo].find(({ brokerId }) => brokerId === each.brokerId)
+      const name = broker === undefined ? toHexId(each.brokerId) : nameOf(broker)
+      this.#print(`    replica on ${name}: ${describeImpairment(each)}`)
+    }
+    if (impaired.some(isLost)) {
+      this.#print(
+        `    to continue with the surviving records: ${acceptLossCommand(topic, partition)}`,
+      )
     }
   }
 
@@ -288,5 +336,14 @@ async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]
 
 function summaryOf({ name, topicId, partitionCount, replicationFactor }: Topic): string {
   const id = topicId === 0 ? 'not created' : `id ${topicId}`
-  return `${name}: ${partitionCount} partitions, replication factor ${replicationFactor}, ${id}`
+  return `${name}: ${counted(partitionCount, 'partition')}, replication factor ${replicationFactor}, ${id}`
+}
+
+function healthOf({ isOffline, isUnderReplicated }: Partition): string {
+  if (isOffline) return '; partition is offline'
+  return isUnderReplicated ? '; under-replicated' : ''
+}
+
+function describeImpairment({ condition, file, reason }: ImpairedReplica): string {
+  return file === '' ? condition : `${condition} (${file}: ${reason})`
 }

@@ -39,7 +39,7 @@ test('creates, appends to, reads and deletes a topic', async () => {
   const lines = run('append orders --partition 1', 'first line\nsecond line\n')
   expect(await lines).toEqual([0, 'partition 1, offset 0 to 1\n'])
   expect(await run('read orders --partition 1')).toEqual([0, 'first line\nsecond line\n'])
-  expect(await run('read orders --from 1')).toEqual([0, 'two\n'])
+  expect(await run('read orders --partition 0 --from 1')).toEqual([0, 'two\n'])
   const altered = await run('alter orders --partitions 3 retention.ms=5000')
   expect(altered[1]).toMatch(
     /^orders: 3 partitions.*\n {2}retention.ms=5000\n {2}partition 0: leader a/,
@@ -55,9 +55,32 @@ test('creates, appends to, reads and deletes a topic', async () => {
   expect(await run('delete orders')).toEqual([1, 'metastore: topic orders does not exist\n'])
 })
 
+test('reads every partition unless one is named', async () => {
+  await using server = await createMetastore()
+  const run = (words: string) => topic(server.endpoints, words)
+  await run('create orders --partitions 3')
+  await run('append orders a0 a1 a2')
+  await run('append orders c0 c1 --partition 2')
+  expect(await run('read orders')).toEqual([0, 'a0\na1\na2\nc0\nc1\n'])
+  expect(await run('read orders --from 1')).toEqual([0, 'a1\na2\nc1\n'])
+  expect((await run('read orders --from 1 --partition 1'))[0]).toBe(1)
+  const reader = start(server.endpoints, 'read orders --follow --from 2')
+  await run('append orders b0 --partition 1')
+  await run('append orders b1 b2 --partition 1')
+  await run('append orders c2 --partition 2')
+  const lines = () => reader.printed().split('\n').sort()
+  await waitFor('all partitions are read', () => lines().length > 3)
+  reader.process.emit('SIGINT')
+  expect([await reader.code, lines()]).toEqual([0, ['', 'a2', 'b2', 'c2']])
+  expect(await run('accept-loss orders --partition 1')).toEqual([
+    1,
+    'metastore: partition 1 of topic orders is not lost, so there is no loss to accept\n',
+  ])
+})
+
 test('a dry run creates nothing', async () => {
   await using server = await createMetastore({ name: 'a' })
-  const planned = expect.stringContaining('orders: 1 partitions, replication factor 1, not created')
+  const planned = expect.stringContaining('orders: 1 partition, replication factor 1, not created')
   expect(await topic(server.endpoints, 'create orders --dry-run')).toEqual([0, planned])
   expect(await topic(server.endpoints, 'list')).toEqual([0, ''])
 })
@@ -94,6 +117,7 @@ test.each([
   ['alter orders', 'topic alter: requires --partitions or a setting'],
   ['alter orders retention.ms', 'topic alter: expected NAME=VALUE, not retention.ms'],
   ['reassign orders', 'topic reassign: requires either a list of brokers or --cancel'],
+  ['accept-loss orders', 'topic accept-loss: requires --partition'],
   ['delete orders now', 'topic delete: unexpected argument now'],
   ['create orders --partitions many', '--partitions: must be an integer, not many'],
   ['create orders --colour red', '--colour: unknown flag'],
@@ -123,6 +147,7 @@ test('topic access follows key permissions', async () => {
   expect(await run('read orders --user bob:his')).toEqual([0, 'one\n'])
   expect(await run('append orders two --user bob:his')).toEqual(denied)
   expect(await run('delete orders --user bob:his')).toEqual(denied)
+  expect(await run('accept-loss orders --partition 0 --user bob:his')).toEqual(denied)
   expect(await run('list --user bob:his')).toEqual(denied)
   expect((await run('delete orders --user root:secret'))[0]).toBe(0)
 })

@@ -1,0 +1,151 @@
+import { setMaxListeners } from 'node:events'
+import { TopicsService } from '../api/grpc/index.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import type { RemoteStore } from '../client/index.js'
+import type { Partition, ReadRequest, ReadResponse } from '../wire/index.js'
+import { counted, drained, printLine, printProblem } from './printing.js'
+import type { CommandProcess } from './serve.js'
+
+/** Long-poll duration for `--follow`. */
+const followWaitMs = 10_000
+/** Well below a member's limit on waiting readers. Further partitions take turns. */
+const maxPolls = 128
+/** Long-poll duration while partitions take turns. */
+const turnWaitMs = 250
+
+export interface TopicReaderOptions {
+  readonly store: Pick<RemoteStore, 'call'>
+  readonly process: Pick<CommandProcess, 'stdout' | 'stderr'>
+  readonly topic: string
+  /** Undefined reads all partitions. */
+  readonly partition: number | undefined
+  /** Applies to each partition. Undefined starts at the oldest record. */
+  readonly from: number | undefined
+}
+
+interface Cursor {
+  readonly partition: number
+  offset: number
+  /** Whether the partition may still be shorter than `--from`. */
+  mayBeShort: boolean
+}
+
+/** Prints a topic's records for `metastore topic read`, in order within each partition. */
+export class TopicReader {
+  readonly #options: TopicReaderOptions
+  readonly #stop = new AbortController()
+
+  constructor(options: TopicReaderOptions) {
+    this.#options = options
+    setMaxListeners(0, this.#stop.signal)
+  }
+
+  /** Prints one partition after another. A lost partition does not hide the others. */
+  async read(): Promise<void> {
+    const { partition: only, process } = this.#options
+    const partitions = only === undefined ? onlineFirst(await this.#partitions()) : [only]
+    let lost = 0
+    for (const partition of partitions) {
+      try {
+        const cursor = this.#cursorOf(partition, partitions.length)
+        while (await this.#advance(cursor, 0));
+      } catch (error) {
+        if (partitions.length === 1 || !hasCode(error, 'partition-data-lost')) throw error
+        printProblem(process.stderr, error.message)
+        lost++
+      }
+    }
+    if (lost === 0) return
+    const message = `the output is incomplete: ${counted(lost, 'partition')} could not be read`
+    throw new MetastoreError('partition-data-lost', message)
+  }
+
+  /** Prints records as they arrive, until `signal` aborts or a partition fails. */
+  async follow(signal: AbortSignal): Promise<void> {
+    signal.addEventListener('abort', () => this.#stop.abort(signal.reason))
+    try {
+      await new Promise<never>((_resolve, reject) => void this.#followAll(reject).catch(reject))
+    } catch (error) {
+      if (!signal.aborted) throw error
+    } finally {
+      this.#stop.abort()
+    }
+  }
+
+  /** Also picks up partitions that are added later. */
+  async #followAll(fail: (error: unknown) => void): Promise<void> {
+    const { partition: only } = this.#options
+    const { signal } = this.#stop
+    signal.addEventListener('abort', () => fail(signal.reason))
+    const queue: Cursor[] = []
+    let count = 0
+    const poll = async (): Promise<void> => {
+      for (let cursor = queue.shift(); cursor && !signal.aborted; cursor = queue.shift()) {
+        await this.#advance(cursor, count > maxPolls ? turnWaitMs : followWaitMs)
+        queue.push(cursor)
+      }
+    }
+    const add = (partition: number, total: number): void => {
+      queue.push(this.#cursorOf(partition, total))
+      if (++count <= maxPolls) poll().catch(fail)
+    }
+    if (only !== undefined) return add(only, 1)
+    const discover = async (): Promise<void> => {
+      const { length } = await this.#partitions()
+      while (count < length) add(count, length)
+    }
+    await discover()
+    if (signal.aborted) return
+    const timer = setInterval(() => discover().catch(fail), followWaitMs)
+    signal.addEventListener('abort', () => clearInterval(timer))
+  }
+
+  #cursorOf(partition: number, total: number): Cursor {
+    const offset = this.#options.from ?? 0
+    return { partition, offset, mayBeShort: total > 1 && offset > 0 }
+  }
+
+  /** Prints the next batch. Returns whether the partition has more records. */
+  async #advance(cursor: Cursor, waitMs: number): Promise<boolean> {
+    const { from, process } = this.#options
+    const { partition, offset } = cursor
+    if (cursor.mayBeShort) {
+      const { endOffset } = await this.#read({ partition, earliest: true, maxRecords: 1 })
+      if (endOffset < offset) {
+        if (waitMs > 0) await this.#read({ partition, offset: endOffset, waitMs, earliest: true })
+        return false
+      }
+      cursor.mayBeShort = false
+    }
+    const found = await this.#read({ partition, offset, waitMs, earliest: from === undefined })
+    for (const record of found.records) printLine(process.stdout, record)
+    await drained(process.stdout, this.#stop.signal)
+    cursor.offset = found.nextOffset
+    return found.nextOffset < found.endOffset
+  }
+
+  #read(request: Partial<ReadRequest>): Promise<ReadResponse> {
+    const { store, topic } = this.#options
+    const options = { signal: this.#stop.signal, repeatable: true }
+    return store.call(TopicsService.read, { ...request, topic }, options)
+  }
+
+  async #partitions(): Promise<readonly Partition[]> {
+    const { store, topic: name } = this.#options
+    const options = { signal: this.#stop.signal, repeatable: true }
+    const request = { name, linearizable: true }
+    const { topic } = await store.call(TopicsService.describeTopic, request, options)
+    return topic?.partitions ?? []
+  }
+}
+
+/** A partition without a leader ends the command, so it goes last. */
+function onlineFirst(partitions: readonly Partition[]): number[] {
+  return [...partitions]
+    .sort((one, other) => rankOf(one) - rankOf(other))
+    .map(({ partition }) => partition)
+}
+
+function rankOf({ isOffline, impaired }: Partition): number {
+  return Number(isOffline && !impaired.some(({ condition }) => condition === 'lost'))
+}
