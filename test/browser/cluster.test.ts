@@ -75,14 +75,19 @@ test('the overview shows an alarm while it is active', async () => {
   await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
 
-test('the overview names an unreachable member', async () => {
+test('the overview names an unreachable member and counts its partitions', async () => {
   await using cluster = await MetastoreCluster.create(3)
   const { name, endpoints } = await cluster.leader()
+  await fetch(`http://${endpoints[0]}/v3/metastore/topics/create`, {
+    method: 'POST',
+    body: JSON.stringify({ name: 'orders', partitions: 3, replication_factor: 1 }),
+  })
   await using visitor = await visit(browser, `http://${endpoints[0]}`)
   await visitor.page.getByText(`3 members · leader: ${name}`).waitFor()
   const lost = cluster.members.find((member) => member.name !== name)?.name ?? ''
   await cluster.kill(lost)
   await visitor.page.getByRole('alert').getByText(`${lost} is unreachable.`).waitFor()
+  await visitor.page.getByRole('alert').getByText('1 partition is offline.').waitFor()
   await visitor.page.getByRole('heading', { name: 'Needs attention' }).waitFor()
 })
 

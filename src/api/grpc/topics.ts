@@ -16,7 +16,7 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.listBrokers, (request, options) => brokers.list(request, options)),
     storeRoute(service.createTopic, (request, options) => topics.create(request, options)),
     storeRoute(service.deleteTopic, (request, options) => topics.delete(request, options)),
-    storeRoute(service.describeTopic, (request, options) => catalog.describe(request, options)),
+    storeRoute(service.describeTopic, (request, options) => topics.describe(request, options)),
     storeRoute(service.listTopics, (request, options) => catalog.list(request, options)),
     storeRoute(service.createPartitions, (request, options) =>
       topics.createPartitions(request, options),
@@ -32,6 +32,7 @@ export function topicsRoutes(topics: Topics): Route[] {
       topics.electPreferred(request, options),
     ),
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
+    storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.append, (request, options) => topics.append(request, options)),
     unary(service.read, (request, context) => topics.read(request, readOptions(context))),
     followRoute(topics),

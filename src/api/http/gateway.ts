@@ -97,6 +97,7 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'metastore/topics/partitions/reassignments': 'ListReassignments',
     'metastore/topics/partitions/elect': 'ElectPreferredLeaders',
     'metastore/topics/partitions/quorum': 'DescribeQuorum',
+    'metastore/topics/partitions/accept-loss': 'AcceptDataLoss',
     'metastore/topics/append': 'Append',
     'metastore/topics/read': 'Read',
     'metastore/topics/follow': 'Follow',

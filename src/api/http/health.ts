@@ -1,5 +1,6 @@
 import { hasCode, messageOf } from '../../base/errors.js'
 import type { Store } from '../../store/index.js'
+import { describeTotals } from '../../topics/controller/partition-health.js'
 import { AlarmAction, AlarmType } from '../../wire/index.js'
 import { alarmNames, lacksLeader } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
@@ -13,6 +14,10 @@ export class HealthEndpoints {
   readonly #store: Store
   readonly #work: WorkCounts
   readonly #checks: Readonly<Record<'livez' | 'readyz', ReadonlyMap<string, Check>>>
+  /** Run only by name: restarting or draining a member whose keys are fine would not help. */
+  readonly #optional: ReadonlyMap<string, Check> = new Map([
+    ['partitions', async () => this.#requireHealthyPartitions()],
+  ])
   /** The probe write in flight, shared by concurrent health checks. */
   #probe: Promise<unknown> | undefined
 
@@ -55,7 +60,8 @@ export class HealthEndpoints {
     name: string | undefined,
     query: URLSearchParams,
   ): Promise<boolean> {
-    const all = this.#checks[page]
+    const isOptional = page === 'readyz' && name !== undefined && this.#optional.has(name)
+    const all = isOptional ? this.#optional : this.#checks[page]
     if (name !== undefined && !all.has(name)) return false
     const excluded = new Set(query.getAll('exclude'))
     const chosen = [...all].filter(([each]) =>
@@ -123,6 +129,13 @@ export class HealthEndpoints {
     if (alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT)) {
       throw new Error('alarm activated: CORRUPT')
     }
+  }
+
+  #requireHealthyPartitions(): void {
+    const { topics } = this.#work
+    if (topics.isStorageFailing) throw new Error('cannot open partition storage: see the log')
+    const problems = describeTotals(topics.unhealthy())
+    if (problems !== '') throw new Error(problems)
   }
 
   #requireVoter(): void {

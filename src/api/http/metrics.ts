@@ -63,6 +63,7 @@ export class MetricsEndpoint {
     this.#addStorage()
     this.#addOperations()
     this.#addTopics()
+    this.#addPartitionHealth()
     this.#addHistograms()
     this.#addCalls()
     this.#addConnections()
@@ -263,6 +264,31 @@ export class MetricsEndpoint {
     const wait = 'metastore_topic_leader_wait_seconds'
     this.#adder('histogram')(wait, 'Time until every partition of a new topic has a leader.', () =>
       samplesOf(wait, topics.leaderWaits),
+    )
+  }
+
+  #addPartitionHealth(): void {
+    const { topics } = this.#sources.work
+    const gauge = this.#adder('gauge')
+    gauge(
+      'metastore_partitions_offline',
+      'Partitions in the cluster without a working leader or majority.',
+      () => topics.unhealthy().offline,
+    )
+    gauge(
+      'metastore_partitions_under_replicated',
+      'Partitions in the cluster with a replica that is down or impaired.',
+      () => topics.unhealthy().underReplicated,
+    )
+    gauge(
+      'metastore_partitions_rebuilding',
+      'Partitions in the cluster with a replica that is being rebuilt.',
+      () => topics.unhealthy().rebuilding,
+    )
+    gauge(
+      'metastore_partitions_lost',
+      'Partitions in the cluster that have lost data and cannot be rebuilt.',
+      () => topics.unhealthy().lost,
     )
   }
 

@@ -8,13 +8,17 @@ import {
   type BrokerRequest,
   DescribeQuorumResponse,
   FollowerStatus,
+  ImpairmentsResponse,
   ReadResponse,
   ReplicaStatus,
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
+import { acceptLocalLoss } from './accept-loss.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import type { BrokerContext } from './context.js'
+import { HealthMonitor } from './health-monitor.js'
 import { Heartbeat } from './heartbeat.js'
+import { impairmentOf } from './impairments.js'
 import { readAsLeader } from './leader-reads.js'
 import { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'
@@ -40,6 +44,8 @@ export class LocalBroker {
   readonly metadata: Metadata
   readonly groups: PartitionGroups
   readonly reconciler: Reconciler
+  readonly health: HealthMonitor
+  readonly #context: BrokerContext
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
   readonly #waitingReads: BrokerCalls
@@ -51,9 +57,15 @@ export class LocalBroker {
     const { memberId, groups, network } = options
     this.memberId = memberId
     this.groups = groups
+    this.#context = options
     this.#network = network
     this.metadata = new Metadata(options)
     const shared = { ...options, metadata: this.metadata }
+    this.health = new HealthMonitor({
+      ...shared,
+      reaches: (id) => this.reaches(id),
+      ask: (...request) => this.ask(...request),
+    })
     this.reconciler = new Reconciler({ ...shared, ask: (...request) => this.ask(...request) })
     this.#heartbeat = new Heartbeat({ ...shared, leaseSeconds: options.brokerTimeoutSeconds })
     this.#cleaner = startCleaner(shared)
@@ -77,6 +89,7 @@ export class LocalBroker {
 
   /** Goes offline and stops all partitions, keeping their data. Idempotent. */
   async close(): Promise<void> {
+    await this.health.close()
     await this.#heartbeat.close()
     await this.#calls.close()
     await this.#waitingReads.close()
@@ -107,6 +120,7 @@ export class LocalBroker {
         firstOffset,
         sizeBytes,
         followers,
+        impaired: impairmentOf(this.memberId, status),
       })
     })
     return DescribeQuorumResponse.create({ replicas })
@@ -128,7 +142,15 @@ export class LocalBroker {
     if (request.quorum !== undefined) {
       return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
     }
+    if (request.impairments !== undefined) {
+      const { local } = this.health
+      const { digest } = request.impairments
+      return ImpairmentsResponse.encode(
+        groupId === 0n ? local.report(digest) : local.reportOne(groupId),
+      )
+    }
     if (targetId !== undefined) await groups.transferLeadership(groupId, targetId, { signal })
+    else if (request.acceptLoss !== undefined) await acceptLocalLoss(this.#context, groupId)
     else if (started !== undefined) {
       await reconciler.started(started.topicId, started.revision, signal)
     } else if (stopped !== undefined) {

@@ -30,6 +30,8 @@ const leaderIsElsewhere: readonly ErrorCode[] = [
   'no-leader',
   'leader-changed',
   'partition-not-found',
+  // The health monitor confirms this, and adds the topic's name and the remedy.
+  'partition-data-lost',
   'server-stopped',
 ]
 
@@ -142,6 +144,7 @@ export class PartitionCalls {
               if (!hasCode(error, ...leaderIsElsewhere)) throw error
             }
           }
+          await broker.health.requireNotLost(name.topic, name.partition, source)
           await pause(clock, retryDelayMs, source)
           if (source.aborted) throw source.reason
         }

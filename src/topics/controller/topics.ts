@@ -5,6 +5,7 @@ import { MetastoreError } from '../../base/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logger.js'
 import type { CallOptions, ReplicatedStore } from '../../store/index.js'
 import type {
+  AcceptDataLossRequest,
   AlterTopicConfigRequest,
   AppendRequest,
   AppendResponse,
@@ -14,16 +15,20 @@ import type {
   DeleteTopicRequest,
   DeleteTopicResponse,
   DescribeQuorumRequest,
+  DescribeTopicRequest,
+  DescribeTopicResponse,
   ElectPreferredLeadersRequest,
   ReadRequest,
   ReadResponse,
   ReassignPartitionsRequest,
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
+import { acceptLoss } from './accept-loss.js'
 import { Brokers } from './brokers.js'
 import type { ReadCallOptions } from './budgeted-reads.js'
 import { Catalog } from './catalog.js'
 import { startHealer } from './healer.js'
+import type { HealthMonitor } from './health-monitor.js'
 import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata-backup.js'
 import { PartitionCalls } from './partition-calls.js'
@@ -61,6 +66,7 @@ export class Topics {
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
   #work: Promise<Work> | undefined
+  #health: HealthMonitor | undefined
   #isClosed = false
 
   /** Starts as soon as metadata exists, which another member may write first. */
@@ -103,6 +109,24 @@ export class Topics {
   /** See {@link TopicChanges.electPreferred}. */
   async electPreferred(request: ElectPreferredLeadersRequest, options: CallOptions) {
     return (await this.#begin()).changes.electPreferred(request, options)
+  }
+
+  /** Like {@link Catalog.describe}, with each partition's health. */
+  async describe(
+    request: DescribeTopicRequest,
+    options: CallOptions,
+  ): Promise<DescribeTopicResponse> {
+    const { header, topic } = await this.catalog.describe(request, options)
+    return { header, topic: topic && (this.#health?.annotate(topic) ?? topic) }
+  }
+
+  /** See {@link acceptLoss}. */
+  async acceptLoss({ name, partition }: AcceptDataLossRequest, options: CallOptions) {
+    const wanted = { name, topicId: 0 }
+    const { stored } = await this.catalog.get(wanted, 'write', { ...options, linearizable: true })
+    const { clock, store } = this.#options
+    const parts = { ...(await this.#begin()), clock }
+    return { ...(await acceptLoss(stored, partition, parts, options)), header: store.header() }
   }
 
   /** See {@link describeQuorum}. */
@@ -165,6 +189,7 @@ export class Topics {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
     this.#work ??= this.#open().catch((error: unknown) => {
       this.#work = undefined
+      this.#options.counts.isStorageFailing = true
       throw error
     })
     return this.#work
@@ -179,6 +204,9 @@ export class Topics {
       onError: (what: string, error: unknown) => this.#warn(what, error),
     }
     const broker = new LocalBroker(context)
+    this.#health = broker.health
+    context.counts.isStorageFailing = false
+    context.counts.unhealthy = () => broker.health.summary().totals
     const { catalog, brokers } = this
     const refresh = async (name: string, options: CallOptions): Promise<void> => {
       const found = await catalog.find({ name, topicId: 0 }, true, options)

@@ -28,6 +28,11 @@ export class Samples {
     return this.#last?.sums.has(`${request}_count`) ?? false
   }
 
+  /** The latest number of partitions in this state, across the cluster. */
+  partitions(state: 'lost' | 'offline' | 'under_replicated' | 'rebuilding'): number {
+    return this.#last?.sums.get(`metastore_partitions_${state}`) ?? 0
+  }
+
   add(text: string, atMs: number): void {
     const sums = sumsOf(text)
     // Counters reset when the member restarts.

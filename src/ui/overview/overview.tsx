@@ -23,7 +23,7 @@ export function Overview({ samples }: { readonly samples: Samples }) {
   if (status === undefined) return null
   return (
     <>
-      <Health status={status} members={members} />
+      <Health status={status} members={members} samples={samples} />
       <Plots samples={samples} />
       <div class="columns">
         <Members status={status} members={members} />
@@ -33,9 +33,9 @@ export function Overview({ samples }: { readonly samples: Samples }) {
   )
 }
 
-function Health({ status, members }: MembersProps) {
+function Health({ status, members, samples }: MembersProps & { readonly samples: Samples }) {
   const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members))
-  const problems = [...alarms, ...problemsOf(members)]
+  const problems = [...alarms, ...problemsOf(members), ...partitionProblems(samples)]
   const leader = members.find(({ ID }) => ID === status.leader)
   const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
   const size = members.length === 1 ? '1 member' : `${members.length} members`
@@ -51,6 +51,21 @@ function Health({ status, members }: MembersProps) {
       <p>{members.length === 0 ? '\u00a0' : `${size} · ${lead} · term ${status.raftTerm}`}</p>
     </section>
   )
+}
+
+const partitionTexts = [
+  ['lost', 'lost: data is missing and cannot be rebuilt'],
+  ['offline', 'offline'],
+  ['under_replicated', 'under-replicated'],
+  ['rebuilding', 'rebuilding a replica'],
+] as const
+
+function partitionProblems(samples: Samples): string[] {
+  return partitionTexts.flatMap(([state, text]) => {
+    const count = samples.partitions(state)
+    if (count === 0) return []
+    return `${formatCount(count)} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`
+  })
 }
 
 /** The server writes alarms as `memberID:123 alarm:NOSPACE`. */

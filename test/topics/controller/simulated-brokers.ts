@@ -256,6 +256,9 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     transferLeadership: (...args) => groups.transferLeadership(...args),
     changeReplicas: (...args) => groups.changeReplicas(...args),
     onLeaderChange: (...args) => groups.onLeaderChange(...args),
+    onConditionChange: (...args) => groups.onConditionChange(...args),
+    reportDamage: (...args) => groups.reportDamage(...args),
+    acceptLoss: (...args) => groups.acceptLoss(...args),
     close: () => groups.close(),
   }
 }

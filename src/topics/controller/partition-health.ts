@@ -1,0 +1,73 @@
+import { MetastoreError } from '../../base/errors.js'
+import { excerpt } from '../../base/quoting.js'
+import type { ImpairedReplica } from '../../wire/index.js'
+
+/** The states that need an operator's attention, most serious first. They overlap. */
+export const partitionStates = ['lost', 'offline', 'underReplicated', 'rebuilding'] as const
+
+export type PartitionState = (typeof partitionStates)[number]
+
+export type PartitionHealth = Readonly<Record<PartitionState, boolean>>
+
+/** The number of partitions in each state. */
+export type PartitionTotals = Readonly<Record<PartitionState, number>>
+
+export const noPartitions: PartitionTotals = {
+  lost: 0,
+  offline: 0,
+  underReplicated: 0,
+  rebuilding: 0,
+}
+
+export interface PartitionFacts {
+  readonly replicas: readonly bigint[]
+  /** The recorded leader, or 0n. */
+  readonly leaderId: bigint
+  readonly impaired: readonly ImpairedReplica[]
+}
+
+export function assess(
+  { replicas, leaderId, impaired }: PartitionFacts,
+  isUp: (brokerId: bigint) => boolean,
+): PartitionHealth {
+  const works = (id: bigint) => isUp(id) && !impaired.some(({ brokerId }) => brokerId === id)
+  const working = replicas.filter(works).length
+  return {
+    lost: impaired.some(isLost),
+    offline: !works(leaderId) || working * 2 <= replicas.length,
+    underReplicated: working < replicas.length,
+    rebuilding: impaired.some(({ condition }) => condition === 'rebuilding'),
+  }
+}
+
+export function isLost({ condition }: ImpairedReplica): boolean {
+  return condition === 'lost'
+}
+
+/** For example, `1 offline, 3 under-replicated`. Empty if all partitions are healthy. */
+export function describeTotals(totals: PartitionTotals): string {
+  return partitionStates
+    .filter((state) => totals[state] > 0)
+    .map((state) => `${totals[state]} ${state === 'underReplicated' ? 'under-replicated' : state}`)
+    .join(', ')
+}
+
+export function acceptLossCommand(topic: string, partition: number): string {
+  // A name that starts with a dash would be read as a flag.
+  return topic.startsWith('-')
+    ? `metastore topic accept-loss --partition ${partition} -- ${topic}`
+    : `metastore topic accept-loss ${topic} --partition ${partition}`
+}
+
+/** `topic` is the name of an existing topic, and so safe to print. */
+export function dataLost(
+  topic: string,
+  partition: number,
+  broker: string,
+  { file, reason }: ImpairedReplica,
+): MetastoreError {
+  const what = `partition ${partition} of topic ${excerpt(topic)} has lost data and cannot be rebuilt`
+  const remedy = `to continue with the surviving records, run: ${acceptLossCommand(topic, partition)}`
+  const message = `${what}: ${file} on broker ${excerpt(broker)}: ${reason}; ${remedy}`
+  return new MetastoreError('partition-data-lost', message)
+}

@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.js'
+import { HealthLog } from '../../../src/topics/controller/health-log.js'
+import { assess, noPartitions } from '../../../src/topics/controller/partition-health.js'
+import { DescribeTopicRequest, ImpairedReplica } from '../../../src/wire/index.js'
+import { SimulatedTopic } from './simulated-topic.js'
+
+const impairedAt = (brokerId: bigint, condition: string) =>
+  ImpairedReplica.create({ brokerId, condition })
+
+test.for([
+  ['all replicas work', [], [], ''],
+  ['a follower is down', [3n], [], 'underReplicated'],
+  ['the leader is down', [1n], [], 'offline underReplicated'],
+  ['a follower rebuilds', [], [impairedAt(2n, 'rebuilding')], 'underReplicated rebuilding'],
+  ['only the leader works', [3n], [impairedAt(2n, 'out-of-space')], 'offline underReplicated'],
+  [
+    'two replicas are lost',
+    [],
+    [impairedAt(2n, 'lost'), impairedAt(3n, 'lost')],
+    'lost offline underReplicated',
+  ],
+] as const)('assesses a partition when %s', ([, down, impaired, expected]) => {
+  const facts = { replicas: [1n, 2n, 3n], leaderId: 1n, impaired }
+  const health = assess(facts, (id) => !down.some((each) => each === id))
+  const states = Object.keys(health).filter((state) => health[state as keyof typeof health])
+  expect(states.join(' ')).toBe(expected)
+})
+
+test('logs lasting changes once, and continual changes periodically', () => {
+  const lines: unknown[] = []
+  const logger = {
+    ...silentLogger,
+    info: (message: string) => lines.push(message),
+    warn: (_message: string, fields?: Record<string, unknown>) => lines.push(fields?.offline),
+    with: () => logger,
+  }
+  const log = new HealthLog(logger)
+  const sample = (...counts: number[]) => {
+    for (const offline of counts) log.sample({ totals: { ...noPartitions, offline }, examples: [] })
+    return lines.splice(0)
+  }
+  expect(sample(0, 5, 5, 0, 0, 0)).toEqual([])
+  expect(sample(5, 5, 5, 5, 5, 5)).toEqual([5])
+  expect(sample(11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21)).toEqual([20])
+  expect(sample(0, 0, 0, 0)).toEqual(['all partitions are healthy again'])
+})
+
+test.for([
+  [1, { offline: 1, underReplicated: 1 }],
+  [3, { offline: 0, underReplicated: 3 }],
+] as const)('counts a broker that is down at replication factor %i', async ([replicas, totals]) => {
+  const topic = await SimulatedTopic.start()
+  await topic.create(replicas, 3)
+  const unhealthy = () => topic.at(1n).counts.unhealthy()
+  expect(unhealthy()).toEqual(noPartitions)
+  topic.crash(3n, false)
+  await topic.clock.until(() => unhealthy().offline === totals.offline)
+  expect(unhealthy()).toEqual({ ...noPartitions, ...totals })
+  const request = DescribeTopicRequest.create({ name: 'orders' })
+  const described = await topic.clock.complete(topic.at(1n).topics.describe(request, {}))
+  const partitions = described.topic?.partitions ?? []
+  expect({
+    offline: partitions.filter(({ isOffline }) => isOffline).length,
+    underReplicated: partitions.filter(({ isUnderReplicated }) => isUnderReplicated).length,
+  }).toEqual(totals)
+  await topic.startAll()
+  await topic.clock.until(() => unhealthy().underReplicated + unhealthy().offline === 0)
+})
