@@ -1,7 +1,7 @@
 import { constants, write } from 'node:fs'
 import * as files from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { invariant } from './errors.js'
+import { invariant, MetastoreError, messageOf } from './errors.js'
 import { type PlatformFiles, platformFiles } from './platform-files.js'
 
 /**
@@ -44,7 +44,8 @@ export interface FileHandle {
   write(bytes: Uint8Array, position: number): Promise<void>
   /**
    * Durably writes all of `bytes` at `position`. Does not sync earlier {@link write} calls. Must
-   * not be called concurrently or retried after an error.
+   * not be called concurrently. After ENOSPC the whole write may be repeated, but after no other
+   * error.
    */
   writeSynced(bytes: Uint8Array, position: number): Promise<void>
   /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
@@ -55,6 +56,11 @@ export interface FileHandle {
   sync(): Promise<void>
   /** Idempotent. */
   close(): Promise<void>
+}
+
+/** Like {@link FileSystem.space}, but a disk that cannot be measured counts as unlimited. */
+export function measureSpace(fileSystem: FileSystem, directory: string): Promise<DiskSpace> {
+  return fileSystem.space(directory).catch(() => unlimitedSpace)
 }
 
 /** Opens a file read-only for the duration of `read`. */
@@ -209,7 +215,9 @@ class SystemFileHandle implements FileHandle {
     this.#synced = await this.#opening
     if (this.#synced !== undefined) return this.#synced.write(bytes, position)
     await writeAll(this.#handle, bytes, position)
-    await this.sync()
+    await this.sync().catch((cause: unknown) => {
+      throw new MetastoreError('disk-failed', `disk failed: fsync: ${messageOf(cause)}`, { cause })
+    })
   }
 
   /**

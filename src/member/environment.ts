@@ -73,6 +73,7 @@ export interface DiskLock {
 
 export interface EngineOptions {
   readonly folder: string
+  readonly writeBufferSizeBytes?: number
   readonly onBatchWritten?: (durationMs: number) => void
   /** How much data to verify before opening. The rest is verified in the background. */
   readonly verifiedAtOpenBytes?: number

@@ -6,6 +6,7 @@ import type { ClusterMember, DataDirectory } from './data-directory/data-directo
 import type { MemberTls } from './environment.js'
 import { findCluster } from './join.js'
 import { migrateData } from './migrations/index.js'
+import { openSpace } from './open-space.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 import { PeerHost, peerConnectionOptions } from './peer-host.js'
 import { ProcessStatuses } from './process-statuses.js'
@@ -27,6 +28,8 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   ])
   signal?.throwIfAborted()
   const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
+  // Recovery and locking may need the reserves of an earlier run.
+  if (found.hasData) await openSpace(startup)
   const tls = await openTls(startup)
   const { bootstrap, members } = await joinIfNew(startup, found, tls, discardsData)
   const { identity, hasData } = bootstrap
@@ -52,10 +55,19 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
     directory = await bootstrap.openDirectory(logger)
   }
   const location = disk.logStorage ?? directory?.storage
-  const storage = location && { ...location, ...tuning?.storage }
-  const storeOptions = { ...identified, directory, storage, peers }
+  const space = await openSpace(startup)
+  const { log, snapshotThresholdBytes } = space
+  const storage = location && {
+    snapshotThresholdBytes,
+    ...location,
+    space: log,
+    ...tuning?.storage,
+  }
+  const storeOptions = { ...identified, directory, storage, space, peers }
   const store = await openMemberStore(storeOptions)
   cleanup.defer(() => store.close())
+  space.start(() => store.storageStatus().totalBytes)
+  cleanup.defer(() => space.close())
   isOpen = true
   await directory?.minVersion.settled()
   const backups = configuration.backups && work

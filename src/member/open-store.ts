@@ -12,6 +12,7 @@ import {
 import { ClusterLog } from './cluster-log.js'
 import { corruptError } from './corruption-check.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
+import type { MemberSpace } from './open-space.js'
 import { hasOpenPeerPort, type PeerHost } from './peer-host.js'
 import { entriesLostError, removedError } from './self-replacement.js'
 import type { IdentifiedStartup } from './startup.js'
@@ -24,12 +25,13 @@ export interface MemberStoreOptions extends IdentifiedStartup {
   readonly directory: DataDirectory | undefined
   /** Location of the log and snapshots. Undefined if nothing is persisted. */
   readonly storage: NodeStorage | undefined
+  readonly space: MemberSpace
   readonly peers: PeerHost
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
 export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
-  const { configuration, identity, directory, peers, fatalErrors } = options
+  const { configuration, identity, directory, peers, fatalErrors, space } = options
   const { clock, leaseClock, random, logger, tuning } = options.environment
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
@@ -46,6 +48,9 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       quotaAlarmClears: configuration.quotaAlarmClears,
       keysPerTurn: tuning?.keysPerTurn,
     },
+    admitsGrowth: (bytes) =>
+      space.log.admit('keys', bytes) &&
+      (space.data === space.log || space.data.admit('keys', bytes)),
     clock,
     leaseClock,
     random,
@@ -130,18 +135,20 @@ function leaderListener({ peers, work, environment }: MemberStoreOptions) {
 }
 
 async function openEngine(options: MemberStoreOptions): Promise<ReplaceableEngine> {
-  const { directory, identity, fatalErrors, work } = options
+  const { directory, identity, fatalErrors, work, space } = options
   const { clock, disk, logger } = options.environment
   if (directory === undefined || identity.engine === 'memory')
     return new MemoryEngine(clock.nextTurn)
   const engine = await disk.openEngine({
     folder: directory.levelFolder,
+    writeBufferSizeBytes: space.writeBufferSizeBytes,
     onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
   })
   engine.onFailure((error) => {
     logger.error('storage engine write failed', { error })
-    // On a full disk, the member keeps serving reads. The failed writes are still in the log.
-    if (error.code !== 'no-space') fatalErrors.report(error)
+    // On a full disk, the engine resumes once there is space. The failed writes are in the log.
+    if (error.code === 'no-space') void space.data.releaseReserve()
+    else fatalErrors.report(error)
   })
   return engine
 }

@@ -66,6 +66,8 @@ export interface OpenStoreOptions {
   readonly engine: ReplaceableEngine
   readonly clusterId: bigint
   readonly limits: StoreLimits
+  /** Returns false if the disk has no room for this much new data. */
+  readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
   readonly clock: Clock
   /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
@@ -238,6 +240,7 @@ function contextOf(
   node: RaftNode,
 ): StoreContext {
   const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
+  const { admitsGrowth } = options
   const { maxRequestBytes } = options.limits
   const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
@@ -247,7 +250,7 @@ function contextOf(
     state,
     node,
     headers: new Headers(options.clusterId, state, node),
-    proposer: new Proposer({ engine, clock, node, versions, state, maxRequestBytes }),
+    proposer: new Proposer({ engine, clock, node, versions, state, maxRequestBytes, admitsGrowth }),
     members: new Members({ engine, configuration, staticMembers }),
     versions,
     clock,

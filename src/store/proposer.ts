@@ -12,7 +12,13 @@ import {
 import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
 import type { Engine } from './engine/index.js'
 import type { MemberVersions } from './membership/members.js'
-import { type AuthTable, type CommandResponse, Rejection, userPrefixVersion } from './mvcc/index.js'
+import {
+  type AuthTable,
+  type CommandResponse,
+  costOf,
+  Rejection,
+  userPrefixVersion,
+} from './mvcc/index.js'
 import type { Proposed, ReplicatedState } from './replicated-state.js'
 import type { CallOptions } from './store.js'
 
@@ -39,6 +45,8 @@ export interface ProposerParts {
   readonly state: Pick<ReplicatedState, 'keyValues'>
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
+  /** Returns false if the disk has no room for this much new data. */
+  readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
 }
 
 /** The header, which names the user, is not counted: the limit is the same for all users. */
@@ -132,11 +140,12 @@ export class Proposer {
     header: CommandHeader | undefined,
     options: WriteOptions,
   ): Promise<Response> {
-    const { engine, versions, state, maxRequestBytes } = this.#parts
-    if (engine.failure !== undefined) return Promise.reject(engine.failure)
+    const { versions, state, maxRequestBytes } = this.#parts
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
+    const storageError = this.#storageErrorOf(command)
+    if (storageError !== undefined) return Promise.reject(storageError)
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
     const rejection = versions.rejectionOf(command)
     if (rejection !== undefined) return Promise.reject(rejection)
@@ -147,6 +156,19 @@ export class Proposer {
     return this.#throttle.isOpen
       ? this.#proposeNow(envelope, command, options)
       : this.#proposeLater(envelope, command, options)
+  }
+
+  /**
+   * On a full disk, commands that add no data are still accepted, because they are the way out. So
+   * are changes to topic metadata, which deleting a topic and changing its retention need.
+   */
+  #storageErrorOf(command: Command): MetastoreError | undefined {
+    const { engine, admitsGrowth } = this.#parts
+    const { failure } = engine
+    if (failure !== undefined && failure.code !== 'no-space') return failure
+    const bytes = command.header?.keepsTopics === true ? 0 : costOf(command)
+    if (bytes === 0) return undefined
+    return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)
   }
 
   /**

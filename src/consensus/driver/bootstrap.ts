@@ -10,6 +10,7 @@ import {
 } from '../raft/index.js'
 import { type LogStorage, MemoryLogStorage, type RecoveredLog } from '../wal/log-storage.js'
 import { openWriteAheadLog } from '../wal/wal.js'
+import { WriteStall } from '../wal/write-stall.js'
 import { isSingleMember } from './applier.js'
 import { forceNewCluster } from './force-new-cluster.js'
 import { LogRetention, maxRetainedBytes } from './log-compactor.js'
@@ -25,6 +26,7 @@ import type { StateMachine } from './state-machine.js'
 export interface BootstrappedNode {
   readonly raft: Raft
   readonly log: LogStorage
+  readonly stall: WriteStall
   readonly snapshots: SnapshotStore | undefined
   readonly lastSnapshotBytes: number
   readonly applied: LogPosition
@@ -47,9 +49,10 @@ export async function bootstrap(
   settings: NodeSettings,
 ): Promise<BootstrappedNode> {
   const { storage } = options
-  if (storage === undefined) return bootstrapVolatile(options, settings)
+  const stall = new WriteStall(options.clock, storage?.space)
+  if (storage === undefined) return { ...bootstrapVolatile(options, settings), stall }
   const snapshots = await loadSnapshot(options, storage)
-  const { log, recovered } = await openLog(options, settings, storage, snapshots)
+  const { log, recovered } = await openLog(options, settings, storage, snapshots, stall)
   try {
     if (recovered.tornTail !== undefined) options.onTornTail?.(recovered.tornTail)
     const { applied } = recovered
@@ -61,6 +64,7 @@ export async function bootstrap(
     return {
       raft: createRaft(options, settings, recovered),
       log,
+      stall,
       snapshots: snapshots.store,
       lastSnapshotBytes: snapshots.loaded?.sizeBytes ?? 0,
       applied,
@@ -133,7 +137,10 @@ function installedSnapshot(
   return metadata.index === stateMachine.appliedIndex ? metadata : undefined
 }
 
-function bootstrapVolatile(options: RaftNodeOptions, settings: NodeSettings): BootstrappedNode {
+function bootstrapVolatile(
+  options: RaftNodeOptions,
+  settings: NodeSettings,
+): Omit<BootstrappedNode, 'stall'> {
   invariant(options.stateMachine.appliedIndex === 0, 'the state of a volatile member is empty')
   const applied = { index: 0, term: 0 }
   const recovered: RecoveredLog = {
@@ -174,6 +181,7 @@ async function openLog(
   settings: NodeSettings,
   storage: NodeStorage,
   snapshots: StoredSnapshots,
+  stall: WriteStall,
 ) {
   try {
     const { log, recovered: found } = await openWriteAheadLog({
@@ -189,6 +197,7 @@ async function openLog(
       clock: options.clock,
       onSynced: options.onLogSynced,
       segmentBytes: storage.segmentBytes,
+      stall,
     })
     const { memberId, forceNewCluster: removalOf } = options
     const recovered =

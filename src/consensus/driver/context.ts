@@ -1,6 +1,8 @@
 import type { Clock } from '../../base/clock.js'
+import type { SpaceGuard } from '../../base/disk-guard.js'
 import type { MemberId, Raft } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
+import type { WriteStall } from '../wal/write-stall.js'
 import type { NodeSettings, ProposalLimits, RaftNodeOptions } from './options.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import type { StateMachine } from './state-machine.js'
@@ -11,6 +13,8 @@ export interface NodeContext extends NodeSettings {
   readonly memberId: MemberId
   readonly raft: Raft
   readonly log: LogStorage
+  readonly stall: WriteStall
+  readonly space: SpaceGuard
   /** Present if the state machine is in memory and the member has a data directory. */
   readonly snapshots: SnapshotStore | undefined
   readonly clock: Clock

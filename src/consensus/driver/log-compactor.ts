@@ -5,6 +5,9 @@ import { isSingleMember } from './applier.js'
 import type { NodeContext } from './context.js'
 import type { SnapshotCapture } from './state-machine.js'
 
+/** The interval between snapshots that are taken to free disk space. */
+const shrinkIntervalMs = 2000
+
 interface LogCompactorOptions extends NodeContext {
   readonly lastSnapshotBytes: number
   readonly retention: LogRetention
@@ -24,6 +27,7 @@ export class LogCompactor {
   #compactedIndex = 0
   #appendedAtSnapshot = 0
   #lastSnapshotBytes: number
+  #nextShrinkMs = 0
   #saving: Promise<void> | undefined
   #stopped = false
 
@@ -48,6 +52,24 @@ export class LogCompactor {
     if (this.#snapshotIsDue) this.#startSnapshot(applied)
   }
 
+  /**
+   * Called on every tick. While space is short, keeps no entries on disk for followers, and takes
+   * snapshots early, so that deleted data frees its space.
+   */
+  tick(nowMs: number, appliedIfIdle: LogPosition | undefined): void {
+    const { space, snapshots, log } = this.#options
+    if (nowMs < this.#nextShrinkMs || !space.isLow('records')) return
+    this.#compactStorage()
+    if (snapshots === undefined || appliedIfIdle === undefined || this.#saving !== undefined) return
+    if (log.appendedBytes === this.#appendedAtSnapshot) return
+    this.#startSnapshot(appliedIfIdle)
+    // A large state is saved less often: at most a tenth of the time.
+    void this.#whenSaved(() => {
+      const tookMs = this.#options.clock.nowMs() - nowMs
+      this.#nextShrinkMs = nowMs + Math.max(shrinkIntervalMs, 10 * tookMs)
+    })
+  }
+
   /** Called after a snapshot from the leader replaces the state and the log. */
   snapshotInstalled({ index }: LogPosition): void {
     const { log, snapshots, retention } = this.#options
@@ -62,6 +84,11 @@ export class LogCompactor {
   async stop(): Promise<void> {
     this.#stopped = true
     await this.#saving
+  }
+
+  async #whenSaved(then: () => void): Promise<void> {
+    await this.#saving
+    then()
   }
 
   get #snapshotIsDue(): boolean {
@@ -115,9 +142,9 @@ export class LogCompactor {
    * restart.
    */
   #compactStorage(): void {
-    const { raft, log, retention } = this.#options
-    const isSingle = isSingleMember(raft.configuration)
-    const index = isSingle
+    const { raft, log, retention, space } = this.#options
+    const retainsNone = isSingleMember(raft.configuration) || space.isLow('records')
+    const index = retainsNone
       ? this.#durableIndex
       : Math.min(this.#durableIndex, retention.compactIndex)
     if (this.#stopped || index <= this.#compactedIndex) return

@@ -11,7 +11,7 @@ import {
   type SnapshotMetadata,
   type SoftState,
 } from '../raft/index.js'
-import { Applier, isSingleMember, Membership } from './applier.js'
+import { Applier, Membership } from './applier.js'
 import type { BootstrappedNode } from './bootstrap.js'
 import { CommitUpdateTimer } from './commit-updates.js'
 import type { NodeContext } from './context.js'
@@ -81,6 +81,7 @@ export class NodeComponents implements ReadyHost {
     this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
     this.elections = new Elections({ ...context, conditions, onWork })
     this.leaderRequests = new LeaderRequests({ ...context, conditions })
+    context.stall.listen({ stalled: (error) => this.outOfSpace(error), resumed: onWork })
   }
 
   /**
@@ -99,10 +100,10 @@ export class NodeComponents implements ReadyHost {
   }
 
   admits(message: Message): boolean {
-    const { raft, limits } = this.#context
+    const { raft, limits, stall } = this.#context
     if (message.type === 'heartbeat-response') this.health.heartbeatAcknowledged(message.from)
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
-    return !hasEntries || !isApplyingBehind(raft.logStatus, limits)
+    return !hasEntries || (stall.error === undefined && !isApplyingBehind(raft.logStatus, limits))
   }
 
   submitWaiting(): void {
@@ -185,10 +186,11 @@ export class NodeComponents implements ReadyHost {
     this.dropped(message, entriesLost)
   }
 
-  /** The member stores no entries until restarted, but serves reads for as long as it can. */
+  /** The member stores no entries until there is space, but serves reads for as long as it can. */
   outOfSpace(error: MetastoreError): void {
-    const { raft } = this.#context
-    this.proposals.outOfSpace(error, raft.status().commit, isSingleMember(raft.configuration))
+    const { raft, onBackgroundError } = this.#context
+    onBackgroundError('writing the WAL', error)
+    this.proposals.outOfSpace(error, raft.status().commit)
     this.loop.guard(() => void this.elections.tryTransfer())
   }
 

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
+import type { SpaceGuard } from '../../base/disk-guard.js'
 import type { FileSystem } from '../../base/file-system.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/timers.js'
@@ -17,6 +18,8 @@ export interface NodeStorage {
   readonly segmentBytes?: number
   /** Minimum log growth between snapshots. Default 64 MiB. */
   readonly snapshotThresholdBytes?: number
+  /** Watches the disk that holds `directory`. */
+  readonly space?: SpaceGuard | undefined
 }
 
 /** Limits on unapplied proposals. When exceeded, `propose` rejects with `too-many-requests`. */

@@ -105,7 +105,8 @@ export class Proposals {
     const { signal } = options
     const rejection = signal?.aborted
       ? writeCanceledError(signal.reason)
-      : this.#pending.admissionError(envelope.bytes.length + proposalOverheadBytes)
+      : (this.#options.stall.error ??
+        this.#pending.admissionError(envelope.bytes.length + proposalOverheadBytes))
     if (rejection !== undefined) return Promise.reject(rejection)
     const timeoutMs = Math.min(
       options.timeoutMs ?? this.#options.timeoutMs,
@@ -214,12 +215,11 @@ export class Proposals {
 
   /**
    * Handles a full disk. Committed entries are still applied. Uncommitted ones may have reached
-   * followers, so only a single-member group can guarantee that they failed.
+   * followers, and are written once there is space, so their outcome is unknown.
    */
-  outOfSpace(error: MetastoreError, commit: number, isSingleMember: boolean): void {
-    this.#pending.rejectFurther(error)
+  outOfSpace(error: MetastoreError, commit: number): void {
     this.rejectWaiting(error)
-    const unknown = isSingleMember ? error : new MetastoreError('leader-failed')
+    const unknown = new MetastoreError('leader-failed')
     for (const proposal of this.#pending) {
       const isCommitted = proposal.index > 0 && proposal.index <= commit
       if (!isCommitted) proposal.reject(unknown)

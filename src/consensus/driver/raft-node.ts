@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js'
+import { unguarded } from '../../base/disk-guard.js'
 import { invariant, MetastoreError, messageOf } from '../../base/errors.js'
 import { isError } from '../../base/realm.js'
 import {
@@ -11,6 +12,7 @@ import {
   type Role,
 } from '../raft/index.js'
 import type { LogStorage } from '../wal/log-storage.js'
+import type { WriteStall } from '../wal/write-stall.js'
 import { type BootstrappedNode, bootstrap } from './bootstrap.js'
 import type { RequestHandler } from './leader-requests.js'
 import type { RoleListener } from './leadership.js'
@@ -45,6 +47,7 @@ export class RaftNode {
   readonly #settings: NodeSettings
   readonly #raft: Raft
   readonly #log: LogStorage
+  readonly #stall: WriteStall
   readonly #components: NodeComponents
   readonly #ticker: Ticker
   #stopped = false
@@ -60,11 +63,13 @@ export class RaftNode {
     this.#settings = settings
     this.#raft = bootstrapped.raft
     this.#log = bootstrapped.log
+    this.#stall = bootstrapped.stall
     let lastId = 0
     this.#components = new NodeComponents({
       ...options,
       ...settings,
       ...bootstrapped,
+      space: options.storage?.space ?? unguarded,
       transport: options.transport,
       limits: settings.proposalLimits,
       timeoutMs: settings.requestTimeoutMs,
@@ -265,6 +270,8 @@ export class RaftNode {
     this.#components.health.tick()
     this.#components.snapshotSender.tick(nowMs)
     this.#components.snapshotReceiver.tick(nowMs)
+    const { applier, compactor } = this.#components
+    compactor.tick(nowMs, applier.isIdle ? applier.applied : undefined)
     this.#components.conditions.check()
     this.#components.loop.run()
   }
@@ -315,6 +322,7 @@ export class RaftNode {
     this.#components.loop.stop()
     this.#components.commitUpdates.stop()
     this.#ticker.stop()
+    this.#stall.close()
     this.#components.roles.clear()
     const error = new MetastoreError('server-stopped')
     this.#components.proposals.rejectAll(error)

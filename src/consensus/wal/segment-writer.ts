@@ -1,21 +1,21 @@
 import { dirname } from 'node:path'
 import type { Clock } from '../../base/clock.js'
 import type { FileSystem } from '../../base/file-system.js'
+import { isNoSpace } from '../../base/io-errors.js'
 import type { Random } from '../../base/random.js'
 import { asDiskError } from './disk-io.js'
 import { type ByteWriter, endFrame, frameBytes, frameHeaderBytes, isZero } from './format.js'
 import type { ReplayedSegments } from './recovery.js'
 import {
-  encodeSegmentHeader,
   type LogOwner,
   type OpenSegment,
   type Segment,
   SegmentAllocator,
   type SegmentHeader,
 } from './segment.js'
+import type { WriteStall } from './write-stall.js'
 
 const mebibyte = 1024 * 1024
-const blockBytes = 4096
 const defaultSegmentBytes = 64 * mebibyte
 /** Kept small so that a new member does not wait for a large file to be zero-filled. */
 const firstSegmentBytes = 4 * mebibyte
@@ -34,6 +34,8 @@ export interface SegmentWriterOptions {
    * for preallocation. Default false.
    */
   readonly isSparse?: boolean | undefined
+  /** Lets a write wait for space. Without it, a full disk fails the write. */
+  readonly stall?: WriteStall | undefined
 }
 
 /** The preceding log state, recorded in a new segment's header. */
@@ -82,7 +84,7 @@ export class SegmentWriter {
       salt: random.below(0x1_0000_0000),
       previousEnd: 0,
     }
-    const current = await newAllocator(options).create(sizedFor(header, 0))
+    const current = await newAllocator(options).create(header, 0)
     return new SegmentWriter(options, [], current, current.headerBytes)
   }
 
@@ -126,11 +128,20 @@ export class SegmentWriter {
    */
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
-    if (sizeBytes > this.remainingBytes) await this.#startSegment(before, sizeBytes)
+    if (sizeBytes > this.remainingBytes) {
+      const start = () => this.#startSegment(before, sizeBytes)
+      await start().catch((error: unknown) => this.#retry(error, start))
+    }
     endFrame(frame, this.#current.header.salt, this.#position, this.#position)
     const { clock, onSynced } = this.#options
     const startedMs = clock?.nowMs() ?? 0
-    await this.#current.handle.writeSynced(frame.view(), this.#position)
+    try {
+      await this.#writeFrame(frame)
+    } catch (error) {
+      // Only a sparse segment allocates here. In any other, ENOSPC may be a failed sync.
+      if (this.#options.isSparse !== true) throw error
+      await this.#retry(error, () => this.#writeFrame(frame))
+    }
     if (clock !== undefined) onSynced?.(clock.nowMs() - startedMs)
     this.#position += sizeBytes
     this.lastWriteUnconfirmed = true
@@ -164,7 +175,8 @@ export class SegmentWriter {
     try {
       await writeLast?.()
     } catch (error) {
-      throw asDiskError(`writing ${this.path}`, error)
+      // The final frame is optional, and a partial one is recovered as a torn write.
+      if (!isNoSpace(error)) throw asDiskError(`writing ${this.path}`, error)
     } finally {
       await this.#current.handle.close()
     }
@@ -178,6 +190,14 @@ export class SegmentWriter {
     return Math.min(segmentBytes, this.#current.header.segmentBytes * 4)
   }
 
+  #writeFrame(frame: ByteWriter): Promise<void> {
+    return this.#current.handle.writeSynced(frame.view(), this.#position)
+  }
+
+  #retry(error: unknown, write: () => Promise<void>): Promise<void> {
+    return this.#options.stall?.retry(error, write) ?? Promise.reject(error)
+  }
+
   async #startSegment(before: LogStart, neededBytes: number): Promise<void> {
     const full = this.#current
     const header: SegmentHeader = {
@@ -188,23 +208,18 @@ export class SegmentWriter {
       salt: this.#options.random.below(0x1_0000_0000),
       previousEnd: this.#position,
     }
-    const next = await this.#allocator.create(sizedFor(header, neededBytes))
+    const next = await this.#allocator.create(header, neededBytes)
     this.#current = next
     this.#position = next.headerBytes
     this.#sealed.push(full)
-    await full.handle.close()
+    await full.handle.close().catch((error: unknown) => {
+      throw asDiskError(`closing ${full.path}`, error)
+    })
   }
 }
 
 function newAllocator({ fileSystem, directory, isSparse = false }: SegmentWriterOptions) {
   return new SegmentAllocator(fileSystem, directory, isSparse)
-}
-
-/** `header`, with a larger segment size if a write of `neededBytes` would not fit otherwise. */
-function sizedFor(header: SegmentHeader, neededBytes: number): SegmentHeader {
-  const smallest = encodeSegmentHeader(header).length + neededBytes
-  const rounded = Math.ceil(smallest / blockBytes) * blockBytes
-  return rounded > header.segmentBytes ? { ...header, segmentBytes: rounded } : header
 }
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError } from '../../base/errors.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, measureSpace } from '../../base/file-system.js'
 import { currentFormat } from '../../base/formats.js'
 import type { HardState, LogPosition } from '../raft/index.js'
 import { asDiskError, creationFailed } from './disk-io.js'
@@ -144,9 +144,17 @@ const zeroingBytes = 64 * 1024
 /** Bytes to zero-fill between syncs. */
 const syncedBytes = 256 * 1024
 
+/** A segment takes at most this share of the free space, unless it is already small. */
+const maxFreeShare = 1 / 8
+const smallSegmentBytes = 64 * 1024
+
 interface ZeroedFile {
   readonly handle: FileHandle
   readonly sizeBytes: number
+}
+
+function wholeBlocks(bytes: number): number {
+  return Math.ceil(bytes / headerUnitBytes) * headerUnitBytes
 }
 
 /**
@@ -169,18 +177,21 @@ export class SegmentAllocator {
   /** Starts zero-filling the next file in the background, unless one already exists. */
   preallocate(sizeBytes: number): void {
     if (this.#preallocated !== undefined || this.#stopping) return
-    this.#preallocated = this.#zeroedFile(sizeBytes)
+    this.#preallocated = this.#zeroedFile(sizeBytes, 0)
     this.#preallocated.catch(() => {})
   }
 
   /**
-   * Creates a segment of `header.segmentBytes`. It is durable when this resolves.
+   * Creates a segment of `wanted.segmentBytes`, or a smaller one if space is short, but with room for
+   * a write of `neededBytes`. It is durable when this resolves.
    * @throws MetastoreError `no-space`: nothing was created; `disk-failed`
    */
-  async create(header: SegmentHeader): Promise<OpenSegment> {
-    const path = segmentPath(this.#directory, header.sequence)
+  async create(wanted: SegmentHeader, neededBytes: number): Promise<OpenSegment> {
+    const path = segmentPath(this.#directory, wanted.sequence)
+    const minBytes = wholeBlocks(encodeSegmentHeader(wanted).length + neededBytes)
+    const file = await this.#take(wanted.segmentBytes, minBytes)
+    const header = { ...wanted, segmentBytes: file.sizeBytes }
     const headerBytes = encodeSegmentHeader(header)
-    const file = await this.#take(header.segmentBytes)
     try {
       await file.handle.write(headerBytes, 0)
       await file.handle.sync()
@@ -210,16 +221,19 @@ export class SegmentAllocator {
     return join(this.#directory, temporaryName)
   }
 
-  /** The preallocated file if it has the right size, or a new one. */
-  async #take(sizeBytes: number): Promise<ZeroedFile> {
+  /** The preallocated file if it is large enough, or a new one. */
+  async #take(wantedBytes: number, minBytes: number): Promise<ZeroedFile> {
     const ahead = await this.#preallocated?.catch(() => undefined)
     this.#preallocated = undefined
-    if (ahead?.sizeBytes === sizeBytes) return ahead
+    if (ahead !== undefined && ahead.sizeBytes >= minBytes) return ahead
     if (ahead !== undefined) await this.#discard(ahead.handle)
-    return this.#zeroedFile(sizeBytes)
+    return this.#zeroedFile(wantedBytes, minBytes)
   }
 
-  async #zeroedFile(sizeBytes: number): Promise<ZeroedFile> {
+  async #zeroedFile(wantedBytes: number, minBytes: number): Promise<ZeroedFile> {
+    const { freeBytes } = await measureSpace(this.#fileSystem, this.#directory)
+    const affordable = Math.max(smallSegmentBytes, wholeBlocks(freeBytes * maxFreeShare))
+    const sizeBytes = Math.max(minBytes, Math.min(wantedBytes, affordable))
     let handle: FileHandle | undefined
     try {
       await this.#fileSystem.remove(this.#temporaryPath)

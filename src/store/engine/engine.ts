@@ -84,9 +84,12 @@ export interface Engine {
   readonly durablePosition: number
   /** Sets the listener that is called whenever {@link durablePosition} advances. */
   onDurable(listener: (position: number) => void): void
-  /** Set once commits can no longer become durable: `no-space`, `disk-failed` or `data-corrupt`. */
+  /**
+   * Set while commits cannot become durable: `no-space`, which a {@link ReplaceableEngine} clears
+   * once there is space, or `disk-failed` or `data-corrupt`, which are permanent.
+   */
   readonly failure: MetastoreError | undefined
-  /** Sets the listener that is called once, when {@link failure} is set. */
+  /** Sets the listener that is called when {@link failure} is set. */
   onFailure(listener: (error: MetastoreError) => void): void
   /** Whether the write backlog is large enough that callers should apply backpressure. */
   readonly congested: boolean

@@ -30,6 +30,7 @@ export {
 export { snapshotMetadataRow } from './rows/rows.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'
+export { costOf } from './space.js'
 export type { Pause } from './steps.js'
 export {
   type StoredVersions,

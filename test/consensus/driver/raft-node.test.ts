@@ -60,26 +60,31 @@ test('a failed sync stops the node, is reported once, and is not retried', async
   expect(fatal.length).toBe(1)
 })
 
-test('a full disk rejects proposals, keeps serving reads and loses no acknowledged write', async () => {
+test('a full disk rejects proposals and serves reads, and writes resume once there is space', async () => {
   const { node, clock, disk, machine, fatal, options } = await startLeader({}, true)
-  disk.capacityBytes = disk.usedBytes
-  let rejection: unknown
-  for (let count = 0; count < 100 && rejection === undefined; count++) {
-    const answer = await codeOf(clock, node.propose(envelopeOf(Buffer.alloc(1000, 1)), undefined))
-    if (answer === 'no-space') rejection = answer
+  const propose = (data: Buffer) => codeOf(clock, node.propose(envelopeOf(data), undefined))
+  for (let round = 0; round < 2; round++) {
+    disk.capacityBytes = disk.usedBytes
+    const answers: unknown[] = []
+    while (answers.length < 100 && !answers.includes('no-space')) {
+      answers.push(await propose(Buffer.alloc(1000, 1)))
+    }
+    // The write that found the disk full is still queued, so it must not be reported as failed.
+    expect(answers.slice(-2)).toEqual(['leader-failed', 'no-space'])
+    await clock.complete(node.readIndex())
+    disk.capacityBytes = Number.POSITIVE_INFINITY
+    await clock.advance(1000)
+    expect(await propose(payload)).toBe('a payload')
   }
-  expect(rejection).toBe('no-space')
-  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe('no-space')
-  await clock.complete(node.readIndex())
-  expect(node.status().state).toBe('leader')
   expect(fatal).toEqual([])
+  disk.capacityBytes = disk.usedBytes
+  while ((await propose(Buffer.alloc(1000, 2))) !== 'no-space');
   await clock.complete(node.close())
   disk.capacityBytes = Number.POSITIVE_INFINITY
   const stateMachine = new EchoMachine()
   const again = await clock.complete(RaftNode.open({ ...options, stateMachine }))
   await clock.complete(again.readIndex())
   expect(stateMachine.texts).toEqual(machine.texts)
-  expect(await clock.complete(again.propose(envelopeOf(payload), undefined))).toBe('a payload')
 })
 
 test('when the state machine throws, the node stops and reports the entries', async () => {

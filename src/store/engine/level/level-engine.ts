@@ -12,6 +12,7 @@ import {
 import type { OrderedMap } from '../ordered-map.js'
 import { ScanPacer, TaskQueue } from '../scan-scheduling.js'
 import { type BatchId, BatchWriter, readLastBatch } from './batch-writer.js'
+import { cloneDatabase } from './level-clone.js'
 import {
   createLevelDatabase,
   type LevelDatabase,
@@ -224,6 +225,23 @@ export class LevelEngine implements Engine {
     await this.#verifier.close()
     await this.#folderSize.settled()
     await this.#database.close()
+  }
+
+  /** Clones the durable rows into a new folder. Only for an engine that has failed. */
+  cloneTo(folder: string): Promise<void> {
+    invariant(this.#failure !== undefined, 'only an engine that no longer writes is cloned')
+    return cloneDatabase(this.#database, folder)
+  }
+
+  /** Commits the rows that are not durable here to an engine that was opened on a clone. */
+  handOverTo(clone: LevelEngine): void {
+    const changes = new Map<ByteString, Buffer | undefined>()
+    for (const layer of this.#overlay.snapshot().toReversed()) {
+      for (const rows = layer.cursor('', undefined); rows.key !== undefined; rows.advance()) {
+        changes.set(rows.key, rows.value)
+      }
+    }
+    clone.commit(changes, this.#position)
   }
 
   /** Closes the engine after its last view was closed. Do not use the engine after this call. */

@@ -1,6 +1,8 @@
+import { BackgroundTask } from '../../../base/background-task.js'
 import type { ByteString } from '../../../base/bytes.js'
 import type { CancelSignal } from '../../../base/cancel-signal.js'
-import { invariant, type MetastoreError } from '../../../base/errors.js'
+import { pause, systemClock } from '../../../base/clock.js'
+import { hasCode, invariant, type MetastoreError } from '../../../base/errors.js'
 import {
   closedError,
   type EngineReplacement,
@@ -19,6 +21,9 @@ import {
 import { defaultTuning, LevelEngine, type LevelEngineOptions } from './level-engine.js'
 import { LevelFolders } from './level-folders.js'
 
+/** How often an engine that ran out of space tries to resume. */
+const resumeIntervalMs = 500
+
 /**
  * A LevelDB engine whose database can be replaced. Each database has its own directory, and a small
  * file names the active one.
@@ -33,6 +38,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   #current: LevelEngine
   #folder: string
   #replacing: Promise<void> = Promise.resolve()
+  #resuming: BackgroundTask | undefined
   #closing: Promise<void> | undefined
   #durableListener: (position: number) => void = () => {}
   #failureListener: (error: MetastoreError) => void = () => {}
@@ -153,6 +159,7 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   }
 
   async #close(): Promise<void> {
+    await this.#resuming?.close()
     await this.#replacing
     await Promise.all([...this.#replacements].map((replacement) => replacement.discard()))
     for (const engine of this.#replaced.keys()) void engine.close()
@@ -178,15 +185,48 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
     this.#mustBeOpen()
     const engine = replacement.take()
     this.#replacements.delete(replacement)
+    await this.#switchTo(engine, replacement.folder, onReplaced)
+  }
+
+  async #resumeWhenPossible(failed: LevelEngine, closing: CancelSignal): Promise<void> {
+    while (failed === this.#current) {
+      await pause(this.#options.clock ?? systemClock, resumeIntervalMs, closing)
+      if (closing.aborted) return
+      const resuming = this.#replacing.then(() => this.#resume(failed))
+      this.#replacing = resuming.catch((error: unknown) => {
+        if (hasCode(error, 'disk-failed')) this.#failureListener(error)
+      })
+      await this.#replacing
+    }
+  }
+
+  /** Continues in a clone, because LevelDB cannot be trusted with writes after a failed one. */
+  async #resume(failed: LevelEngine): Promise<void> {
+    if (failed !== this.#current) return
+    const folder = this.#folders.next()
+    let clone: LevelEngine | undefined
     try {
-      await this.#folders.activate(replacement.folder)
+      await failed.cloneTo(folder)
+      clone = await this.#openDurable(folder)
+      invariant(clone.durablePosition >= failed.durablePosition, 'a clone has all durable rows')
+    } catch (error) {
+      await clone?.close()
+      await this.#folders.remove(folder)
+      throw error
+    }
+    await this.#switchTo(clone, folder, () => failed.handOverTo(this.#current))
+  }
+
+  async #switchTo(engine: LevelEngine, folder: string, onReplaced: () => void): Promise<void> {
+    try {
+      await this.#folders.activate(folder)
     } catch (error) {
       await engine.close()
       throw writeFailure(error)
     }
     const [before, folderBefore] = [this.#current, this.#folder]
     this.#current = engine
-    this.#folder = replacement.folder
+    this.#folder = folder
     this.#listen(engine)
     onReplaced()
     this.#replaced.set(before, this.#removeAfterViews(before, folderBefore))
@@ -207,7 +247,10 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
       if (engine === this.#current) this.#durableListener(position)
     })
     engine.onFailure((error) => {
-      if (engine === this.#current) this.#failureListener(error)
+      if (engine !== this.#current) return
+      this.#failureListener(error)
+      if (error.code !== 'no-space' || this.#closing !== undefined) return
+      this.#resuming = new BackgroundTask((closing) => this.#resumeWhenPossible(engine, closing))
     })
     if (engine.failure !== undefined) this.#failureListener(engine.failure)
   }

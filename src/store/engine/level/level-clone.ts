@@ -1,0 +1,35 @@
+import { copyFile, link, mkdir, readdir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { LevelDatabase } from './level-database.js'
+
+const storedPattern = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/
+
+/**
+ * Clones an open database that no longer receives writes, mostly with hard links. After a failed
+ * write, LevelDB must be reopened, and opening a clone lets the original serve reads meanwhile.
+ * Rejects if a background compaction changes the original.
+ */
+export async function cloneDatabase(database: LevelDatabase, to: string): Promise<void> {
+  const from = database.location
+  const manifests = await manifestSizes(from)
+  const listed = database.getProperty('leveldb.sstables').matchAll(/^ (\d+):\d+\[/gm)
+  const liveTables = new Set([...listed].map(([, number]) => Number(number)))
+  await mkdir(to, { mode: 0o700 })
+  for (const name of await readdir(from)) {
+    if (!storedPattern.test(name)) continue
+    const copy = () => copyFile(join(from, name), join(to, name))
+    // The clone may reuse the name of an unfinished table, so it must not share that file.
+    const isFinal = name.endsWith('.log') || liveTables.has(Number.parseInt(name, 10))
+    await (isFinal ? link(join(from, name), join(to, name)).catch(copy) : copy())
+  }
+  if ((await manifestSizes(from)) !== manifests) {
+    throw new Error(`the database in ${from} changed while it was being cloned`)
+  }
+}
+
+/** LevelDB appends to its manifest before it deletes any file. */
+async function manifestSizes(folder: string): Promise<string> {
+  const names = (await readdir(folder)).filter((name) => name.startsWith('MANIFEST-'))
+  const files = await Promise.all(names.map((name) => stat(join(folder, name))))
+  return files.map(({ size }) => size).join()
+}
