@@ -23,6 +23,7 @@ import {
   encodeBroker,
   folders,
   idIn,
+  limitKey,
   onlineKey,
 } from './metadata-schema.js'
 import { allModifiedUpTo, createdAt, put, range, remove, txn } from './requests.js'
@@ -85,7 +86,7 @@ export class Brokers {
     const { header, succeeded } = await this.#store.txn(
       txn(
         [allModifiedUpTo(folders.topics, topics.header?.revision ?? 0)],
-        [remove(brokerKey(id)), remove(onlineKey(id))],
+        [remove(brokerKey(id)), remove(onlineKey(id)), remove(limitKey(id))],
       ),
       asKeeper,
     )

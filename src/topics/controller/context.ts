@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js'
 import type { Logger } from '../../base/logger.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
+import type { ReplicaCapacity } from './replica-capacity.js'
 import type { TopicCounts } from './topic-counts.js'
 
 /** What the topic components of one member share. */
@@ -12,6 +13,7 @@ export interface BrokerContext {
   readonly clock: Clock
   readonly logger: Logger
   readonly counts: TopicCounts
+  readonly capacity: ReplicaCapacity
   /** Called when background work fails. It is retried. */
   readonly onError: (what: string, error: unknown) => void
 }

@@ -1,5 +1,6 @@
 import { BackgroundTask } from '../../base/background-task.js'
 import { topicKeeper } from '../../base/caller.js'
+import type { CancelSignal } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import type { CallOptions, MemberInfo, ReplicatedStore } from '../../store/index.js'
 import type { Broker } from '../../wire/index.js'
@@ -13,7 +14,8 @@ import {
   withMoves,
   withReplicas,
 } from './metadata-schema.js'
-import { putTopic } from './requests.js'
+import { ReplicaLimits } from './replica-limits.js'
+import { within } from './within.js'
 
 const intervalMs = 1_000
 
@@ -46,10 +48,8 @@ export function startHealer(options: HealerOptions): BackgroundTask {
   })
 }
 
-async function heal(
-  { store, metadata, brokers, onError }: HealerOptions,
-  options: CallOptions,
-): Promise<void> {
+async function heal(healer: HealerOptions, options: CallOptions): Promise<void> {
+  const { store, metadata, brokers, clock, onError } = healer
   const known = [...metadata.brokers]
   const members = await store.members()
   const lostIds = known.filter((id) => !members.some((member) => member.id === id))
@@ -72,15 +72,23 @@ async function heal(
     voters,
     topics,
   )
-  for (const brokerId of living)
-    if (!known.includes(brokerId)) await brokers.register({ brokerId }, options)
+  const added = living.filter((id) => !known.includes(id))
+  for (const brokerId of added) await brokers.register({ brokerId }, options)
+  // A new broker publishes its limit when it comes online.
+  const untilOnline = (signal: CancelSignal) =>
+    metadata.until(() => added.every((id) => metadata.online.has(id)), signal)
+  await within(clock, intervalMs, options.signal, untilOnline)
+  const limits = new ReplicaLimits(healer)
   for (const topic of topics) {
-    const healed = healTopic(topic, lost, living, metadata.online)
-    if (healed !== undefined) await store.txn(putTopic(healed), options)
-    else if (topic.moves.size === 0) {
+    const room = new Map(living.map((id) => [id, limits.roomOn(id)]))
+    const healed = healTopic(topic, lost, room, metadata.online)
+    if (healed !== undefined) {
+      const revision = (await limits.write(healed, topic, options)) ?? 0
+      await metadata.until(() => metadata.revision >= revision, options.signal)
+    } else if (topic.moves.size === 0) {
       onError(
         'replacing a broker',
-        `cannot replace the lost replicas of topic ${topic.name}: too few replicas or brokers remain`,
+        `cannot replace the lost replicas of topic ${topic.name}: too few replicas or brokers remain${[...room.values()].includes(0) ? ' below their replica limit' : ''}`,
       )
     }
   }
@@ -116,25 +124,36 @@ function brokersAfter(
   return [...ids]
 }
 
-/** Returns undefined if nothing can be done yet. */
+/**
+ * Returns undefined if nothing can be done yet.
+ * @param room how many more replicas each living broker can take; reduced by those assigned here
+ */
 function healTopic(
   topic: TopicMetadata,
   lost: LostBrokers,
-  living: readonly bigint[],
+  room: Map<bigint, number>,
   online: ReadonlySet<bigint>,
 ): TopicMetadata | undefined {
+  const living = [...room.keys()]
   const placed = new Map<number, readonly bigint[]>()
   const targets = new Map<number, readonly bigint[]>()
   for (const [partition, replicas] of topic.partitions.entries()) {
     const before = topic.moves.get(partition) ?? replicas
-    const after = substitute(before, lost, living, online, topic.id + partition)
-    if (hostsOf(topic, partition).some((id) => lost.get(id)?.isForeign)) {
+    const hosts = hostsOf(topic, partition)
+    const turn = topic.id + partition
+    const open = living.filter((id) => hosts.includes(id) || (room.get(id) ?? 0) > 0)
+    const after = substitute(before, lost, open, online, turn)
+    // Waiting for room is better than dropping a replica for good.
+    if (after.length < substitute(before, lost, living, online, turn).length) continue
+    if (hosts.some((id) => lost.get(id)?.isForeign)) {
       // A partition that was restored from another cluster has no records here, so any broker can take it.
       if (after.length > 0) placed.set(partition, after)
     } else if (after.length === before.length && before.some((id) => lost.has(id))) {
       const hasMajority = replicas.filter((id) => !lost.has(id)).length * 2 > replicas.length
       if (hasMajority || topic.moves.has(partition)) targets.set(partition, after)
     }
+    if (!placed.has(partition) && !targets.has(partition)) continue
+    for (const id of after) if (!hosts.includes(id)) room.set(id, (room.get(id) ?? 0) - 1)
   }
   if (placed.size === 0 && targets.size === 0) return undefined
   return withMoves(withReplicas(topic, placed), targets)

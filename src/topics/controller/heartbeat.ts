@@ -4,7 +4,7 @@ import { pause } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
-import { brokerKey, onlineKey } from './metadata-schema.js'
+import { brokerKey, encodeLimit, limitKey, onlineKey } from './metadata-schema.js'
 import { exists, put, txn } from './requests.js'
 
 const retryDelayMs = 200
@@ -18,7 +18,7 @@ export interface HeartbeatOptions extends BrokerContext {
   readonly leaseSeconds: number
 }
 
-/** Keeps this broker marked as online by renewing a lease. */
+/** Keeps this broker marked as online by renewing a lease, and publishes its replica limit. */
 export class Heartbeat {
   readonly #options: HeartbeatOptions
   readonly #closing = new CancelSource()
@@ -58,14 +58,19 @@ export class Heartbeat {
   }
 
   async #comeOnline(): Promise<void> {
-    const { store, memberId, metadata, leaseSeconds } = this.#options
+    const { store, memberId, metadata, leaseSeconds, capacity } = this.#options
     await this.#revoke()
     const granted = await store.leaseGrant({ ttl: leaseSeconds }, { signal: this.#closing })
     this.#lease = granted.id
-    await store.txn(
-      txn([exists(brokerKey(memberId))], [put(onlineKey(memberId), Buffer.of(), granted.id)]),
-      { caller: topicKeeper, signal: this.#closing },
-    )
+    const operations = [put(onlineKey(memberId), Buffer.of(), granted.id)]
+    if (metadata.limits.get(memberId)?.maxReplicas !== capacity.limit) {
+      const limit = encodeLimit({ maxReplicas: capacity.limit, epoch: metadata.revision })
+      operations.push(put(limitKey(memberId), limit))
+    }
+    await store.txn(txn([exists(brokerKey(memberId))], operations), {
+      caller: topicKeeper,
+      signal: this.#closing,
+    })
     const isKnown = () => metadata.online.has(memberId) || !metadata.brokers.has(memberId)
     await metadata.until(isKnown, this.#closing)
   }

@@ -8,6 +8,8 @@ export const folders = {
   brokers: `${reservedPrefix}brokers/`,
   /** One key per online broker, attached to its heartbeat lease. */
   online: `${reservedPrefix}online/`,
+  /** Each broker's replica limit. Releases up to 0.2.0 ignore these keys. */
+  limits: `${reservedPrefix}limits/`,
   topics: `${reservedPrefix}topics/`,
   /** Partition leaders. */
   leaders: `${reservedPrefix}leaders/`,
@@ -19,6 +21,10 @@ export function brokerKey(id: bigint): Buffer {
 
 export function onlineKey(id: bigint): Buffer {
   return Buffer.from(`${folders.online}${toHexId(id)}`)
+}
+
+export function limitKey(id: bigint): Buffer {
+  return Buffer.from(`${folders.limits}${toHexId(id)}`)
 }
 
 export function topicKey(name: string): Buffer {
@@ -39,7 +45,7 @@ export function nameIn(key: Buffer): string {
   return key.toString('latin1', key.lastIndexOf('/') + 1)
 }
 
-/** Parses the ID from a {@link brokerKey} or {@link onlineKey}. */
+/** Parses the ID from a {@link brokerKey}, {@link onlineKey} or {@link limitKey}. */
 export function idIn(key: Buffer): bigint {
   return BigInt(`0x${nameIn(key)}`)
 }
@@ -47,6 +53,13 @@ export function idIn(key: Buffer): bigint {
 export interface Leader {
   readonly leaderId: bigint
   readonly term: number
+}
+
+export interface BrokerLimit {
+  /** Undefined until the broker has published it. */
+  readonly maxReplicas?: number | undefined
+  /** A revision that makes the value differ from all earlier ones. See `ReplicaLimits`. */
+  readonly epoch: number
 }
 
 export interface TopicMetadata {
@@ -80,6 +93,15 @@ export function hostsOf(
 
 export function allHostsOf(topic: TopicMetadata): bigint[] {
   return [...new Set(topic.partitions.flatMap((_, partition) => hostsOf(topic, partition)))]
+}
+
+/** Counts the topic's replicas on each broker, including those involved in a move. */
+export function replicaCountsOf(topic: TopicMetadata): Map<bigint, number> {
+  const counts = new Map<bigint, number>()
+  for (const partition of topic.partitions.keys()) {
+    for (const id of hostsOf(topic, partition)) counts.set(id, (counts.get(id) ?? 0) + 1)
+  }
+  return counts
 }
 
 /**
@@ -134,6 +156,14 @@ export function encodeBroker(name: string): Buffer {
 /** Returns the broker's name. */
 export function decodeBroker({ value }: KeyValue): string {
   return (JSON.parse(value.toString()) as { name: string }).name
+}
+
+export function encodeLimit(limit: BrokerLimit): Buffer {
+  return encode(limit)
+}
+
+export function decodeLimit({ value }: KeyValue): BrokerLimit {
+  return JSON.parse(value.toString()) as BrokerLimit
 }
 
 export function encodeTopic({

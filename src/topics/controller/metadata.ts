@@ -1,18 +1,23 @@
+import { prefixRange } from '../../base/bytes.js'
 import { topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { reservedSpan } from '../../base/reserved-keys.js'
 import { Watch } from '../../client/concurrency/index.js'
+import type { CallOptions } from '../../store/index.js'
 import { type Event, EventType, type KeyValue } from '../../wire/index.js'
 import type { BrokerContext } from './context.js'
 import { rangeMetadata } from './metadata-reads.js'
 import {
+  type BrokerLimit,
   decodeLeader,
+  decodeLimit,
   decodeTopic,
   folders,
   idIn,
   type Leader,
+  replicaCountsOf,
   type TopicMetadata,
 } from './metadata-schema.js'
 import { until } from './until.js'
@@ -22,6 +27,22 @@ const metadataRange = { key: reservedSpan.start, rangeEnd: reservedSpan.end }
 
 export interface KnownLeader extends Leader {
   readonly modRevision: number
+}
+
+export interface KnownLimit extends BrokerLimit, Pick<KeyValue, 'value' | 'version'> {}
+
+export interface BrokerLoad {
+  /** Replicas assigned to the broker, including those that are moving to or from it. */
+  readonly replicas: number
+  /** Partitions that prefer the broker as their leader. */
+  readonly preferred: number
+}
+
+/** Told what changed while the cache is being updated, so it must only take note. */
+export interface MetadataObserver {
+  /** Called with both the old and the new metadata of a topic. */
+  topicChanged(topic: TopicMetadata): void
+  leaderChanged(topic: TopicMetadata, partition: number): void
 }
 
 /**
@@ -35,6 +56,10 @@ export class Metadata {
   readonly online = new Set<bigint>()
   /** Keyed by name. */
   readonly topics = new Map<string, TopicMetadata>()
+  readonly limits = new Map<bigint, KnownLimit>()
+  readonly #topicsById = new Map<number, TopicMetadata>()
+  readonly #loads = new Map<bigint, BrokerLoad>()
+  readonly #observers = new Set<MetadataObserver>()
   /** Keyed by `<topic>/<partition>`. */
   readonly #leaders = new Map<string, KnownLeader>()
   readonly #options: BrokerContext
@@ -61,6 +86,33 @@ export class Metadata {
     return this.#leaders.get(`${topic}/${partition}`)
   }
 
+  topicWithId(id: number): TopicMetadata | undefined {
+    return this.#topicsById.get(id)
+  }
+
+  loadOf(broker: bigint): BrokerLoad {
+    return this.#loads.get(broker) ?? { replicas: 0, preferred: 0 }
+  }
+
+  /** Returns an unsubscribe function. */
+  observe(observer: MetadataObserver): () => void {
+    this.#observers.add(observer)
+    return () => void this.#observers.delete(observer)
+  }
+
+  /** Waits until the cache has all topics and limits written so far. Reads every topic's key. */
+  async catchUp(options: CallOptions): Promise<void> {
+    await Promise.all([
+      this.#catchUp(folders.topics, this.topics, options),
+      this.catchUpOnLimits(options),
+    ])
+  }
+
+  /** Waits until the cache has all limits, and thus all added replicas, written so far. */
+  catchUpOnLimits(options: CallOptions): Promise<void> {
+    return this.#catchUp(folders.limits, this.limits, options)
+  }
+
   /** Calls `listener` after every change. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
@@ -78,6 +130,24 @@ export class Metadata {
   /** Idempotent. */
   close(): void {
     this.#closing.abort(new MetastoreError('server-stopped'))
+  }
+
+  /** The cache's revision advances only with metadata, so deletions are detected by counting. */
+  async #catchUp(
+    folder: string,
+    cached: ReadonlyMap<unknown, unknown>,
+    options: CallOptions,
+  ): Promise<void> {
+    const { header, kvs } = await rangeMetadata(
+      this.#options.store,
+      { ...prefixRange(folder), keysOnly: true },
+      { ...options, caller: topicKeeper },
+    )
+    const written = kvs.reduce((last, { modRevision }) => Math.max(last, modRevision), 0)
+    const isCurrent = () =>
+      this.#revision >= (header?.revision ?? 0) ||
+      (this.#revision >= written && cached.size === kvs.length)
+    await this.until(isCurrent, options.signal)
   }
 
   /** Reloads everything if the watch stops, for example after compaction. */
@@ -102,7 +172,8 @@ export class Metadata {
     const { header, kvs } = await rangeMetadata(store, metadataRange, { signal: this.#closing })
     this.brokers.clear()
     this.online.clear()
-    this.topics.clear()
+    this.limits.clear()
+    for (const name of this.topics.keys()) this.#removeTopic(name)
     this.#leaders.clear()
     for (const kv of kvs) this.#put(kv)
     this.#tell(header?.revision ?? 0)
@@ -135,9 +206,13 @@ export class Metadata {
     const { folder, name } = splitKey(kv.key)
     if (folder === folders.brokers) this.brokers.add(idIn(kv.key))
     else if (folder === folders.online) this.online.add(idIn(kv.key))
-    else if (folder === folders.topics) this.topics.set(name, decodeTopic(kv))
+    else if (folder === folders.limits) {
+      const value = Buffer.from(kv.value)
+      this.limits.set(idIn(kv.key), { ...decodeLimit(kv), value, version: kv.version })
+    } else if (folder === folders.topics) this.#setTopic(decodeTopic(kv))
     else if (folder === folders.leaders) {
       this.#leaders.set(name, { ...decodeLeader(kv), modRevision: kv.modRevision })
+      this.#leaderChanged(name)
     }
   }
 
@@ -145,8 +220,44 @@ export class Metadata {
     const { folder, name } = splitKey(key)
     if (folder === folders.brokers) this.brokers.delete(idIn(key))
     else if (folder === folders.online) this.online.delete(idIn(key))
-    else if (folder === folders.topics) this.topics.delete(name)
-    else if (folder === folders.leaders) this.#leaders.delete(name)
+    else if (folder === folders.limits) this.limits.delete(idIn(key))
+    else if (folder === folders.topics) this.#removeTopic(name)
+    else if (folder === folders.leaders) {
+      this.#leaders.delete(name)
+      this.#leaderChanged(name)
+    }
+  }
+
+  #setTopic(topic: TopicMetadata): void {
+    this.#removeTopic(topic.name)
+    this.topics.set(topic.name, topic)
+    this.#topicsById.set(topic.id, topic)
+    this.#topicChanged(topic, 1)
+  }
+
+  #removeTopic(name: string): void {
+    const topic = this.topics.get(name)
+    if (topic === undefined) return
+    this.topics.delete(name)
+    this.#topicsById.delete(topic.id)
+    this.#topicChanged(topic, -1)
+  }
+
+  /** Adds the topic to the brokers' loads, or subtracts it. */
+  #topicChanged(topic: TopicMetadata, sign: 1 | -1): void {
+    for (const [id, count] of replicaCountsOf(topic)) {
+      const { replicas, preferred } = this.loadOf(id)
+      const led = topic.partitions.filter(([first]) => first === id).length
+      this.#loads.set(id, { replicas: replicas + sign * count, preferred: preferred + sign * led })
+    }
+    for (const observer of this.#observers) observer.topicChanged(topic)
+  }
+
+  #leaderChanged(path: string): void {
+    const [name = '', partition] = path.split('/')
+    const topic = this.topics.get(name)
+    if (topic === undefined) return
+    for (const observer of this.#observers) observer.leaderChanged(topic, Number(partition))
   }
 
   #tell(revision: number): void {

@@ -49,13 +49,13 @@ export class Mover {
     this.#options = options
   }
 
-  /** Called when metadata or leaders change. */
-  compare(): void {
-    const { topics } = this.#options.metadata
-    for (const [name, { topic, signal }] of this.#attempts) {
-      if (topics.get(name) !== topic) signal.abort(new MetastoreError('request-canceled'))
-    }
-    for (const topic of topics.values()) this.#begin(topic)
+  /** Called when a topic's metadata or one of its leaders changes. */
+  compare(name: string): void {
+    const topic = this.#options.metadata.topics.get(name)
+    const attempt = this.#attempts.get(name)
+    if (attempt !== undefined && attempt.topic !== topic)
+      attempt.signal.abort(new MetastoreError('request-canceled'))
+    this.#begin(topic)
   }
 
   close(): void {

@@ -37,25 +37,55 @@ function checkName(name: string): void {
   }
 }
 
+/** A broker that may get replicas. */
+export interface Candidate {
+  readonly id: bigint
+  /** How many partitions already prefer it as their leader. */
+  readonly preferred: number
+  /** How many more replicas it can take. */
+  readonly room: number
+}
+
 /**
- * Assigns brokers to partitions round-robin, preferred leader first, starting with the least loaded
- * broker. `load` counts the partitions that already prefer each broker.
+ * Assigns brokers to partitions, preferred leader first. Uses round-robin, starting with the least
+ * loaded broker, unless a broker lacks room for its share. Returns undefined if no assignment fits.
  */
 export function placePartitions(
-  { partitions, replicationFactor }: Omit<TopicSpec, 'name'>,
-  brokers: readonly bigint[],
-  load: ReadonlyMap<bigint, number>,
-): bigint[][] {
-  const loadOf = (id: bigint): number => load.get(id) ?? 0
-  const order = [...brokers].sort((left, right) => {
-    return loadOf(left) - loadOf(right) || (left < right ? -1 : 1)
-  })
-  return Array.from({ length: partitions }, (_, partition) =>
+  spec: Omit<TopicSpec, 'name'>,
+  brokers: readonly Candidate[],
+): bigint[][] | undefined {
+  const order = [...brokers].sort(
+    (left, right) => left.preferred - right.preferred || (left.id < right.id ? -1 : 1),
+  )
+  const placed = Array.from({ length: spec.partitions }, (_, partition) =>
     Array.from(
-      { length: replicationFactor },
-      (_, replica) => order[(partition + replica) % order.length] as bigint,
+      { length: spec.replicationFactor },
+      (_, replica) => (order[(partition + replica) % order.length] as Candidate).id,
     ),
   )
+  const fits = ({ id, room }: Candidate) => placed.filter((ids) => ids.includes(id)).length <= room
+  return order.every(fits) ? placed : placeUnevenly(spec, order)
+}
+
+/** Gives the brokers equal shares as far as their room allows. */
+function placeUnevenly(
+  { partitions, replicationFactor }: Omit<TopicSpec, 'name'>,
+  brokers: readonly Candidate[],
+): bigint[][] | undefined {
+  const total = partitions * replicationFactor
+  const placed = Array.from({ length: partitions }, (): bigint[] => [])
+  const fullestFirst = [...brokers].sort((left, right) => left.room - right.room)
+  let next = 0
+  for (const [index, { id, room }] of fullestFirst.entries()) {
+    const share = Math.min(room, partitions, Math.ceil((total - next) / (brokers.length - index)))
+    // A share never exceeds the partition count, so no partition gets the same broker twice.
+    for (const end = next + share; next < end; next++) placed[next % partitions]?.push(id)
+  }
+  if (next < total) return undefined
+  return placed.map((ids, partition) => {
+    const leader = partition % replicationFactor
+    return [...ids.slice(leader), ...ids.slice(0, leader)]
+  })
 }
 
 export function invalidTopic(message: string): MetastoreError {

@@ -3,11 +3,13 @@ import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { GroupsByTopic } from './groups-by-topic.js'
 import {
   encodeLeader,
   groupIdOf,
   hostsOf,
   leaderKey,
+  partitionOf,
   type TopicMetadata,
   topicIdOf,
   topicKey,
@@ -28,8 +30,8 @@ interface Assignment {
 }
 
 /**
- * Reconciles local replicas with the metadata and records local leadership. It compares full state
- * after every change, so events missed during downtime do not matter.
+ * Reconciles local replicas with the metadata and records local leadership. It compares all groups
+ * at startup, so events missed during downtime do not matter, and afterwards only those that changed.
  */
 export class Reconciler {
   readonly #options: MoverOptions
@@ -41,8 +43,23 @@ export class Reconciler {
   /** Groups whose leader is being recorded. */
   readonly #recording = new Set<bigint>()
   readonly #mover: Mover
-  /** Start errors by group. */
-  readonly #failures = new Map<bigint, unknown>()
+  /** Groups to compare in the next pass. */
+  #changed = new Set<bigint>()
+  /** Topics whose moves are compared in the next pass, by name. */
+  #changedTopics = new Set<string>()
+  /** Groups to compare again after {@link retryDelayMs}. */
+  readonly #retries = new Set<bigint>()
+  /** Groups that are starting, running or being removed. */
+  readonly #admitted = new Set<bigint>()
+  /** Groups that wait for room in the heap, oldest first. */
+  readonly #waiting = new Set<bigint>()
+  /** Assigned groups that are not running, with the start error if there is one. */
+  readonly #missing = new GroupsByTopic<unknown>()
+  /** Unassigned groups that have not been removed yet. */
+  readonly #leftovers = new GroupsByTopic<undefined>()
+  /** The metadata revision of the last completed pass. */
+  #compared = 0
+  #hasReportedOverload = false
   #isDue = false
   #isRetryDue = false
   #running: Promise<void> | undefined
@@ -51,11 +68,21 @@ export class Reconciler {
     const { metadata, groups, memberId } = options
     this.#options = options
     this.#mover = new Mover(options)
+    for (const id of groups.list()) this.#changed.add(id)
+    for (const topic of metadata.topics.values()) this.#topicChanged(topic)
     this.#releases = [
+      metadata.observe({
+        topicChanged: (topic) => this.#topicChanged(topic),
+        leaderChanged: (topic, partition) => {
+          const id = groupIdOf(topic.id, partition)
+          if (this.#leading.has(id)) this.#changed.add(id)
+        },
+      }),
       metadata.onChange(() => this.#wake()),
       groups.onLeaderChange((id, leaderId, term) => {
         if (leaderId === memberId) this.#leading.set(id, term)
         else this.#leading.delete(id)
+        this.#changed.add(id)
         this.#wake()
       }),
     ]
@@ -68,21 +95,17 @@ export class Reconciler {
    */
   started(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
     return this.#until(() => {
-      if (this.#options.metadata.revision < revision) return false
-      const ids = [...this.#assignments()].filter(([, { topic }]) => topic.id === topicId)
-      const failed = ids.find(([id]) => this.#failures.has(id))
-      if (failed !== undefined) throw this.#failures.get(failed[0])
-      return ids.every(([id]) => this.#options.groups.has(id))
+      if (this.#compared < revision) return false
+      const missing = this.#missing.of(topicId)
+      for (const error of missing.values()) if (error !== undefined) throw error
+      return missing.size === 0
     }, signal)
   }
 
   /** Resolves when all local replicas of the topic have been removed. */
   stopped(topicId: number, revision: number, signal: CancelSignal): Promise<void> {
-    const { metadata, groups } = this.#options
-    return this.#until(() => {
-      if (metadata.revision < revision) return false
-      return groups.list().every((id) => topicIdOf(id) !== topicId)
-    }, signal)
+    const isStopped = () => this.#compared >= revision && this.#leftovers.of(topicId).size === 0
+    return this.#until(isStopped, signal)
   }
 
   /** Stops reconciling. Idempotent. */
@@ -98,10 +121,20 @@ export class Reconciler {
     return until(holds, this.#listeners, signal, this.#closing)
   }
 
+  #topicChanged(topic: TopicMetadata): void {
+    this.#changedTopics.add(topic.name)
+    for (const partition of topic.partitions.keys()) {
+      if (hostsOf(topic, partition).includes(this.#options.memberId))
+        this.#changed.add(groupIdOf(topic.id, partition))
+    }
+  }
+
   #wake(): void {
     this.#isDue = true
     this.#running ??= this.#run().finally(() => {
       this.#running = undefined
+      // A change may arrive between the last pass and this callback.
+      if (this.#isDue && !this.#closing.aborted) this.#wake()
     })
   }
 
@@ -110,73 +143,123 @@ export class Reconciler {
       this.#isDue = false
       if (this.#options.metadata.revision > 0) await this.#compare()
       for (const listener of [...this.#listeners]) listener()
-      // A large topic causes thousands of changes, and each pass scans all partitions.
       await pause(this.#options.clock, pauseMs, this.#closing)
     }
   }
 
   async #compare(): Promise<void> {
-    const { groups } = this.#options
-    const assignments = this.#assignments()
-    for (const id of this.#failures.keys()) if (!assignments.has(id)) this.#failures.delete(id)
-    const work: Promise<void>[] = []
-    for (const id of groups.list()) if (!assignments.has(id)) work.push(this.#remove(id))
-    const missing = [...assignments].filter(([id]) => !groups.has(id))
-    if (missing.length > 0) {
-      work.push(
-        this.#startAll(missing).catch((error: unknown) =>
-          this.#failed('starting a partition', error),
-        ),
-      )
+    const { groups, metadata } = this.#options
+    const { revision } = metadata
+    const [changed, topics] = [this.#changed, this.#changedTopics]
+    this.#changed = new Set()
+    this.#changedTopics = new Set()
+    const removals: Promise<void>[] = []
+    const missing: [bigint, Assignment][] = []
+    for (const id of changed) {
+      const assignment = this.#assignmentOf(id)
+      this.#missing.delete(id)
+      this.#leftovers.delete(id)
+      if (assignment === undefined) removals.push(this.#remove(id))
+      else if (!groups.has(id)) missing.push([id, assignment])
     }
-    await Promise.all(work)
-    for (const [id, term] of this.#leading) {
-      const assignment = assignments.get(id)
-      if (assignment !== undefined && groups.status(id)?.isRetired === false)
-        this.#recordLeader(id, term, assignment)
+    await Promise.all(removals)
+    await this.#startAll(missing)
+    for (const id of changed) {
+      const assignment = this.#assignmentOf(id)
+      const term = this.#leading.get(id)
+      if (assignment === undefined || term === undefined) continue
+      topics.add(assignment.topic.name)
+      if (groups.status(id)?.isRetired === false) this.#recordLeader(id, term, assignment)
     }
-    this.#mover.compare()
+    for (const name of topics) this.#mover.compare(name)
+    this.#admitWaiting()
+    this.#compared = revision
   }
 
-  /** Keyed by group ID. */
-  #assignments(): Map<bigint, Assignment> {
+  #assignmentOf(id: bigint): Assignment | undefined {
     const { metadata, memberId } = this.#options
-    const assignments = new Map<bigint, Assignment>()
-    for (const topic of metadata.topics.values()) {
-      for (const [partition, replicas] of topic.partitions.entries()) {
-        if (!hostsOf(topic, partition).includes(memberId)) continue
-        assignments.set(groupIdOf(topic.id, partition), { topic, partition, replicas })
-      }
-    }
-    return assignments
+    const topic = metadata.topicWithId(topicIdOf(id))
+    const partition = partitionOf(id)
+    if (topic === undefined || !hostsOf(topic, partition).includes(memberId)) return undefined
+    return { topic, partition, replicas: topic.partitions[partition] ?? [] }
   }
 
   /**
    * A restored partition that lists another cluster's brokers waits for reassignment, since they
    * would never vote.
    */
-  async #startAll(missing: readonly (readonly [bigint, Assignment])[]): Promise<void> {
-    const { store } = this.#options
-    const members = new Set((await store.members()).map(({ id }) => id))
+  async #startAll(missing: [bigint, Assignment][]): Promise<void> {
+    if (missing.length === 0) return
+    const { store, capacity } = this.#options
+    for (const [id] of missing) this.#missing.set(id, undefined)
+    let members: Set<bigint>
+    try {
+      members = new Set((await store.members()).map(({ id }) => id))
+    } catch (error) {
+      for (const [id] of missing) this.#failed(id, 'starting a partition', error)
+      return
+    }
     const isOurs = (id: bigint) => members.has(id) || store.wasRemoved(id)
-    const ready = missing.filter(([, { topic, partition }]) =>
-      hostsOf(topic, partition).every(isOurs),
-    )
-    if (ready.length < missing.length)
-      this.#failed('starting a partition', 'one of its brokers is not a cluster member')
-    await Promise.all(ready.map(([id, assignment]) => this.#start(id, assignment)))
+    const starts: Promise<void>[] = []
+    let overload: MetastoreError | undefined
+    // If not all fit, the oldest topics run.
+    for (const [id, assignment] of missing.sort(([left], [right]) => (left < right ? -1 : 1))) {
+      const { topic, partition } = assignment
+      if (!hostsOf(topic, partition).every(isOurs)) {
+        this.#waiting.delete(id)
+        this.#failed(id, 'starting a partition', 'one of its brokers is not a cluster member')
+      } else if (this.#admitted.has(id) || this.#admitted.size < capacity.runnable)
+        starts.push(this.#start(id, assignment))
+      else {
+        overload ??= this.#reportOverload(topic)
+        this.#missing.set(id, overload)
+        this.#waiting.add(id)
+      }
+    }
+    await Promise.all(starts)
   }
 
-  async #start(id: bigint, { replicas }: Assignment): Promise<void> {
-    const { groups, memberId, counts } = this.#options
+  async #start(id: bigint, { topic, partition, replicas }: Assignment): Promise<void> {
+    const { groups, memberId, counts, metadata } = this.#options
+    const hadLeader = metadata.leaderOf(topic.name, partition) !== undefined
+    this.#admitted.add(id)
+    this.#waiting.delete(id)
     try {
-      await groups.start({ id, replicas, joins: !replicas.includes(memberId) })
-      this.#failures.delete(id)
+      await groups.start({ id, replicas, joins: !replicas.includes(memberId), hadLeader })
+      this.#missing.delete(id)
       counts.groupsStarted++
       counts.groupsRunning++
     } catch (error) {
-      this.#failures.set(id, error)
-      this.#failed('starting a partition', error)
+      this.#admitted.delete(id)
+      this.#missing.set(id, error)
+      this.#failed(id, 'starting a partition', error)
+    }
+  }
+
+  /** Returns the start error for replicas that do not fit, and logs it once per overload. */
+  #reportOverload({ name }: TopicMetadata): MetastoreError {
+    const { metadata, memberId, capacity, logger } = this.#options
+    const { replicas } = metadata.loadOf(memberId)
+    const message = `this member has ${replicas} partition replicas, but its heap holds only ${capacity.runnable}, so those of the newest topics stay stopped, starting with topic ${name}: delete or reassign topics, or raise --max-old-space-size`
+    const error = new MetastoreError('too-many-replicas', message)
+    if (!this.#hasReportedOverload) {
+      logger
+        .with({ caller: 'topics/controller/reconciler.ts' })
+        .error('too many partition replicas; some are not started', { error })
+    }
+    this.#hasReportedOverload = true
+    return error
+  }
+
+  /** Schedules as many waiting groups as there is room for. */
+  #admitWaiting(): void {
+    if (this.#waiting.size === 0) this.#hasReportedOverload = false
+    let room = this.#options.capacity.runnable - this.#admitted.size
+    for (const id of this.#waiting) {
+      if (room-- <= 0) return
+      this.#waiting.delete(id)
+      this.#changed.add(id)
+      this.#wake()
     }
   }
 
@@ -187,6 +270,7 @@ export class Reconciler {
   async #remove(id: bigint): Promise<void> {
     const { groups, metadata, logger, counts } = this.#options
     if (groups.has(id)) counts.groupsRunning--
+    this.#waiting.delete(id)
     try {
       if (topicIdOf(id) > metadata.revision) {
         logger
@@ -199,9 +283,10 @@ export class Reconciler {
       }
       await groups.remove(id)
       this.#leading.delete(id)
-      counts.groupsStopped++
+      if (this.#admitted.delete(id)) counts.groupsStopped++
     } catch (error) {
-      this.#failed('removing a partition', error)
+      this.#leftovers.set(id, undefined)
+      this.#failed(id, 'removing a partition', error)
     }
   }
 
@@ -225,20 +310,26 @@ export class Reconciler {
       .then(() => store.txn(request, { caller: topicKeeper, signal }))
       .finally(() => this.#recording.delete(id))
       .then(
-        () => this.#wake(),
-        (error: unknown) => this.#failed('recording a partition leader', error),
+        () => {
+          this.#changed.add(id)
+          this.#wake()
+        },
+        (error: unknown) => this.#failed(id, 'recording a partition leader', error),
       )
   }
 
   /** Reports the error and schedules a retry. */
-  #failed(what: string, error: unknown): void {
+  #failed(id: bigint, what: string, error: unknown): void {
     if (this.#closing.aborted) return
     const { clock, onError } = this.#options
     onError(what, error)
+    this.#retries.add(id)
     if (this.#isRetryDue) return
     this.#isRetryDue = true
     void pause(clock, retryDelayMs, this.#closing).then(() => {
       this.#isRetryDue = false
+      for (const each of this.#retries) this.#changed.add(each)
+      this.#retries.clear()
       this.#wake()
     })
   }

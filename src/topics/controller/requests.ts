@@ -50,6 +50,16 @@ export function modifiedAt(key: Buffer, modRevision: number): Compare {
   return Compare.create({ key, target, modRevision, result: CompareResult.EQUAL })
 }
 
+export function hasValue(key: Buffer, value: Buffer): Compare {
+  return Compare.create({ key, target: CompareTarget.VALUE, value, result: CompareResult.EQUAL })
+}
+
+/** Checks that the key's version is at most `version`. */
+export function writtenAtMost(key: Buffer, version: number): Compare {
+  const target = CompareTarget.VERSION
+  return Compare.create({ key, target, version: version + 1, result: CompareResult.LESS })
+}
+
 /** Checks that no key with `prefix` was modified after `revision`. */
 export function allModifiedUpTo(prefix: string, revision: number): Compare {
   return Compare.create({

@@ -36,7 +36,8 @@ import {
   withMoves,
 } from './metadata-schema.js'
 import { checkTopic, placePartitions, type TopicSpec } from './placement.js'
-import { modifiedAt, putTopic, remove, removeAll, txn } from './requests.js'
+import { ReplicaLimits } from './replica-limits.js'
+import { modifiedAt, remove, removeAll, txn } from './requests.js'
 import { readConfig } from './retention.js'
 import { within } from './within.js'
 
@@ -61,15 +62,18 @@ export interface TopicChangesParts extends BrokerContext {
 /** Creates and deletes topics: first the metadata, then the partitions on every broker. */
 export class TopicChanges {
   readonly #parts: TopicChangesParts
+  readonly #limits: ReplicaLimits
 
   constructor(parts: TopicChangesParts) {
     this.#parts = parts
+    this.#limits = new ReplicaLimits({ ...parts, metadata: parts.broker.metadata })
   }
 
   /**
    * Resolves when all partitions have leaders, or after 30 s. Rolls back if a partition cannot
    * start.
-   * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`, `partition-failed`
+   * @throws MetastoreError `invalid-topic`, `topic-exists`, `too-few-brokers`,
+   * `too-many-replicas`, `partition-failed`
    */
   async create(
     request: CreateTopicRequest,
@@ -88,7 +92,7 @@ export class TopicChanges {
     const planned = await this.#plan(request, options)
     if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
     const stored = await this.#addMetadata(planned, options)
-    // The topic was created concurrently, or a broker was unregistered.
+    // The topic was created concurrently, or a broker was unregistered or got other replicas.
     if (stored === undefined) return this.create(request, options, deadlineMs)
     this.#parts.counts.created++
     try {
@@ -116,7 +120,8 @@ export class TopicChanges {
   /**
    * Adds partitions and resolves like {@link create}. A start failure only produces a warning:
    * other partitions may already have records, and group IDs must never be reused.
-   * @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-few-brokers`
+   * @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-few-brokers`,
+   * `too-many-replicas`
    */
   async createPartitions(
     request: CreatePartitionsRequest,
@@ -135,7 +140,7 @@ export class TopicChanges {
     const added = { ...spec, partitions: wanted - present, dryRun: false }
     const { partitions } = await this.#plan(added, options)
     const larger = { ...stored, partitions: [...stored.partitions, ...partitions] }
-    const modRevision = await this.#replace(larger, options)
+    const modRevision = await this.#limits.write(larger, stored, options)
     if (modRevision === undefined) return this.createPartitions(request, options, deadlineMs)
     const failures: string[] = []
     try {
@@ -160,7 +165,7 @@ export class TopicChanges {
       if (number === undefined) config.delete(name)
       else config.set(name, number)
     }
-    const modRevision = await this.#replace({ ...stored, config }, options)
+    const modRevision = await this.#limits.write({ ...stored, config }, stored, options)
     if (modRevision === undefined) return this.alterConfig(request, options)
     const { header, topic } = await this.#parts.catalog.get(
       { name: stored.name, topicId: stored.id },
@@ -170,7 +175,7 @@ export class TopicChanges {
     return AlterTopicConfigResponse.create({ header, topic })
   }
 
-  /** @throws MetastoreError `topic-not-found`, `invalid-topic` */
+  /** @throws MetastoreError `topic-not-found`, `invalid-topic`, `too-many-replicas` */
   async reassign(
     request: ReassignPartitionsRequest,
     options: CallOptions,
@@ -181,7 +186,7 @@ export class TopicChanges {
     const targets = new Map(
       request.reassignments.map((each) => [each.partition, targetOf(stored, each, known.brokers)]),
     )
-    const modRevision = await this.#replace(withMoves(stored, targets), options)
+    const modRevision = await this.#limits.write(withMoves(stored, targets), stored, options)
     if (modRevision === undefined) return this.reassign(request, options)
     return ReassignPartitionsResponse.create({ header: store.header() })
   }
@@ -203,16 +208,7 @@ export class TopicChanges {
     return found.stored
   }
 
-  /** Returns the new revision, or undefined if the metadata changed concurrently. */
-  async #replace(stored: TopicMetadata, options: CallOptions): Promise<number | undefined> {
-    const { succeeded, header } = await this.#parts.store.txn(putTopic(stored), {
-      ...options,
-      caller: topicKeeper,
-    })
-    return succeeded ? header?.revision : undefined
-  }
-
-  /** @throws MetastoreError `too-few-brokers` */
+  /** @throws MetastoreError `too-few-brokers`, `too-many-replicas` */
   async #plan(
     spec: TopicSpec & { readonly dryRun: boolean },
     options: CallOptions,
@@ -224,7 +220,18 @@ export class TopicChanges {
       const message = `replication factor ${replicationFactor} exceeds the number of online brokers (${brokers.length})`
       throw new MetastoreError('too-few-brokers', message)
     }
-    const partitions = placePartitions(spec, brokers, preferences(metadata.topics.values()))
+    const candidateOf = (id: bigint) => {
+      return { id, preferred: metadata.loadOf(id).preferred, room: this.#limits.roomOn(id) }
+    }
+    const place = () => placePartitions(spec, brokers.map(candidateOf))
+    // Only a write is checked against current metadata, so a dry run or a rejection catches up first.
+    let partitions = spec.dryRun ? undefined : place()
+    if (partitions === undefined) {
+      await metadata.catchUp(options)
+      partitions = place()
+    }
+    if (partitions === undefined)
+      throw this.#limits.exceeded(name, spec.partitions * replicationFactor, brokers)
     const empty = { id: 0, modRevision: 0, moves: new Map(), leaving: new Map(), config: new Map() }
     return { ...empty, name, replicationFactor, partitions }
   }
@@ -263,7 +270,7 @@ export class TopicChanges {
     planned: TopicMetadata,
     options: CallOptions,
   ): Promise<TopicMetadata | undefined> {
-    const id = await this.#replace(planned, options)
+    const id = await this.#limits.write(planned, undefined, options)
     return id === undefined ? undefined : { ...planned, id, modRevision: id }
   }
 
@@ -285,12 +292,15 @@ export class TopicChanges {
     const { metadata } = broker
     const { name, partitions, id, modRevision } = stored
     const isGone = () => metadata.revision >= modRevision && metadata.topics.get(name)?.id !== id
-    const isLed = (_: unknown, partition: number) =>
-      metadata.leaderOf(name, partition) !== undefined
+    let led = 0
+    const areAllLed = () => {
+      while (led < partitions.length && metadata.leaderOf(name, led) !== undefined) led++
+      return led === partitions.length
+    }
     const startedMs = clock.nowMs()
     await within(clock, Math.max(0, deadlineMs - startedMs), options.signal, async (signal) => {
       await withLinkedSource(signal, async (source) => {
-        const areLed = metadata.until(() => isGone() || partitions.every(isLed), source)
+        const areLed = metadata.until(() => isGone() || areAllLed(), source)
         await Promise.race([areLed, this.#startFailure(stored, source)])
         source.abort(undefined)
       })
@@ -457,15 +467,6 @@ function targetOf(
   if (ids.length === replicationFactor && new Set(ids).size === ids.length) return ids
   const message = `${what} needs exactly ${replicationFactor} distinct brokers, one per replica`
   throw new MetastoreError('invalid-topic', message)
-}
-
-/** How many partitions prefer each broker as their leader. */
-function preferences(topics: Iterable<TopicMetadata>): Map<bigint, number> {
-  const counts = new Map<bigint, number>()
-  for (const { partitions } of topics) {
-    for (const [id] of partitions) if (id !== undefined) counts.set(id, (counts.get(id) ?? 0) + 1)
-  }
-  return counts
 }
 
 function brokersOf({ topic }: FoundTopic): ReadonlyMap<bigint, string> {

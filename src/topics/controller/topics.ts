@@ -24,6 +24,7 @@ import type {
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
+import { AppendOrder } from './append-order.js'
 import { Brokers } from './brokers.js'
 import type { ReadCallOptions } from './budgeted-reads.js'
 import { Catalog } from './catalog.js'
@@ -33,6 +34,7 @@ import { type BrokerNetwork, LocalBroker } from './local-broker.js'
 import { type BackupDatabase, startMetadataBackup } from './metadata-backup.js'
 import { PartitionCalls } from './partition-calls.js'
 import { describeQuorum } from './quorum.js'
+import { replicaCapacity } from './replica-capacity.js'
 import { TopicChanges } from './topic-changes.js'
 import type { TopicCounts } from './topic-counts.js'
 
@@ -46,6 +48,9 @@ export interface TopicsOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly counts: TopicCounts
+  /** See {@link replicaCapacity}. */
+  readonly heapBytes?: number | undefined
+  readonly maxReplicas?: number | undefined
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
 }
@@ -65,6 +70,7 @@ export class Topics {
   readonly catalog: Catalog
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
+  readonly #appendOrder = new AppendOrder()
   #work: Promise<Work> | undefined
   #health: HealthMonitor | undefined
   #isClosed = false
@@ -142,7 +148,8 @@ export class Topics {
   /** See {@link PartitionCalls.append}. */
   async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
     this.catalog.require('write', request.topic, options)
-    return (await this.#begin()).partitions.append(request, options)
+    const { partitions } = await this.#begin()
+    return this.#appendOrder.append(request, () => partitions.append(request, options))
   }
 
   /** See {@link PartitionCalls.read}. */
@@ -199,6 +206,7 @@ export class Topics {
     const { store, clock, openGroups, openBackup: open } = this.#options
     const context = {
       ...this.#options,
+      capacity: replicaCapacity(this.#options.heapBytes, this.#options.maxReplicas),
       groups: await openGroups(),
       memberId: store.getRaftStatus().nodeId,
       onError: (what: string, error: unknown) => this.#warn(what, error),
