@@ -97,7 +97,7 @@ export class HealthMonitor {
    * @throws MetastoreError `partition-data-lost`
    */
   async requireNotLost(name: string, partition: number, signal: CancelSignal): Promise<void> {
-    const { metadata, store } = this.#options
+    const { metadata, store, reaches } = this.#options
     const topic = metadata.topics.get(name)
     if (topic === undefined) return
     this.#refreshLocal()
@@ -105,8 +105,12 @@ export class HealthMonitor {
     if (!this.#impaired(groupId, hostsOf(topic, partition)).some(isLost)) return
     const [lost] = await this.lostReplicas(topic, partition, signal)
     if (lost === undefined) return
-    const member = (await store.members()).find(({ id }) => id === lost.brokerId)
-    throw dataLost(name, partition, member?.name || toHexId(lost.brokerId), lost)
+    const members = await store.members()
+    const nameOf = (id: bigint) => members.find((each) => each.id === id)?.name || toHexId(id)
+    const down = hostsOf(topic, partition)
+      .filter((id) => !reaches(id))
+      .map(nameOf)
+    throw dataLost({ topic: name, partition, replica: lost, broker: nameOf(lost.brokerId), down })
   }
 
   /** Asks the partition's brokers now. Those that do not respond are left out. */

@@ -59,15 +59,22 @@ export function acceptLossCommand(topic: string, partition: number): string {
     : `metastore topic accept-loss ${topic} --partition ${partition}`
 }
 
-/** `topic` is the name of an existing topic, and so safe to print. */
-export function dataLost(
-  topic: string,
-  partition: number,
-  broker: string,
-  { file, reason }: ImpairedReplica,
-): MetastoreError {
+export interface DataLoss {
+  /** The name of an existing topic, and so safe in a command. */
+  readonly topic: string
+  readonly partition: number
+  readonly replica: ImpairedReplica
+  /** The name of the replica's broker. */
+  readonly broker: string
+  /** The names of the partition's brokers that are down. */
+  readonly down: readonly string[]
+}
+
+export function dataLost({ topic, partition, replica, broker, down }: DataLoss): MetastoreError {
   const what = `partition ${partition} of topic ${excerpt(topic)} has lost data and cannot be rebuilt`
+  const where = `${replica.file} on broker ${excerpt(broker)}: ${replica.reason}`
+  const hope =
+    down.length === 0 ? '' : `first try to start ${excerpt(down.join(', '))}, which may have it; `
   const remedy = `to continue with the surviving records, run: ${acceptLossCommand(topic, partition)}`
-  const message = `${what}: ${file} on broker ${excerpt(broker)}: ${reason}; ${remedy}`
-  return new MetastoreError('partition-data-lost', message)
+  return new MetastoreError('partition-data-lost', `${what}: ${where}; ${hope}${remedy}`)
 }

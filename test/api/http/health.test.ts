@@ -27,6 +27,26 @@ async function health(query = ''): Promise<unknown> {
   return JSON.parse(text)
 }
 
+test('unhealthy partitions fail only their own check', async () => {
+  const work = new WorkCounts()
+  pages = new HealthEndpoints(store, work)
+  const check = async (page: 'livez' | 'readyz', name?: string) => {
+    let response = ''
+    const respondText = (status: number, body: string) => {
+      response = `${status} ${body.trim()}`
+    }
+    await pages.checks({ respondText } as Exchange, page, name, new URLSearchParams())
+    return response
+  }
+  expect(await check('readyz', 'partitions')).toBe('200 ok')
+  work.topics.unhealthy = () => ({ lost: 0, offline: 1, underReplicated: 3, rebuilding: 2 })
+  expect(await check('readyz', 'partitions')).toBe(
+    '503 [-]partitions failed: 1 offline, 3 under-replicated, 2 rebuilding',
+  )
+  expect([await check('livez'), await check('readyz')]).toEqual(['200 ok', '200 ok'])
+  expect(await health()).toEqual({ health: 'true', reason: '' })
+})
+
 describe('/health', () => {
   test('is healthy when a write commits', async () => {
     expect(await health()).toEqual({ health: 'true', reason: '' })
