@@ -2,6 +2,7 @@ import { messageOf } from '../base/errors.js'
 import { isError } from '../base/realm.js'
 import { Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
+import { AlarmType } from '../wire/index.js'
 import type { OpenedData } from './open-data.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
@@ -42,8 +43,11 @@ async function openPartitions(data: OpenedData): Promise<PartitionGroups> {
       directory: `${storage.directory}/partitions`,
       segmentBytes: storage.segmentBytes,
     },
+    space: data.space.log,
+    hasSpaceAlarm: () =>
+      data.store.storageStatus().alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE),
     onOutOfSpace: (error) =>
-      logger.error('disk full; partitions on this member reject records until it is restarted', {
+      logger.error('disk full; partitions on this member reject records until there is space', {
         error,
       }),
     onFatal: (error) => fatalErrors.report(isError(error) ? error : new Error(messageOf(error))),

@@ -217,6 +217,11 @@ export class LeaderConditions {
     }
   }
 
+  /** Unlike {@link rejectAll}, accepts later waiters. */
+  rejectPending(error: MetastoreError): void {
+    for (const waiter of this.#pending) waiter.reject(error)
+  }
+
   rejectAll(error: MetastoreError): void {
     this.#pending.rejectAll(error)
   }

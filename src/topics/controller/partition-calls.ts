@@ -92,7 +92,9 @@ export class PartitionCalls {
     try {
       return AppendResponse.decode(await this.#askLeader({ topic, partition }, options, ask))
     } catch (error) {
-      throw mayBeAppended && hasCode(error, 'partition-leaderless') ? leaderFailed(request) : error
+      throw mayBeAppended && hasCode(error, 'partition-leaderless', 'no-space')
+        ? leaderFailed(request)
+        : error
     }
   }
 

@@ -1,14 +1,14 @@
-import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/timers.js'
-import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
+import type { WaitOptions } from '../../consensus/driver/index.js'
 import { Ticker } from '../../consensus/driver/raft-node.js'
 import { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
 import { type MemberId, noMember } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
+import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js'
 import { heartbeatGroupId, Presence } from './presence.js'
 import { Rebuild } from './rebuild.js'
 import type { RebuildSources } from './rebuild-plan.js'
@@ -41,11 +41,8 @@ export interface PartitionGroup {
 
 export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => void
 
-export interface PartitionGroupsOptions {
+export interface PartitionGroupsOptions extends PartitionSpaceOptions {
   readonly memberId: MemberId
-  /** Provides a transport per group. */
-  readonly network: { transport(groupId: bigint): Transport }
-  readonly clock: Clock
   /** Returns the Unix time in milliseconds. */
   readonly dateMs: () => number
   readonly random: Random
@@ -53,7 +50,7 @@ export interface PartitionGroupsOptions {
   readonly storage?: PartitionStorageOptions | undefined
   /** Called on a fatal error. */
   readonly onFatal: (error: unknown) => void
-  /** Called when the disk is full. Local replicas leave Raft until restart, but remain readable. */
+  /** Called when the disk is full. Local replicas stay readable, and resume once there is space. */
   readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
   /** Defers a callback until the event loop has handled pending I/O. Defaults to `setImmediate`. */
   readonly defer?: (callback: () => void) => void
@@ -70,11 +67,14 @@ const maxNewBytes = 64 * 1024 * 1024
 export async function openPartitionGroups(
   options: PartitionGroupsOptions,
 ): Promise<PartitionGroups> {
-  const { storage, memberId, random, clock } = options
-  if (storage === undefined) return new PartitionGroups(options, new MemoryStorage())
+  const { storage, memberId, random, clock, space: guard } = options
+  const space = new PartitionSpace(options)
+  const disk = { space: guard, stall: space.stall }
+  if (storage === undefined) return new PartitionGroups(options, new MemoryStorage(), space)
   return new PartitionGroups(
     options,
-    await DiskStorage.open({ ...storage, memberId, random, clock }),
+    await DiskStorage.open({ ...storage, ...disk, memberId, random, clock }),
+    space,
   )
 }
 
@@ -93,17 +93,22 @@ export class PartitionGroups {
   readonly #transfers = new TransferQueue()
   readonly #listeners = new Set<LeaderListener>()
   readonly #conditionListeners = new Set<ConditionListener>()
+  readonly #space: PartitionSpace
   readonly #presence: Presence
   readonly #ticker: Ticker
   readonly #scheduler: ReadyScheduler
   /** Cached members that share a group with this one. */
   #peers: ReadonlySet<MemberId> | undefined
-  #outOfSpace: MetastoreError | undefined
   #closing: Promise<void> | undefined
 
-  constructor(options: PartitionGroupsOptions, storage: PartitionStorage) {
-    const { memberId, network, random, clock } = options
-    this.#options = options
+  constructor(options: PartitionGroupsOptions, storage: PartitionStorage, space: PartitionSpace) {
+    const { memberId, random, clock } = options
+    this.#options = { ...options, network: space }
+    this.#space = space
+    space.stall.listen({
+      stalled: (error) => this.#retireAll(error),
+      resumed: () => this.#resumeAll(),
+    })
     this.#storage = storage
     storage.attach((id) => this.#replicas.get(id))
     this.#scheduler = new ReadyScheduler(
@@ -111,7 +116,7 @@ export class PartitionGroups {
     )
     this.#presence = new Presence({
       memberId,
-      transport: network.transport(heartbeatGroupId),
+      transport: space.transport(heartbeatGroupId),
       run: random.below(0x1_0000_0000),
       onAppeared: (peer) => {
         for (const replica of this.#replicas.values()) replica.appeared(peer)
@@ -182,7 +187,7 @@ export class PartitionGroups {
    * Appends records as a single log entry (leader only). Resolves with the first record's offset
    * once a majority has stored them. Rejects with `not-leader`, `leader-changed`,
    * `request-timed-out`, `too-many-requests`, `request-too-large` (over 8 MiB),
-   * `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
+   * `no-space`, `partition-not-found`, `server-stopped` or, if `origin` is set, `sequence-out-of-order`. After
    * `leader-changed` or `request-timed-out`, the append may still commit.
    */
   async append(id: bigint, records: readonly Uint8Array[], options: AppendOptions = {}) {
@@ -278,6 +283,7 @@ export class PartitionGroups {
 
   async #close(): Promise<void> {
     this.#ticker.stop()
+    this.#space.close()
     await Promise.allSettled(this.#changes.values())
     await Promise.all([...this.#rebuilds.values()].map((rebuild) => rebuild.close()))
     this.#rebuilds.clear()
@@ -352,7 +358,7 @@ export class PartitionGroups {
       onReplicasChange: () => {
         this.#peers = undefined
       },
-      onOutOfSpace: (error) => this.#retireAll(error),
+      space: this.#space,
       onFailure: this.#options.onFatal,
     })
     this.#replicas.set(id, replica)
@@ -362,11 +368,12 @@ export class PartitionGroups {
 
   /** The log is shared, so a full disk affects every replica. */
   #retireAll(error: MetastoreError): void {
-    if (this.#outOfSpace !== undefined) return
-    this.#outOfSpace = error
-    this.#presence.leave()
-    for (const replica of this.#replicas.values()) replica.retire(error)
+    for (const replica of this.#replicas.values()) replica.retire()
     this.#options.onOutOfSpace?.(error)
+  }
+
+  #resumeAll(): void {
+    for (const replica of this.#replicas.values()) replica.resume()
   }
 
   /** @throws MetastoreError `partition-not-found`, `partition-data-lost`, `not-leader` */
@@ -381,11 +388,13 @@ export class PartitionGroups {
 
   #tick(): void {
     if (this.#replicas.size === 0 && this.#rebuilds.size === 0) return
-    this.#presence.tick(this.#countPeers())
+    if (this.#space.stall.error === undefined) this.#presence.tick(this.#countPeers())
+    const isSpaceLow = this.#space.tick(this.#countPeers())
     const nowMs = this.#options.clock.nowMs()
     let newBytes = 0
     for (const replica of this.#replicas.values()) {
       replica.tick(nowMs)
+      if (isSpaceLow) replica.freeRemoved()
       newBytes += replica.newBytes
     }
     if (newBytes > maxNewBytes) this.#makeCheckpoints(newBytes)

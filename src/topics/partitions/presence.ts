@@ -30,7 +30,6 @@ export class Presence {
   /** Live peers. */
   readonly #peers = new Map<MemberId, Peer>()
   #ticks = 0
-  #hasLeft = false
 
   constructor(options: PresenceOptions) {
     this.#options = options
@@ -42,11 +41,6 @@ export class Presence {
       handleRequest: () =>
         Promise.reject(new Error('the heartbeat group does not accept requests')),
     })
-  }
-
-  /** Stops heartbeats, so peers consider this process down. */
-  leave(): void {
-    this.#hasLeft = true
   }
 
   has(peer: MemberId): boolean {
@@ -70,7 +64,6 @@ export class Presence {
   }
 
   #send(peers: Iterable<MemberId>): void {
-    if (this.#hasLeft) return
     const { memberId: from, run, transport } = this.#options
     const messages: PeerMessage[] = []
     for (const to of peers) messages.push({ type: 'process-heartbeat', from, to, run })

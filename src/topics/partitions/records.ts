@@ -252,7 +252,10 @@ export class Records {
   async abandonTransfer(transfer: RecordTransfer): Promise<void> {
     if (this.#closed) return
     await this.#change(async () => {
-      if (this.#transfer === transfer) this.#endTransfer()
+      if (this.#transfer !== transfer) return
+      this.#endTransfer()
+      // Frees the space of the staged records now, because they may be what filled the disk.
+      await this.#store.append([])
     })
   }
 
@@ -300,9 +303,17 @@ export class Records {
 
   async #moveToStore(): Promise<void> {
     this.#endTransfer()
+    const removedBytes = this.#removedBytes
     this.#skipRemoved()
     const batches = this.#new.slice()
-    if (batches.length > 0) await this.#store.append(batches)
+    // An attempt that ran out of space may have stored the first ones.
+    const unstored = batches.filter(({ baseOffset }) => baseOffset >= this.#store.endOffset)
+    try {
+      if (unstored.length > 0) await this.#store.append(unstored)
+    } catch (error) {
+      this.#removedBytes += removedBytes
+      throw error
+    }
     for (const { data } of batches) this.#newBytes -= data.length + entryOverheadBytes
     this.#new = this.#new.slice(batches.length)
   }

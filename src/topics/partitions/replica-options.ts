@@ -1,6 +1,5 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
-import type { MetastoreError } from '../../base/errors.js'
 import type { Random } from '../../base/random.js'
 import type { Transport, WaitOptions } from '../../consensus/driver/index.js'
 import type { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
@@ -8,6 +7,7 @@ import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../consens
 import type { GroupWrite } from '../../consensus/wal/shared-log.js'
 import type { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
+import type { PartitionSpace } from './partition-space.js'
 import type { RebuildSources } from './rebuild-plan.js'
 import type { AppendOrigin } from './record-batch.js'
 import type { Records } from './records.js'
@@ -41,7 +41,7 @@ export interface ReplicaOptions {
   readonly scheduler: ReadyScheduler
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void
   readonly onReplicasChange: () => void
-  readonly onOutOfSpace: (error: MetastoreError) => void
+  readonly space: PartitionSpace
   /** Called when the stored data turns out to be incomplete or corrupt. Must stop the replica. */
   readonly onDamage: (damage: ReplicaDamage) => void
   /** Called with the error when the replica cannot continue. */

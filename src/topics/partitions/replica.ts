@@ -68,8 +68,6 @@ export class Replica implements ReadyHost {
   #checkpointing: Promise<void> | undefined
   /** Records received from the leader. `stored` resolves when they are durable. */
   #installing: { readonly stored: Promise<void>; readonly firstOffset: number } | undefined
-  /** Why this replica left Raft. */
-  #retired: MetastoreError | undefined
   #stopped = false
 
   constructor(options: ReplicaOptions) {
@@ -132,6 +130,11 @@ export class Replica implements ReadyHost {
     return voters.length === 0
       ? this.#options.replicas
       : [...new Set([...voters, ...votersOutgoing])]
+  }
+
+  /** Set while the log waits for disk space. */
+  get #retired(): MetastoreError | undefined {
+    return this.#options.space.stall.error
   }
 
   /** Includes learners. */
@@ -210,6 +213,7 @@ export class Replica implements ReadyHost {
     const rejection =
       this.#rejectionOf(records.length, sizeBytes, options) ?? invalidSequence(origin)
     if (rejection !== undefined) return Promise.reject(rejection)
+    if (this.#raft.status().role === 'leader') this.#options.space.admitAppend(records, this)
     const deadlineMs = this.#deadlineMs(options)
     return new Promise((resolve, reject) => {
       const { signal } = options
@@ -271,6 +275,7 @@ export class Replica implements ReadyHost {
   tick(nowMs: number): void {
     if (this.#reads.count > 0) this.#reads.expire(nowMs)
     this.#leadership.conditions.check()
+    if (this.#retired !== undefined) return
     this.#loop.guard(() => {
       if (this.#idleness.isIdle) {
         this.#idleness.idleTick()
@@ -302,13 +307,20 @@ export class Replica implements ReadyHost {
     })
   }
 
-  /** Leaves Raft as if crashed, but remains readable. */
-  retire(error: MetastoreError): void {
-    this.#retired = error
-    this.#loop.stop()
+  /** Called when the log stalls. Pending appends may still commit once there is space. */
+  retire(): void {
+    const error = new MetastoreError('leader-changed')
     for (const append of this.#appends) append.reject(error)
-    this.#leadership.conditions.rejectAll(new MetastoreError('leader-changed'))
-    this.#sender.stopAll()
+    this.#leadership.conditions.rejectPending(error)
+  }
+
+  resume(): void {
+    this.#loop.guard(() => this.#wake())
+  }
+
+  /** Frees the disk space of removed records without waiting for more to accumulate. */
+  freeRemoved(): void {
+    if (this.#options.records.removedBytes > 0) void this.makeCheckpoint()
   }
 
   /** Idempotent. */
@@ -410,9 +422,8 @@ export class Replica implements ReadyHost {
     for (const to of members) this.#raft.sendSnapshot(to, this.#captureApplied())
   }
 
-  outOfSpace(error: MetastoreError): void {
-    if (!this.#stopped) this.#options.onOutOfSpace(error)
-  }
+  /** The log waits for space, so only a checkpoint fails this way. A later one repeats it. */
+  outOfSpace(): void {}
 
   failed(cause: unknown): void {
     if (!this.#stopped) this.#options.onFailure(cause)

@@ -19,7 +19,7 @@ export interface PartitionStatus {
   readonly condition: ReplicaCondition
   /** Set unless the replica is healthy. */
   readonly damage?: ReplicaDamage | undefined
-  /** The disk is full: the replica is readable but no longer participates in its group. */
+  /** The disk is full: the replica is readable but stays out of its group until there is space. */
   readonly isRetired: boolean
   /** 0n if the leader is unknown. */
   readonly leaderId: MemberId

@@ -167,7 +167,7 @@ test('a removed group leaves no data on disk', async () => {
   expect((await members.open(1n)).list()).toEqual([])
 })
 
-test('a member with a full disk gives up leadership but stays readable', async () => {
+test('a member with a full disk gives up leadership, stays readable and later catches up', async () => {
   members = await PartitionMembers.start(replicas, smallLog)
   await members.create(topic, replicas)
   await appendNumbers(0, 100)
@@ -184,6 +184,11 @@ test('a member with a full disk gives up leadership but stays readable', async (
   expect(after.baseOffset).toBeGreaterThanOrEqual(100)
   expect(full.status(topic)).toMatchObject({ role: 'follower', leaderId: 0n })
   expect((await readNumbers(full)).slice(0, 100)).toEqual(upTo(100))
+  disk.capacityBytes = Number.POSITIVE_INFINITY
+  await members.clock.until(() => full.status(topic)?.endOffset === after.baseOffset + 1)
+  await members.clock.complete(members.at(2n).transferLeadership(topic, 1n))
+  const last = await members.clock.complete(full.append(topic, recordsOf('last')))
+  expect(last.baseOffset).toBe(after.baseOffset + 1)
 })
 
 test('group removal is atomic across a crash', async () => {
