@@ -12,6 +12,7 @@ import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js
 import { heartbeatGroupId, Presence } from './presence.js'
 import { Rebuild } from './rebuild.js'
 import type { RebuildSources } from './rebuild-plan.js'
+import type { ExportRange } from './record-export.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import { Replica } from './replica.js'
 import type { AppendOptions, ReadOptions } from './replica-options.js'
@@ -201,6 +202,11 @@ export class PartitionGroups {
    */
   async read(id: bigint, offset: number, limits: ReadLimits = {}, options: ReadOptions = {}) {
     return this.#replica(id).read(offset, limits, options)
+  }
+
+  /** Reads a page of whole batches for a backup. See `record-export.ts`. */
+  async exportRecords(id: bigint, range: ExportRange) {
+    return this.#replica(id).exportRecords(range)
   }
 
   /**

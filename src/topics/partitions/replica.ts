@@ -28,6 +28,7 @@ import { abandonedHistory, Integrity, lostEntries } from './integrity.js'
 import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
 import { damageOf } from './record-errors.js'
+import { type ExportedPage, type ExportRange, exportPage } from './record-export.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import type { ReadRecords } from './records.js'
 import type { AppendOptions, ReadOptions, ReplicaOptions } from './replica-options.js'
@@ -236,6 +237,10 @@ export class Replica implements ReadyHost {
     const { waitMs = 0, signal } = options
     if (offset === records.endOffset && waitMs > 0) await this.#nextRecords(waitMs, signal)
     return this.#checked(records.read(offset, limits))
+  }
+
+  exportRecords(range: ExportRange): Promise<ExportedPage> {
+    return this.#checked(exportPage(this.#options.records, range))
   }
 
   /** See `PartitionGroups.removeOld`. */
