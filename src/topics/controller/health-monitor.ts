@@ -9,6 +9,7 @@ import {
   Partition,
   Topic,
 } from '../../wire/index.js'
+import { logConditions } from './condition-log.js'
 import type { BrokerContext } from './context.js'
 import { HealthLog, type HealthSummary } from './health-log.js'
 import { Impairments } from './impairments.js'
@@ -55,6 +56,7 @@ export class HealthMonitor {
   /** Keyed by broker ID. */
   readonly #reports = new Map<bigint, Report>()
   readonly #polling = new Set<bigint>()
+  readonly #stopLogging: () => void
   readonly #task: BackgroundTask
   #summary: { readonly inputs: string; readonly value: HealthSummary } | undefined
 
@@ -62,6 +64,7 @@ export class HealthMonitor {
   constructor(options: HealthMonitorOptions) {
     this.#options = options
     this.local = new Impairments(options.memberId, options.groups)
+    this.#stopLogging = logConditions(options)
     this.#task = new BackgroundTask((closing) => this.#run(closing))
   }
 
@@ -135,6 +138,7 @@ export class HealthMonitor {
   /** Idempotent. */
   async close(): Promise<void> {
     this.local.close()
+    this.#stopLogging()
     await this.#task.close()
   }
 
