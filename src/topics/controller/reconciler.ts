@@ -21,6 +21,8 @@ import { until } from './until.js'
 const retryDelayMs = 200
 /** Minimum interval between passes, which batches changes. */
 const pauseMs = 5
+/** Thousands of elections at startup must leave heap and proposal slots for keys. */
+const maxRecording = 256
 
 /** A partition with a replica on this member. */
 interface Assignment {
@@ -42,6 +44,8 @@ export class Reconciler {
   readonly #leading = new Map<bigint, number>()
   /** Groups whose leader is being recorded. */
   readonly #recording = new Set<bigint>()
+  /** Groups that wait until fewer than {@link maxRecording} leaders are being recorded. */
+  readonly #unrecorded = new Set<bigint>()
   readonly #mover: Mover
   /** Groups to compare in the next pass. */
   #changed = new Set<bigint>()
@@ -148,7 +152,7 @@ export class Reconciler {
   }
 
   async #compare(): Promise<void> {
-    const { groups, metadata } = this.#options
+    const { groups, metadata, capacity } = this.#options
     const { revision } = metadata
     const [changed, topics] = [this.#changed, this.#changedTopics]
     this.#changed = new Set()
@@ -172,7 +176,9 @@ export class Reconciler {
       if (groups.status(id)?.isRetired === false) this.#recordLeader(id, term, assignment)
     }
     for (const name of topics) this.#mover.compare(name)
-    this.#admitWaiting()
+    if (this.#waiting.size === 0) this.#hasReportedOverload = false
+    this.#resume(this.#waiting, capacity.runnable - this.#admitted.size)
+    this.#resume(this.#unrecorded, maxRecording - this.#recording.size)
     this.#compared = revision
   }
 
@@ -251,13 +257,12 @@ export class Reconciler {
     return error
   }
 
-  /** Schedules as many waiting groups as there is room for. */
-  #admitWaiting(): void {
-    if (this.#waiting.size === 0) this.#hasReportedOverload = false
-    let room = this.#options.capacity.runnable - this.#admitted.size
-    for (const id of this.#waiting) {
-      if (room-- <= 0) return
-      this.#waiting.delete(id)
+  /** Schedules as many queued groups as there is room for. */
+  #resume(queue: Set<bigint>, room: number): void {
+    const remaining = queue.size - room
+    for (const id of queue) {
+      if (queue.size <= remaining) return
+      queue.delete(id)
       this.#changed.add(id)
       this.#wake()
     }
@@ -294,6 +299,10 @@ export class Reconciler {
     const { metadata, memberId, store, groups } = this.#options
     const known = metadata.leaderOf(topic.name, partition)
     if ((known?.term === term && known.leaderId === memberId) || this.#recording.has(id)) return
+    if (this.#recording.size >= maxRecording) {
+      this.#unrecorded.add(id)
+      return
+    }
     this.#recording.add(id)
     const key = leaderKey(topic.name, partition)
     // A concurrent write fails these conditions and triggers another pass.
