@@ -42,6 +42,27 @@ const createRateStep: TopicStep = {
   },
 }
 
+const manyTopicsStep: TopicStep = {
+  rows: [200, 2000].map((count) => ({
+    name: `create ${count.toLocaleString('en')} topics: CPU time of the leader per topic`,
+    unit: 'ms',
+  })),
+  async measure(members) {
+    const pid = members.pidOf(await members.leader())
+    const beforeMs = await cpuTimeMs(pid)
+    const figures = []
+    let topics = 0
+    for (const count of [200, 2000]) {
+      const creator = async () => {
+        while (topics < count) await create(members, `topic-${topics++}`, 1)
+      }
+      await Promise.all(Array.from({ length: 10 }, creator))
+      figures.push({ figure: ((await cpuTimeMs(pid)) - beforeMs) / count })
+    }
+    return figures
+  },
+}
+
 const manyPartitionsStep: TopicStep = {
   rows: [
     { name: '1,000 partitions: create', unit: 'ms' },
@@ -103,6 +124,7 @@ const appendSteps: TopicStep[] = [
 export const topicSteps: readonly TopicStep[] = [
   createStep,
   createRateStep,
+  manyTopicsStep,
   manyPartitionsStep,
   failoverStep,
   ...appendSteps,
