@@ -26,6 +26,8 @@ const storedFormats = {
   rows: { name: 'row', introducedIn: { 2: first, 3: second } },
   /** Also covers partition logs and their record files, which are not versioned separately. */
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
+  /** Earlier releases ignore the file, so it does not raise `min-version`. */
+  replicaInventory: { name: 'replica inventory', introducedIn: { 1: '0.2.1' } },
   snapshot: { name: 'snapshot', introducedIn: { 2: first } },
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */

@@ -128,7 +128,8 @@ export async function replaySegments(
   return { segments, end, tornTail, lastFrame }
 }
 
-async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<Segment> {
+/** @throws MetastoreError `log-corrupt` if the header or the file's size is wrong */
+export async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<Segment> {
   const handle = await fileSystem.open(path, 'read')
   try {
     const fileBytes = await handle.size()
@@ -384,8 +385,19 @@ class ReplayedEntries {
   }
 }
 
+/** A `log-corrupt` error with its location. */
+export class LogCorruptError extends MetastoreError {
+  readonly file: string
+  readonly reason: string
+
+  constructor(file: string, offset: number, reason: string) {
+    super('log-corrupt', `write-ahead log is damaged: ${file} at offset ${offset}: ${reason}`)
+    this.file = file
+    this.reason = reason
+  }
+}
+
 /** Creates the error for a corrupt file, which is left unmodified. */
 export function corruptAt(file: string, offset: number, reason: string): MetastoreError {
-  const message = `write-ahead log is damaged: ${file} at offset ${offset}: ${reason}`
-  return new MetastoreError('log-corrupt', message)
+  return new LogCorruptError(file, offset, reason)
 }

@@ -55,6 +55,7 @@ export class SegmentWriter {
   #current: OpenSegment
   /** End offset of the current segment's frames, all of which are on disk. */
   #position: number
+  #isSealed = false
 
   private constructor(
     options: SegmentWriterOptions,
@@ -108,6 +109,16 @@ export class SegmentWriter {
     return this.#current.header.sequence
   }
 
+  /** All segments, oldest first. */
+  get all(): readonly Segment[] {
+    return [...this.#sealed, this.#current]
+  }
+
+  /** End offset of the current segment's frames. */
+  get position(): number {
+    return this.#position
+  }
+
   /** Sequence number of the oldest full segment, if any. */
   get oldestSealed(): number | undefined {
     return this.#sealed[0]?.header.sequence
@@ -115,6 +126,11 @@ export class SegmentWriter {
 
   get sealedBytes(): number {
     return this.#sealed.reduce((sum, { header }) => sum + header.segmentBytes, 0)
+  }
+
+  /** Makes the next write start a new segment. */
+  seal(): void {
+    this.#isSealed = true
   }
 
   /** Bytes remaining in the current segment. */
@@ -128,7 +144,7 @@ export class SegmentWriter {
    */
   async write(frame: ByteWriter, before: LogStart): Promise<number> {
     const sizeBytes = frameBytes(frame.length - frameHeaderBytes)
-    if (sizeBytes > this.remainingBytes) {
+    if (sizeBytes > this.remainingBytes || this.#isSealed) {
       const start = () => this.#startSegment(before, sizeBytes)
       await start().catch((error: unknown) => this.#retry(error, start))
     }
@@ -210,6 +226,7 @@ export class SegmentWriter {
     }
     const next = await this.#allocator.create(header, neededBytes)
     this.#current = next
+    this.#isSealed = false
     this.#position = next.headerBytes
     this.#sealed.push(full)
     await full.handle.close().catch((error: unknown) => {

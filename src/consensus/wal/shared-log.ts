@@ -14,14 +14,17 @@ import {
   beginFrame,
   frameHeaderBytes,
   putSnapshot,
+  type RecordVisitor,
   readRecords,
   takeSnapshot,
   writeEntry,
   writeHardState,
 } from './format.js'
 import { type EncodedBatch, GroupCommit } from './group-commit.js'
+import { announcingWriter, type LogExtent, requireExtent } from './log-extent.js'
 import type { TornTail } from './log-storage.js'
 import { corruptAt, openLogDirectory, replaySegments } from './recovery.js'
+import type { Segment } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
 /** Placeholder for the group ID in segment headers. */
@@ -30,12 +33,16 @@ const mebibyte = 1024 * 1024
 
 /** Segment headers hold no group state. Live data is rewritten before an old segment is removed. */
 const emptyStart: LogStart = {
-  previous: { index: 0, term: 0 },
+  previous: { index: announcingWriter, term: 0 },
   hardState: initialHardState,
   configuration: { ...configurationOf([]), index: 0 },
 }
 
-/** A frame is a list of sections, each with a group ID and a length. */
+/**
+ * A frame is a list of sections, each with a group ID and a length. A removal with
+ * {@link sharedGroupId} announces the oldest segment that is still needed. Releases up to 0.2.0
+ * read it as the removal of a group that does not exist.
+ */
 const sectionKind = { records: 1, checkpoint: 2, replacement: 3, removal: 4 } as const
 
 /** A group's durable state machine position. Only later log entries are needed. */
@@ -71,15 +78,19 @@ export interface SharedLogUser {
   makeCheckpoints(groupIds: readonly bigint[]): Promise<void>
   /** The entries after the last checkpoint that was written. */
   entriesAfterCheckpoint(groupId: bigint): readonly Entry[]
+  /** Called after each write, when {@link SharedLog.extent} has grown. */
+  grown?(): void
 }
 
 export interface SharedLogOptions extends SegmentWriterOptions {
   readonly memberId: MemberId
   /** Full segments are removed once their total size exceeds this. Default 128 MiB. */
   readonly maxSealedBytes?: number | undefined
+  /** An earlier {@link SharedLog.extent}. A log that lacks any of it is corrupt. */
+  readonly known?: LogExtent | undefined
 }
 
-interface OpenedSharedLog {
+export interface OpenedSharedLog {
   readonly log: SharedLog
   readonly groups: ReadonlyMap<bigint, RecoveredGroup>
   /** Removed groups still recorded in the log. Some of their data may remain. */
@@ -105,6 +116,7 @@ export class SharedLog {
   #lastWritten: Promise<void> = Promise.resolve()
   #reclaiming: Promise<void> | undefined
   #user: SharedLogUser | undefined
+  #firstNeeded: number
 
   private constructor(
     segments: SegmentWriter,
@@ -114,6 +126,7 @@ export class SharedLog {
     this.#segments = segments
     this.#maxSealedBytes = maxSealedBytes
     this.#groups = groups
+    this.#firstNeeded = segments.oldestSealed ?? segments.sequence
     this.#commit = new GroupCommit(segments, {
       encode: () => this.#takeBatch(),
       // On a full disk, a partial write is recovered as a torn tail.
@@ -129,18 +142,20 @@ export class SharedLog {
    */
   static async open(given: SharedLogOptions): Promise<OpenedSharedLog> {
     const options = { ...given, isSparse: true }
-    const { fileSystem, directory, memberId, maxSealedBytes = 128 * mebibyte } = options
+    const { fileSystem, directory, memberId, known, maxSealedBytes = 128 * mebibyte } = options
     const owner = { groupId: sharedGroupId, memberId }
     const segments = await openLogDirectory(options, owner, () => {
       return 'belongs to another member or is not part of a shared log'
     })
     if (segments.length === 0) {
+      if (known !== undefined) requireExtent(directory, known, undefined, 0)
       const writer = await SegmentWriter.create(options, owner, emptyStart)
       const log = new SharedLog(writer, maxSealedBytes, new Map())
       return { log, groups: new Map(), removed: new Set(), tornTail: undefined }
     }
     const replay = new Replay()
     const read = await replaySegments(fileSystem, segments, (payload) => replay.read(payload))
+    if (known !== undefined) requireExtent(directory, known, read, replay.announcedFirst)
     const groups = new Map<bigint, RecoveredGroup>()
     for (const [id, group] of replay.groups) {
       const recovered = group.recovered()
@@ -155,6 +170,31 @@ export class SharedLog {
     const writer = await SegmentWriter.continue(options, read)
     const log = new SharedLog(writer, maxSealedBytes, new Map(states))
     return { log, groups, removed: replay.removed, tornTail: read.tornTail }
+  }
+
+  /** All segments, oldest first, each with the end offset of its durable frames. */
+  get segments(): readonly { readonly segment: Segment; readonly end: number }[] {
+    const { all, position } = this.#segments
+    return all.map((segment, at) => ({ segment, end: all[at + 1]?.header.previousEnd ?? position }))
+  }
+
+  /** Older segments have been removed, or are about to be. */
+  get firstNeeded(): number {
+    return this.#firstNeeded
+  }
+
+  get extent(): LogExtent {
+    const { all, position: end } = this.#segments
+    const { sequence: lastSegment, salt } = (all.at(-1) as Segment).header
+    return { firstSegment: this.#firstNeeded, lastSegment, salt, end, isClosed: false }
+  }
+
+  /** Replaces all segments with a new one that has the live data, which is all in memory. */
+  async rewrite(): Promise<void> {
+    while (this.#reclaiming !== undefined) await this.#reclaiming
+    const rewriting = this.#rewrite()
+    this.#setReclaiming(rewriting)
+    await rewriting
   }
 
   /** Must be called before the first {@link append}. */
@@ -217,14 +257,19 @@ export class SharedLog {
     this.#spare = batch.frame
     const onDurable = () => {
       batch.finish(this.#segments.sequence)
+      this.#user?.grown?.()
       if (this.#segments.sealedBytes > this.#maxSealedBytes) this.#reclaim()
     }
     return { count: 1, frame: batch.frame, before: emptyStart, onDurable }
   }
 
   #reclaim(): void {
-    if (this.#commit.rejection !== undefined) return
-    this.#reclaiming ??= this.#removeOldest()
+    if (this.#commit.rejection !== undefined || this.#reclaiming !== undefined) return
+    this.#setReclaiming(this.#removeThrough(this.#segments.oldestSealed))
+  }
+
+  #setReclaiming(work: Promise<void>): void {
+    this.#reclaiming = work
       // Write failures are reported through `append`.
       .catch(() => {})
       .finally(() => {
@@ -232,9 +277,16 @@ export class SharedLog {
       })
   }
 
-  /** Rewrites the oldest segment's live data, then removes the segment. */
-  async #removeOldest(): Promise<void> {
-    const oldest = this.#segments.oldestSealed
+  async #rewrite(): Promise<void> {
+    if (this.#commit.rejection !== undefined) throw this.#commit.rejection
+    const { sequence } = this.#segments
+    this.#segments.seal()
+    await this.#written()
+    await this.#removeThrough(sequence)
+  }
+
+  /** Rewrites the live data of the full segments up to `oldest`, then removes them. */
+  async #removeThrough(oldest: number | undefined): Promise<void> {
     const user = this.#user
     if (oldest === undefined || user === undefined) return
     const needing = [...this.#groups].filter(([, group]) => group.needs(oldest))
@@ -248,7 +300,9 @@ export class SharedLog {
       const write = { checkpoint: { ...checkpoint, replacesLog: false }, entries, hardState }
       this.#next.add(id, group, { ...write, mustSync: true })
     }
-    if (!this.#next.isEmpty) await this.#written()
+    this.#next.addFirstNeeded(oldest + 1)
+    await this.#written()
+    this.#firstNeeded = Math.max(this.#firstNeeded, oldest + 1)
     await this.#segments.removeOldest(({ sequence }) => sequence <= oldest + 1)
   }
 
@@ -322,10 +376,6 @@ class Batch {
     beginFrame(frame)
   }
 
-  get isEmpty(): boolean {
-    return this.frame.length === frameHeaderBytes
-  }
-
   add(groupId: bigint, group: GroupState, { checkpoint, entries }: GroupWrite): void {
     if (checkpoint !== undefined) {
       const { snapshot, state, replacesLog } = checkpoint
@@ -350,6 +400,10 @@ class Batch {
     this.#section(groupId, 'removal', () => {})
   }
 
+  addFirstNeeded(segment: number): void {
+    this.#section(sharedGroupId, 'removal', () => this.frame.uint53(segment))
+  }
+
   finish(segment: number): void {
     for (const { group, firstIndex, lastIndex } of this.#entries) {
       group.entriesWritten(firstIndex, lastIndex, segment)
@@ -367,42 +421,75 @@ class Batch {
   }
 }
 
+interface SectionVisitor {
+  groupOf(id: bigint): RecordVisitor & {
+    checkpointed(checkpoint: GroupCheckpoint, replacesLog: boolean): void
+  }
+  remove(id: bigint): void
+  firstNeeded?(segment: number): void
+}
+
+/** Reads a verified frame payload. @throws MetastoreError `log-corrupt` */
+export function readSections(payload: Buffer, visitor: SectionVisitor): void {
+  const reader = new ByteReader(payload)
+  while (reader.remaining > 0) {
+    const id = reader.uint64()
+    const kind = reader.uint8()
+    const section = new ByteReader(reader.bytes(reader.uint32()))
+    if (kind === sectionKind.removal) {
+      if (id === sharedGroupId) visitor.firstNeeded?.(section.uint53())
+      else visitor.remove(id)
+    } else if (kind === sectionKind.records) readRecords(section, visitor.groupOf(id))
+    else if (kind === sectionKind.checkpoint || kind === sectionKind.replacement) {
+      const snapshot = takeSnapshot(section)
+      const state = Buffer.from(section.bytes(section.uint32()))
+      visitor.groupOf(id).checkpointed({ snapshot, state }, kind === sectionKind.replacement)
+    } else throw new MetastoreError('log-corrupt')
+  }
+}
+
 /** The state of all groups, accumulated during replay. */
-class Replay {
+class Replay implements SectionVisitor {
   readonly groups = new Map<bigint, ReplayedGroup>()
   readonly removed = new Set<bigint>()
+  announcedFirst = 0
+  #problem: string | undefined
 
   /** Returns a description of any problem with the payload, or throws `log-corrupt`. */
   read(payload: Buffer): string | undefined {
-    const reader = new ByteReader(payload)
-    while (reader.remaining > 0) {
-      const id = reader.uint64()
-      const kind = reader.uint8()
-      const section = new ByteReader(reader.bytes(reader.uint32()))
-      if (kind === sectionKind.removal) {
-        this.groups.delete(id)
-        this.removed.add(id)
-        continue
-      }
-      const group = this.groups.get(id) ?? new ReplayedGroup()
-      this.groups.set(id, group)
-      if (kind === sectionKind.records) readRecords(section, group)
-      else if (kind === sectionKind.checkpoint || kind === sectionKind.replacement) {
-        const snapshot = takeSnapshot(section)
-        const state = Buffer.from(section.bytes(section.uint32()))
-        group.checkpointed({ snapshot, state }, kind === sectionKind.replacement)
-      } else throw new MetastoreError('log-corrupt')
-      if (group.hasGap) return `entries of group ${id.toString(16)} have a gap`
-    }
-    return undefined
+    readSections(payload, this)
+    return this.#problem
+  }
+
+  groupOf(id: bigint): ReplayedGroup {
+    const group =
+      this.groups.get(id) ??
+      new ReplayedGroup(() => {
+        this.#problem ??= `entries of group ${id.toString(16)} have a gap`
+      })
+    this.groups.set(id, group)
+    return group
+  }
+
+  remove(id: bigint): void {
+    this.groups.delete(id)
+    this.removed.add(id)
+  }
+
+  firstNeeded(segment: number): void {
+    this.announcedFirst = Math.max(this.announcedFirst, segment)
   }
 }
 
 class ReplayedGroup {
-  hasGap = false
+  readonly #onGap: () => void
   #checkpoint: GroupCheckpoint | undefined
   #hardState = initialHardState
   #entries: Entry[] = []
+
+  constructor(onGap: () => void) {
+    this.#onGap = onGap
+  }
 
   /** Returns undefined if the group's data is incomplete. */
   recovered(): RecoveredGroup | undefined {
@@ -428,7 +515,7 @@ class ReplayedGroup {
   entry(entry: Entry): void {
     const first = this.#entries[0]?.index ?? entry.index
     const position = entry.index - first
-    if (position > this.#entries.length) this.hasGap = true
+    if (position > this.#entries.length) this.#onGap()
     this.#entries.splice(Math.max(position, 0))
     this.#entries.push(entry)
   }

@@ -61,6 +61,18 @@ export function decodeRemoval(data: Buffer): Removal | undefined {
   return { from, to, bytes }
 }
 
+/** Stands for `count` records whose loss was accepted: a batch header without records. */
+export function encodeGap(count: number, dateMs: number): Buffer {
+  const data = Buffer.alloc(headerBytes)
+  data.writeUInt32LE(count, 0)
+  data.writeDoubleLE(dateMs, 4)
+  return data
+}
+
+export function isGap(batch: Buffer): boolean {
+  return batch.length === headerBytes && countRecords(batch) > 0
+}
+
 export function encodedBytes(records: readonly Uint8Array[]): number {
   let bytes = headerBytes
   for (const record of records) bytes += lengthBytes + record.length

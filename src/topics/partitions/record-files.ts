@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { MetastoreError } from '../../base/errors.js'
-import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { type FileHandle, type FileSystem, readingFile } from '../../base/file-system.js'
 import { asDiskError, creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import { ByteWriter } from '../../consensus/wal/format.js'
+import { DamageError, type ReplicaDamage, unreadableReason } from './damage.js'
 import {
   endOffsetOf,
   type RecordBatch,
@@ -23,7 +24,9 @@ const headerBytes = 16
 const stateBytes = 24
 /** Maximum number of files with a cached sparse index. */
 const maxMarkedFiles = 16
-const namePattern = /^[0-9a-f]{16}\.records$/
+/** A file's last batch is looked for in this much of its end. No batch exceeds the largest size. */
+const tailBytes = [64 * 1024, mebibyte, 16 * mebibyte]
+export const recordFilePattern = /^[0-9a-f]{16}\.records$/
 
 /** A sparse index entry: a batch's position in its file. */
 interface Mark {
@@ -48,8 +51,13 @@ export class RecordFiles implements RecordStore {
   readonly #marks = new Map<number, Mark[]>()
   /** The files may have uncommitted trailing data. */
   #mayHaveRest = true
+  /** Files with only earlier records may have been deleted. */
+  #removedBefore = 0
+  readonly #onDamage: ((damage: ReplicaDamage) => void) | undefined
 
-  constructor(fileSystem: FileSystem, directory: string) {
+  /** `onDamage` is called just before a method throws a {@link DamageError}. */
+  constructor(fileSystem: FileSystem, directory: string, onDamage?: (damage: ReplicaDamage) => void) {
+    this.#onDamage = onDamage
     this.#fileSystem = fileSystem
     this.#directory = directory
   }
@@ -82,6 +90,8 @@ export class RecordFiles implements RecordStore {
       while (written < batches.length) written += await this.#appendToFile(batches.slice(written))
     } catch (error) {
       this.#mayHaveRest = true
+      const reason = unreadableReason(error)
+      if (reason !== undefined) throw this.#damaged(this.#path(this.#last), this.#endOffset, reason)
       throw creationFailed(`writing ${this.#directory}`, error)
     }
   }
@@ -101,6 +111,7 @@ export class RecordFiles implements RecordStore {
     const unneeded = files.filter(isUnneeded)
     if (unneeded.length === 0) return
     this.#files = files.slice(unneeded.length)
+    this.#removedBefore = Math.max(this.#removedBefore, offset)
     try {
       for (const file of unneeded) {
         this.#marks.delete(file)
@@ -116,13 +127,41 @@ export class RecordFiles implements RecordStore {
     while (!reader.isFull && reader.nextOffset < end) {
       const before = reader.nextOffset
       const file = await this.#fileOf(before)
-      const handle = await this.#fileSystem.open(this.#path(file), 'read')
-      try {
-        await this.#readFile(file, handle, reader, end)
-      } finally {
-        await handle.close()
-      }
-      if (reader.nextOffset === before && !reader.isFull) throw this.#corrupt(file, before)
+      await this.#reading(file, before, (handle) => this.#readFile(file, handle, reader, end))
+      if (reader.nextOffset === before && !reader.isFull) throw this.#endsEarly(file, before)
+    }
+  }
+
+  /**
+   * Checks that no file with records from `offset` onward is missing or truncated. Reads only the
+   * end of each file.
+   * @throws DamageError
+   */
+  async requireFrom(offset: number): Promise<void> {
+    if (offset >= this.#endOffset) return
+    const first = await this.#fileOf(offset)
+    const sealed = (await this.#listFiles()).filter((file) => file >= first && file < this.#last)
+    await this.#reading(this.#last, this.#last, (handle) => this.#requireLast(handle))
+    for (const [at, file] of sealed.entries()) {
+      const next = sealed[at + 1] ?? this.#last
+      const isWhole = await this.#reading(file, file, (handle) => endsAt(handle, next))
+      if (!isWhole) throw this.#endsEarly(file, next - 1)
+    }
+  }
+
+  async #requireLast(handle: FileHandle): Promise<void> {
+    const size = await handle.size()
+    if (size >= this.#lastBytes) return
+    const reason = `the file has ${size} bytes, expected ${this.#lastBytes}`
+    throw this.#damaged(this.#path(this.#last), this.#endOffset - 1, reason)
+  }
+
+  async #reading<T>(file: number, offset: number, read: (handle: FileHandle) => Promise<T>) {
+    try {
+      return await readingFile(this.#fileSystem, this.#path(file), read)
+    } catch (error) {
+      const reason = unreadableReason(error)
+      throw reason === undefined ? error : this.#damaged(this.#path(file), offset, reason)
     }
   }
 
@@ -137,6 +176,7 @@ export class RecordFiles implements RecordStore {
     let end = start
     let count = 0
     try {
+      if (!isNew) await this.#requireLast(handle)
       // Reuse one buffer for all chunks.
       const writer = new ByteWriter()
       while (count < batches.length && (count === 0 || end < maxFileBytes)) {
@@ -175,6 +215,7 @@ export class RecordFiles implements RecordStore {
     if (this.#lastBytes === 0) return
     const handle = await this.#fileSystem.open(this.#path(this.#last), 'read-write')
     try {
+      await this.#requireLast(handle)
       await handle.truncate(this.#lastBytes)
     } finally {
       await handle.close()
@@ -184,8 +225,9 @@ export class RecordFiles implements RecordStore {
   /** Returns the file that contains `offset`. */
   async #fileOf(offset: number): Promise<number> {
     const file = (await this.#listFiles()).findLast((first) => first <= offset)
-    if (file === undefined) throw this.#corrupt(0, offset)
-    return file
+    if (file !== undefined) return file
+    const path = this.#last <= offset ? this.#path(this.#last) : this.#directory
+    throw this.#damaged(path, offset, `the file with the record at offset ${offset} is missing`)
   }
 
   async #listFiles(): Promise<number[]> {
@@ -221,7 +263,9 @@ export class RecordFiles implements RecordStore {
       if (header.length < headerBytes) throw this.#corrupt(file, reader.nextOffset)
       const length = header.readUInt32LE(0)
       const batch = readBatch(header, await bytesAt(position + headerBytes, length), length)
-      if (batch === undefined) throw this.#corrupt(file, reader.nextOffset)
+      if (batch === undefined || batch.baseOffset > reader.nextOffset) {
+        throw this.#corrupt(file, reader.nextOffset)
+      }
       const nextMark = (marks.at(-1)?.position ?? -markEveryBytes) + markEveryBytes
       if (position >= nextMark) marks.push({ offset: batch.baseOffset, position })
       position += headerBytes + length
@@ -242,13 +286,69 @@ export class RecordFiles implements RecordStore {
   }
 
   #corrupt(file: number, offset: number): MetastoreError {
-    const message = `stored data is corrupt: cannot read ${this.#path(file)} at offset ${offset}`
-    return new MetastoreError('data-corrupt', message)
+    return this.#damaged(this.#path(file), offset, 'a batch is truncated or fails its checksum')
+  }
+
+  #endsEarly(file: number, offset: number): MetastoreError {
+    const reason = 'the file is truncated, or the file after it is missing'
+    return this.#damaged(this.#path(file), offset, reason)
+  }
+
+  #damaged(file: string, offset: number, reason: string): MetastoreError {
+    if (offset < this.#removedBefore) {
+      return new MetastoreError('offset-out-of-range', `the record at offset ${offset} was removed`)
+    }
+    this.#onDamage?.({ file, reason })
+    return new DamageError({ file, reason }, offset)
   }
 }
 
+/** Yields the batches that pass their checksum in a damaged file that starts at `firstOffset`. */
+export function* intactBatchesIn(file: Buffer, firstOffset: number): Generator<RecordBatch> {
+  let nextOffset = firstOffset
+  /** Where the batch at `nextOffset` starts. */
+  let nextAt = 0
+  for (let at = 0; at + headerBytes < file.length; ) {
+    const length = file.readUInt32LE(at)
+    const end = at + headerBytes + length
+    // Testing the offset first keeps the search from computing a checksum at most positions.
+    const skipped = baseOffsetAt(file, at) - nextOffset
+    const isPlausible =
+      length > 0 && end <= file.length && (at === nextAt ? skipped === 0 : skipped > 0)
+    const batch =
+      isPlausible && skipped < 2 ** 32
+        ? readBatch(file.subarray(at), file.subarray(at + headerBytes, end), length)
+        : undefined
+    if (batch === undefined) {
+      at++
+      continue
+    }
+    yield batch
+    nextOffset = endOffsetOf(batch)
+    nextAt = end
+    at = end
+  }
+}
+
+/** Whether the file ends with the header and data of a batch whose records end at `endOffset`. */
+async function endsAt(handle: FileHandle, endOffset: number): Promise<boolean> {
+  const size = await handle.size()
+  for (const bytes of tailBytes) {
+    const tail = await handle.read(Math.min(bytes, size), Math.max(0, size - bytes))
+    for (let at = tail.length - headerBytes - 4; at >= 0; at--) {
+      if (tail.readUInt32LE(at) !== tail.length - at - headerBytes) continue
+      if (baseOffsetAt(tail, at) + tail.readUInt32LE(at + headerBytes) === endOffset) return true
+    }
+  }
+  return false
+}
+
+function baseOffsetAt(bytes: Buffer, header: number): number {
+  return bytes.readUInt32LE(header + 8) + bytes.readUInt32LE(header + 12) * 0x1_0000_0000
+}
+
 function filesAmong(names: readonly string[]): number[] {
-  return names.filter((name) => namePattern.test(name)).map((name) => Number.parseInt(name, 16))
+  return names.filter((name) => recordFilePattern.test(name)).map((name) => Number.parseInt(name, 16))
 }
 
 function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {
@@ -261,7 +361,7 @@ function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void
 
 /** Returns undefined if the batch is corrupt. */
 function readBatch(header: Buffer, data: Buffer, length: number): RecordBatch | undefined {
-  const baseOffset = header.readUInt32LE(8) + header.readUInt32LE(12) * 0x1_0000_0000
+  const baseOffset = baseOffsetAt(header, 0)
   const isWhole = data.length === length && crc32(data, baseOffset >>> 0) === header.readUInt32LE(4)
   return isWhole ? { baseOffset, data } : undefined
 }

@@ -1,5 +1,5 @@
 import { firstIndex } from '../../base/collections.js'
-import { countRecords, headerOf, visitRecords } from './record-batch.js'
+import { countRecords, headerOf, isGap, visitRecords } from './record-batch.js'
 
 /** The records of one log entry and their offsets. */
 export interface RecordBatch {
@@ -120,6 +120,12 @@ export class LimitedReader implements RecordReader {
   }
 
   add({ baseOffset, data }: RecordBatch): void {
+    if (isGap(data)) {
+      // The records of one read are consecutive, and end at `nextOffset`.
+      this.isFull = this.records.length > 0
+      if (!this.isFull) this.nextOffset = baseOffset + countRecords(data)
+      return
+    }
     visitRecords(data, this.nextOffset - baseOffset, (record) => {
       this.#bytesLeft -= record.length
       this.isFull = this.records.length > 0 && this.#bytesLeft < 0

@@ -1,5 +1,6 @@
-import { join } from 'node:path'
-import type { Clock } from '../../base/clock.js'
+import { basename, dirname, join } from 'node:path'
+import type { BackgroundTask } from '../../base/background-task.js'
+import type { Clock, Timer } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { FileSystem } from '../../base/file-system.js'
 import { toHexId } from '../../base/ids.js'
@@ -12,29 +13,50 @@ import {
   type MemberId,
   type SnapshotMetadata,
 } from '../../consensus/raft/index.js'
-import { asDiskError, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
-import {
-  type GroupCheckpoint,
-  type GroupWrite,
-  type RecoveredGroup,
-  SharedLog,
-} from '../../consensus/wal/shared-log.js'
+import { creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
+import type { GroupWrite, OpenedSharedLog, SharedLog } from '../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from './damage.js'
 import { RecordFiles } from './record-files.js'
-import { MemoryRecordStore, type RecordStore } from './record-store.js'
+import { MemoryRecordStore } from './record-store.js'
 import { Records } from './records.js'
+import { AsideLogs } from './aside-logs.js'
+import { TransferQueue } from './catch-up.js'
+import { findMissingRecords, scrubLog, scrubRecords } from './checks.js'
+import { Inventory } from './inventory.js'
+import { openLog } from './open-log.js'
+import { salvageableEnd, salvageRecords } from './salvage.js'
+import { type Pace, startScrub } from './scrub.js'
+import { GroupLog, hasRemains, namesIn, readRemains, removeAside, setReplicaAside } from './set-aside.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const quarantineFolder = 'unknown'
+/** The inventory records the log's extent this long after a write. */
+const extentDelayMs = 100
+/** A lost inventory counts as complete again this long after the first replica is opened. */
+const completionMs = 60_000
 
 export interface PartitionStorageOptions {
   readonly fileSystem: FileSystem
-  /** Holds the shared log in `log` and each group's records in `records/<id>`. */
+  /**
+   * Holds the shared log in `log` and each group's records in `records/<id>`. The inventory is
+   * `<directory>.inventory`.
+   */
   readonly directory: string
   /** Log segment size. Defaults to 64 MiB. */
   readonly segmentBytes?: number | undefined
   /** Log size above which space is reclaimed. Defaults to 128 MiB. */
   readonly maxSealedBytes?: number | undefined
+  /** The member is known to have had no replicas, so a missing inventory is no sign of loss. */
+  readonly isNew?: boolean | undefined
+}
+
+type DiskOptions = PartitionStorageOptions & { memberId: MemberId; random: Random; clock: Clock }
+
+/** Hears of damage found at run time. */
+export interface DamageListener {
+  damaged(id: bigint, damage: ReplicaDamage): void
+  /** The shared log was damaged, and has been rewritten from memory without loss. */
+  logRewritten(damage: ReplicaDamage): void
 }
 
 /** A replica's initial state. */
@@ -62,7 +84,6 @@ export interface DamagedReplica {
 /** Callbacks the shared log uses to reclaim space. */
 interface LogOwner {
   makeCheckpoint(): Promise<void>
-  entriesAfter(checkpointIndex: number): readonly Entry[]
 }
 
 type FindOwner = (id: bigint) => LogOwner | undefined
@@ -71,8 +92,8 @@ type FindOwner = (id: bigint) => LogOwner | undefined
 export interface PartitionStorage {
   /** The groups that have local data. */
   readonly groupIds: readonly bigint[]
-  /** Must be called once, before any other method. */
-  attach(find: FindOwner): void
+  /** Must be called once, before any other method. A `listener` starts the scrub. */
+  attach(find: FindOwner, listener?: DamageListener): void
   /** Returns a group's stored state, the initial state for a new group, or its damage. */
   open(group: FoundingGroup): Promise<StoredReplica | DamagedReplica>
   /** Makes {@link open} return the damage until {@link markRebuilt}, even after a restart. */
@@ -84,6 +105,8 @@ export interface PartitionStorage {
   reset(id: bigint): Promise<StoredReplica>
   /** Clears the mark and deletes the old data. */
   markRebuilt(id: bigint): Promise<void>
+  /** The offset after the last record that {@link salvage} would keep. */
+  salvageableEnd(id: bigint): Promise<number>
   /**
    * Replaces a stopped, damaged replica with one that has all its readable records and
    * `group.replicas` as its voters. Clears the mark.
@@ -113,6 +136,10 @@ export class MemoryStorage implements PartitionStorage {
 
   async markRebuilt(): Promise<void> {}
 
+  async salvageableEnd(): Promise<number> {
+    return 0
+  }
+
   salvage(group: FoundingGroup): Promise<StoredReplica> {
     return this.open(group)
   }
@@ -126,112 +153,165 @@ export class MemoryStorage implements PartitionStorage {
   async close(): Promise<void> {}
 }
 
-/** One log for all groups, and a directory for the records of each. */
+/**
+ * One log for all groups, a directory for the records of each, and an inventory that shows whether
+ * any of it has been lost.
+ */
 export class DiskStorage implements PartitionStorage {
   readonly #fileSystem: FileSystem
   readonly #directory: string
+  readonly #clock: Clock
   readonly #log: SharedLog
-  /** Groups recovered at startup that have not written since. */
-  readonly #found: Map<bigint, RecoveredGroup>
-  readonly #checkpoints = new Map<bigint, GroupCheckpoint>()
+  readonly #inventory: Inventory
+  readonly #asideLogs: AsideLogs
+  /** Each group's part of the log, which must survive reclaiming while its replica is stopped. */
+  readonly #groups = new Map<bigint, GroupLog>()
   /** Groups with an incomplete removal. */
   readonly #removing = new Set<bigint>()
   readonly #quarantined = new Set<bigint>()
-  readonly #damaged = new Map<bigint, ReplicaDamage>()
+  /** Bounds the open files when thousands of replicas start or are reset at once. */
+  readonly #fileWork = new TransferQueue()
+  #listener: DamageListener | undefined
+  #scrub: BackgroundTask | undefined
+  #extentTimer: Timer | undefined
+  #completionTimer: Timer | undefined
+  #closing: Promise<void> | undefined
 
-  private constructor(
-    { fileSystem, directory }: PartitionStorageOptions,
-    log: SharedLog,
-    found: ReadonlyMap<bigint, RecoveredGroup>,
-  ) {
-    this.#fileSystem = fileSystem
-    this.#directory = directory
-    this.#log = log
-    this.#found = new Map(found)
-    for (const [id, { checkpoint }] of found) this.#checkpoints.set(id, checkpoint)
+  private constructor(options: DiskOptions, opened: OpenedSharedLog, inventory: Inventory) {
+    this.#fileSystem = options.fileSystem
+    this.#directory = options.directory
+    this.#clock = options.clock
+    this.#log = opened.log
+    this.#inventory = inventory
+    this.#asideLogs = new AsideLogs(options.fileSystem, join(options.directory, 'log'), inventory)
+    for (const [id, group] of opened.groups) this.#groups.set(id, GroupLog.of(group))
   }
 
-  static async open(
-    options: PartitionStorageOptions & { memberId: MemberId; random: Random; clock: Clock },
-  ): Promise<DiskStorage> {
-    const { log, groups, removed } = await SharedLog.open({
-      ...options,
-      directory: join(options.directory, 'log'),
-    })
-    const storage = new DiskStorage(options, log, groups)
-    for (const id of removed) if (!groups.has(id)) await storage.#removeRecords(id)
-    await storage.#findQuarantined()
+  static async open(options: DiskOptions): Promise<DiskStorage> {
+    const inventory = await Inventory.read(options.fileSystem, `${options.directory}.inventory`)
+    const opened = await openLog({ ...options, directory: join(options.directory, 'log') }, inventory)
+    const storage = new DiskStorage(options, opened, inventory)
+    try {
+      for (const id of opened.removed) {
+        if (!inventory.replicas.has(id)) await storage.#removeRecords(id)
+      }
+      await storage.#findQuarantined()
+      await storage.#asideLogs.load()
+    } catch (error) {
+      await opened.log.close()
+      throw error
+    }
     return storage
   }
 
   get groupIds(): readonly bigint[] {
-    return [...this.#checkpoints.keys(), ...this.#removing].filter(
-      (id) => !this.#quarantined.has(id),
-    )
+    const ids = new Set([...this.#inventory.replicas.keys(), ...this.#groups.keys(), ...this.#removing])
+    return [...ids].filter((id) => !this.#quarantined.has(id))
   }
 
-  attach(find: FindOwner): void {
+  attach(find: FindOwner, listener?: DamageListener): void {
+    this.#listener = listener
     this.#log.attach({
       makeCheckpoints: async (ids) => {
         for (const id of ids) await find(id)?.makeCheckpoint()
       },
-      entriesAfterCheckpoint: (id) => {
-        const { index } = this.#checkpoints.get(id)?.snapshot ?? { index: 0 }
-        return find(id)?.entriesAfter(index) ?? this.#found.get(id)?.entries ?? []
-      },
+      entriesAfterCheckpoint: (id) => this.#groups.get(id)?.entries ?? [],
+      grown: () => this.#saveExtentSoon(),
     })
+    if (listener !== undefined) this.#scrub = startScrub(this.#clock, () => this.#checks(listener))
   }
 
   async open(group: FoundingGroup): Promise<StoredReplica | DamagedReplica> {
-    const damage = this.#damaged.get(group.id)
-    if (damage !== undefined) return { damage }
-    if (this.#quarantined.has(group.id)) {
-      const message = `cannot start partition group ${toHexId(group.id)}: quarantined data with the same ID exists on this member`
+    const { id } = group
+    if (this.#quarantined.has(id)) {
+      const message = `cannot start partition group ${toHexId(id)}: quarantined data with the same ID exists on this member`
       throw new MetastoreError('partition-failed', message)
     }
-    if (this.#removing.has(group.id)) await this.remove(group.id)
-    const store = new RecordFiles(this.#fileSystem, this.#recordsOf(group.id))
-    const found = this.#found.get(group.id)
-    if (found === undefined) return this.#create(group, store)
-    const { checkpoint, hardState, entries } = found
-    const records = new Records(store, checkpoint.state)
-    return { isNew: false, checkpoint: checkpoint.snapshot, hardState, entries, records }
+    if (this.#removing.has(id)) await this.remove(id)
+    this.#completeInventoryLater()
+    const damage = this.#inventory.markOf(id)?.damage ?? (await this.#findDamage(group))
+    if (damage !== undefined) {
+      // If this fails, the next start finds the same damage.
+      await this.markDamaged(id, damage).catch(() => {})
+      return { damage }
+    }
+    const { checkpoint, currentHardState: hardState, entries = [] } = this.#groups.get(id) ?? {}
+    if (checkpoint === undefined || hardState === undefined) {
+      return this.#create(id, newReplica(group), new Records(this.#filesOf(id)))
+    }
+    const records = new Records(this.#filesOf(id), checkpoint.state)
+    // The log already shows that the replica exists, so a full disk need not keep it from starting.
+    await this.#list(id).catch(() => {})
+    return { isNew: false, checkpoint: checkpoint.snapshot, hardState, entries: [...entries], records }
   }
 
-  async markDamaged(id: bigint, damage: ReplicaDamage): Promise<void> {
-    this.#damaged.set(id, damage)
+  markDamaged(id: bigint, damage: ReplicaDamage): Promise<void> {
+    if (this.#inventory.markOf(id) === undefined) {
+      // An unlisted replica may be in a log that was set aside without an inventory.
+      const asideLog = this.#groups.has(id) && this.#inventory.wasFound ? 0 : this.#asideLogs.last
+      this.#inventory.set(id, { damage, asideLog })
+    }
+    return this.#inventory.save()
   }
 
   async reset(id: bigint): Promise<StoredReplica> {
-    await this.remove(id)
-    const store = new RecordFiles(this.#fileSystem, this.#recordsOf(id))
-    return this.#create({ id, replicas: [], joins: true }, store)
+    await this.#inFolder(id, (folder) => {
+      return setReplicaAside(this.#fileSystem, folder, this.#groups.get(id))
+    })
+    const replica = newReplica({ id, replicas: [], joins: true })
+    return this.#create(id, replica, new Records(this.#filesOf(id)))
   }
 
   async markRebuilt(id: bigint): Promise<void> {
-    this.#damaged.delete(id)
+    if (this.#inventory.markOf(id) !== undefined) {
+      await this.#inFolder(id, (folder) => removeAside(this.#fileSystem, folder))
+      this.#inventory.set(id, 'intact')
+    }
+    await this.#inventory.save()
+    await this.#asideLogs.removeUnneeded()
   }
 
-  async salvage(group: FoundingGroup): Promise<StoredReplica> {
-    await this.remove(group.id)
-    this.#damaged.delete(group.id)
-    return this.#create(group, new RecordFiles(this.#fileSystem, this.#recordsOf(group.id)))
+  salvageableEnd(id: bigint): Promise<number> {
+    return this.#inFolder(id, async (folder) => {
+      return salvageableEnd(this.#fileSystem, folder, await this.#longestLogOf(id))
+    })
+  }
+
+  async salvage({ id, replicas }: FoundingGroup): Promise<StoredReplica> {
+    const { log, records } = await this.#inFolder(id, async (folder) => {
+      const log = await this.#longestLogOf(id)
+      return { log, records: await salvageRecords(this.#fileSystem, folder, log) }
+    })
+    // An index above 1 keeps an empty replica from looking up to date.
+    const index = Math.max(log?.lastIndex ?? 0, 1) + 1
+    const term = (log?.currentHardState.term ?? 0) + 1
+    const checkpoint = { index, term: 1, configuration: configurationOf(replicas) }
+    const hardState = { ...initialHardState, term, commit: index }
+    const replica = { isNew: false, checkpoint, hardState, entries: [] }
+    const stored = await this.#create(id, replica, new Records(this.#filesOf(id), records.state))
+    await this.markRebuilt(id)
+    return stored
   }
 
   append(id: bigint, write: GroupWrite): Promise<void> {
-    const { checkpoint } = write
-    if (checkpoint !== undefined) this.#checkpoints.set(id, checkpoint)
-    this.#found.delete(id)
+    const { checkpoint, entries, hardState } = write
+    const group = this.#groups.get(id)
+    if (checkpoint !== undefined) group?.checkpointed(checkpoint, checkpoint.replacesLog)
+    for (const entry of entries) group?.entry(entry)
+    if (hardState !== undefined) group?.hardState(hardState)
     return this.#log.append(id, write)
   }
 
   async remove(id: bigint): Promise<void> {
-    this.#found.delete(id)
-    this.#checkpoints.delete(id)
+    this.#groups.delete(id)
     this.#removing.add(id)
     await this.#log.remove(id)
     await this.#removeRecords(id)
+    this.#inventory.set(id, undefined)
     this.#removing.delete(id)
+    // The log records the removal, so a full disk need not fail it.
+    await this.#inventory.save().catch(() => {})
+    await this.#asideLogs.removeUnneeded()
   }
 
   async quarantine(id: bigint): Promise<void> {
@@ -243,32 +323,156 @@ export class DiskStorage implements PartitionStorage {
   }
 
   close(): Promise<void> {
-    return this.#log.close()
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    this.#extentTimer?.cancel()
+    this.#completionTimer?.cancel()
+    await this.#scrub?.close()
+    try {
+      await this.#log.close()
+    } finally {
+      this.#inventory.update({ log: { ...this.#log.extent, isClosed: true } })
+      // An earlier extent is still true.
+      await this.#inventory.save().catch(() => {})
+    }
+  }
+
+  #saveExtentSoon(): void {
+    const { extent } = this.#log
+    const isNewSegment = extent.lastSegment !== this.#inventory.state.log?.lastSegment
+    const save = () => {
+      this.#inventory.update({ log: this.#log.extent })
+      // An earlier extent is still true, and the next write tries again.
+      this.#inventory.save().catch(() => {})
+    }
+    if (isNewSegment) save()
+    if (this.#closing !== undefined) return
+    this.#extentTimer ??= this.#clock.schedule(extentDelayMs, () => {
+      this.#extentTimer = undefined
+      save()
+    })
+  }
+
+  /** The replicas that the metadata assigns to this member are all opened at about the same time. */
+  #completeInventoryLater(): void {
+    if (!this.#inventory.state.isIncomplete || this.#closing !== undefined) return
+    this.#completionTimer ??= this.#clock.schedule(completionMs, () => {
+      this.#inventory.update({ isIncomplete: false })
+      this.#inventory.save().catch(() => {})
+    })
+  }
+
+  async #findDamage(group: FoundingGroup): Promise<ReplicaDamage | undefined> {
+    const { id, hadLeader = false, joins = false } = group
+    const state = this.#groups.get(id)?.checkpoint?.state
+    const { path, state: inventory } = this.#inventory
+    if (state === undefined && !inventory.isIncomplete) return undefined
+    return this.#inFolder(id, async (folder) => {
+      if (state === undefined) {
+        const isLost = (hadLeader && !joins) || (await this.#fileSystem.exists(folder))
+        const reason = `the replica is missing from the log, and ${basename(path)} was lost too`
+        return isLost ? { file: join(this.#directory, 'log'), reason } : undefined
+      }
+      if (await hasRemains(this.#fileSystem, folder)) {
+        return { file: path, reason: 'the file was lost while the replica was being rebuilt' }
+      }
+      return findMissingRecords(this.#fileSystem, folder, state)
+    })
+  }
+
+  /** One pass of the scrub. */
+  *#checks(listener: DamageListener): Generator<(pace: Pace) => Promise<void>> {
+    yield () => this.#inventory.repair()
+    yield () => this.#asideLogs.removeUnneeded()
+    yield async (pace) => {
+      const damage = await scrubLog(this.#fileSystem, this.#log, pace)
+      if (damage === undefined) return
+      await makeDurableDirectory(this.#fileSystem, join(this.#directory, 'log'))
+      await this.#log.rewrite()
+      listener.logRewritten(damage)
+    }
+    for (const [id, group] of [...this.#groups]) {
+      const state = () => {
+        const isCurrent = this.#groups.get(id) === group && !this.#inventory.markOf(id)
+        return isCurrent ? group.checkpoint?.state : undefined
+      }
+      yield async (pace) => {
+        const damage = await scrubRecords(this.#fileSystem, this.#recordsOf(id), state, pace)
+        if (damage !== undefined) listener.damaged(id, damage)
+      }
+    }
+  }
+
+  /** The old log of a damaged replica, or the new one if a rebuild got further. */
+  async #longestLogOf(id: bigint): Promise<GroupLog | undefined> {
+    const logs = [
+      await this.#asideLogs.logOf(id),
+      await readRemains(this.#fileSystem, this.#recordsOf(id)),
+      this.#groups.get(id),
+    ].filter((log) => log !== undefined)
+    return logs.sort((one, other) => other.lastIndex - one.lastIndex)[0]
   }
 
   async #findQuarantined(): Promise<void> {
-    const folder = join(this.#directory, quarantineFolder)
-    if (!(await this.#fileSystem.exists(folder))) return
-    const names = new Set(await this.#fileSystem.list(folder))
-    for (const id of this.#found.keys()) if (names.has(toHexId(id))) this.#quarantined.add(id)
+    const names = new Set(await namesIn(this.#fileSystem, join(this.#directory, quarantineFolder)))
+    for (const id of this.#inventory.replicas.keys()) {
+      if (names.has(toHexId(id))) this.#quarantined.add(id)
+    }
   }
 
-  async #create(group: FoundingGroup, store: RecordStore): Promise<StoredReplica> {
-    const replica = newReplica(group)
-    const records = new Records(store)
+  /** Replaces any earlier replica of the group in the same write. */
+  async #create(
+    id: bigint,
+    replica: Omit<StoredReplica, 'records'>,
+    records: Records,
+  ): Promise<StoredReplica> {
     const checkpoint = { snapshot: replica.checkpoint, state: records.state, replacesLog: false }
     const { hardState } = replica
-    await this.append(group.id, { checkpoint, entries: [], hardState, mustSync: true })
+    this.#groups.set(id, new GroupLog())
+    await Promise.all([
+      this.#log.remove(id),
+      this.append(id, { checkpoint, entries: [], hardState, mustSync: true }),
+    ])
+    await this.#list(id)
     return { ...replica, records }
   }
 
-  async #removeRecords(id: bigint): Promise<void> {
-    const path = this.#recordsOf(id)
-    try {
-      if (await this.#fileSystem.exists(path)) await this.#fileSystem.remove(path)
-    } catch (error) {
-      throw asDiskError(`removing ${path}`, error)
+  /** A replica is listed after the log has it, and before it can vote. */
+  #list(id: bigint): Promise<void> {
+    if (!this.#inventory.replicas.has(id)) {
+      this.#inventory.set(id, 'intact')
+      this.#inventory.update({ log: this.#log.extent })
     }
+    return this.#inventory.save()
+  }
+
+  #removeRecords(id: bigint): Promise<void> {
+    return this.#inFolder(id, async (folder) => {
+      if (!(await this.#fileSystem.exists(folder))) return
+      await this.#fileSystem.remove(folder)
+      await this.#fileSystem.syncDirectory(dirname(folder))
+    })
+  }
+
+  async #inFolder<T>(id: bigint, work: (folder: string) => Promise<T>): Promise<T> {
+    const folder = this.#recordsOf(id)
+    let result: T | undefined
+    try {
+      await this.#fileWork.run(async () => {
+        result = await work(folder)
+      })
+    } catch (error) {
+      throw creationFailed(`accessing ${folder}`, error)
+    }
+    return result as T
+  }
+
+  #filesOf(id: bigint): RecordFiles {
+    const onDamage = (damage: ReplicaDamage) => this.#listener?.damaged(id, damage)
+    return new RecordFiles(this.#fileSystem, this.#recordsOf(id), onDamage)
   }
 
   #recordsOf(id: bigint): string {

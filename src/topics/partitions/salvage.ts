@@ -1,0 +1,186 @@
+import { join } from 'node:path'
+import { asBuffer } from '../../base/bytes.js'
+import { type FileSystem, readWholeFile } from '../../base/file-system.js'
+import type { Entry } from '../../consensus/raft/index.js'
+import { countRecords, encodeGap, headerOf, isGap } from './record-batch.js'
+import { intactBatchesIn, RecordFiles } from './record-files.js'
+import { endOffsetOf, type RecordBatch } from './record-store.js'
+import { Records } from './records.js'
+import { asideNumberOf, type GroupLog, namesIn, setRecordsAside } from './set-aside.js'
+
+/** Salvaged batches are written in chunks of this size. */
+const chunkBytes = 4 * 1024 * 1024
+
+/**
+ * Copies every readable batch of a damaged replica into new record files, at its original offset.
+ * Lost records between and after them become gaps. The old files are left set aside.
+ */
+export async function salvageRecords(
+  fileSystem: FileSystem,
+  folder: string,
+  log: GroupLog | undefined,
+): Promise<Records> {
+  await setRecordsAside(fileSystem, folder)
+  const replayed = new Records(new RecordFiles(fileSystem, folder), log?.checkpoint?.state)
+  const { placed, unplaced } = replay(replayed, log)
+  const copy = new Copy(new RecordFiles(fileSystem, folder), replayed.firstOffset)
+  const names = (await namesIn(fileSystem, folder)).filter((name) => asideNumberOf(name) > 0)
+  const sources = [...new Set(names.map(asideNumberOf))].map((number) => {
+    const paths = names.filter((name) => asideNumberOf(name) === number)
+    return batchesOf(fileSystem, folder, paths)
+  })
+  let knownEnd = replayed.endOffset
+  for await (const batch of merged([...sources, placed.values()])) {
+    knownEnd = Math.max(knownEnd, endOffsetOf(batch))
+    if (!isGap(batch.data)) await copy.add(batch)
+  }
+  for (const data of notCopied(unplaced, copy.last)) {
+    await copy.add({ baseOffset: knownEnd, data })
+    knownEnd += countRecords(data)
+  }
+  return copy.finish(knownEnd, replayed)
+}
+
+/** The offset after the last record that {@link salvageRecords} would keep at a known offset. */
+export async function salvageableEnd(
+  fileSystem: FileSystem,
+  folder: string,
+  log: GroupLog | undefined,
+): Promise<number> {
+  const replayed = new Records(new RecordFiles(fileSystem, folder), log?.checkpoint?.state)
+  const last = replay(replayed, log).placed.at(-1)
+  let end = last === undefined ? 0 : endOffsetOf(last)
+  const names = (await namesIn(fileSystem, folder)).filter((name) => name.includes('.records'))
+  for await (const batch of batchesOf(fileSystem, folder, names.slice(-2))) {
+    end = Math.max(end, endOffsetOf(batch))
+  }
+  return end
+}
+
+/**
+ * Applies the entries that follow the checkpoint. The offsets of batches after a missing entry are
+ * unknown, so these are `unplaced`.
+ */
+function replay(records: Records, log: GroupLog | undefined) {
+  const placed: RecordBatch[] = []
+  const unplaced: Buffer[] = []
+  let next = (log?.checkpoint?.snapshot.index ?? Number.NaN) + 1
+  for (const entry of log?.entries ?? []) {
+    const follows = entry.index === next
+    if (follows) next++
+    if (!hasData(entry)) continue
+    const data = asBuffer(entry.data)
+    const baseOffset = records.endOffset
+    if (follows) records.add(data)
+    else if (countRecords(data) > 0) unplaced.push(data)
+    if (records.endOffset > baseOffset) placed.push({ baseOffset, data })
+  }
+  return { placed, unplaced }
+}
+
+function hasData({ kind, data }: Entry): boolean {
+  return kind === 'normal' && data.length > 0
+}
+
+function summaryWith(summary: Buffer, firstOffset: number, sizeBytes: number): Buffer {
+  summary.writeBigUInt64LE(BigInt(sizeBytes), summary.writeBigUInt64LE(BigInt(firstOffset)))
+  return summary
+}
+
+/** Omits retried appends, and batches up to `last`, which the record files already had. */
+function notCopied(batches: readonly Buffer[], last: Buffer | undefined): Buffer[] {
+  const copied = last === undefined ? -1 : batches.findIndex((data) => data.equals(last))
+  const sequences = new Map<bigint, number>()
+  return batches.filter((data, at) => {
+    const { producerId, sequence } = headerOf(data)
+    if (producerId === 0n) return at > copied
+    if (sequence < (sequences.get(producerId) ?? 0)) return false
+    sequences.set(producerId, sequence + 1)
+    return at > copied
+  })
+}
+
+async function* batchesOf(fileSystem: FileSystem, folder: string, names: readonly string[]) {
+  for (const name of names) {
+    const file = await readWholeFile(fileSystem, join(folder, name))
+    yield* intactBatchesIn(file, Number.parseInt(name, 16))
+  }
+}
+
+/** Merges sources that are each in offset order. */
+async function* merged(
+  sources: readonly (AsyncIterator<RecordBatch> | Iterator<RecordBatch>)[],
+): AsyncGenerator<RecordBatch> {
+  const heads: (RecordBatch | undefined)[] = []
+  for (const source of sources) heads.push((await source.next()).value)
+  for (;;) {
+    const offsets = heads.map((head) => head?.baseOffset ?? Number.POSITIVE_INFINITY)
+    const at = offsets.indexOf(Math.min(...offsets))
+    const head = heads[at]
+    if (head === undefined) return
+    yield head
+    heads[at] = (await sources[at]?.next())?.value
+  }
+}
+
+/** Writes batches in offset order, skipping duplicates and filling holes with gaps. */
+class Copy {
+  /** The last batch that was added. */
+  last: Buffer | undefined
+  readonly #store: RecordFiles
+  #firstOffset: number
+  #endOffset: number
+  #sizeBytes = 0
+  #pending: RecordBatch[] = []
+  #writtenBytes = 0
+
+  constructor(store: RecordFiles, firstOffset: number) {
+    this.#store = store
+    this.#firstOffset = firstOffset
+    this.#endOffset = firstOffset
+  }
+
+  async add(batch: RecordBatch): Promise<void> {
+    if (batch.baseOffset < this.#endOffset) return
+    this.#skipTo(batch.baseOffset)
+    this.#push(batch)
+    this.last = batch.data
+    if (this.#sizeBytes - this.#writtenBytes >= chunkBytes) await this.#write()
+  }
+
+  /** The result takes its producer state from `replayed`. */
+  async finish(endOffset: number, replayed: Records): Promise<Records> {
+    this.#skipTo(endOffset)
+    await this.#write()
+    const records = new Records(this.#store)
+    const summary = summaryWith(replayed.summary, this.#firstOffset, this.#sizeBytes)
+    await records.beginTransfer({ offset: endOffset, endOffset, summary })
+    records.completeTransfer()
+    return records
+  }
+
+  #skipTo(offset: number): void {
+    if (this.last === undefined) {
+      this.#firstOffset = offset
+      this.#endOffset = offset
+      this.#store.skipTo(offset)
+    }
+    while (this.#endOffset < offset) {
+      const count = Math.min(offset - this.#endOffset, 0xffff_ffff)
+      const { dateMs } = headerOf(this.last as Buffer)
+      this.#push({ baseOffset: this.#endOffset, data: encodeGap(count, dateMs) })
+    }
+  }
+
+  #push(batch: RecordBatch): void {
+    this.#pending.push(batch)
+    this.#sizeBytes += batch.data.length
+    this.#endOffset = endOffsetOf(batch)
+  }
+
+  async #write(): Promise<void> {
+    if (this.#pending.length > 0) await this.#store.append(this.#pending)
+    this.#pending = []
+    this.#writtenBytes = this.#sizeBytes
+  }
+}
