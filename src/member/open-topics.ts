@@ -13,6 +13,10 @@ export function openTopics(data: OpenedData): Topics {
   const { clock, disk, logger } = data.environment
   const { store, peers, storage, work } = data
   const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
+  const hadTopics = store.isPrefixReserved
+  const { commit } = store.getRaftStatus()
+  // Entries up to the stored commit index may have created replicas in an earlier run.
+  const isNew = () => !data.hasData || (!hadTopics && store.getRaftStatus().applied > commit)
   return new Topics({
     store,
     network: peers,
@@ -21,11 +25,11 @@ export function openTopics(data: OpenedData): Topics {
     counts: work.topics,
     brokerTimeoutSeconds: Math.ceil(timeoutMs / 1000),
     openBackup: storage && (() => disk.openTopicsBackup(`${storage.directory}/topics-backup`)),
-    openGroups: () => openPartitions(data),
+    openGroups: () => openPartitions(data, isNew()),
   })
 }
 
-async function openPartitions(data: OpenedData): Promise<PartitionGroups> {
+async function openPartitions(data: OpenedData, isNew: boolean): Promise<PartitionGroups> {
   const { environment, fatalErrors, identity, peers, storage } = data
   const { clock, random, tuning } = environment
   const logger = environment.logger.with({ caller: 'member/open-topics.ts' })
@@ -42,6 +46,7 @@ async function openPartitions(data: OpenedData): Promise<PartitionGroups> {
       fileSystem: storage.fileSystem,
       directory: `${storage.directory}/partitions`,
       segmentBytes: storage.segmentBytes,
+      isNew,
     },
     space: data.space.log,
     hasSpaceAlarm: () =>
@@ -50,6 +55,8 @@ async function openPartitions(data: OpenedData): Promise<PartitionGroups> {
       logger.error('disk full; partitions on this member reject records until there is space', {
         error,
       }),
+    onLogRewritten: ({ file, reason }) =>
+      logger.warn('rewrote the damaged partition log; no records were lost', { file, reason }),
     onFatal: (error) => fatalErrors.report(isError(error) ? error : new Error(messageOf(error))),
   })
   return tuning?.wrapPartitions?.(groups) ?? groups

@@ -53,6 +53,8 @@ export interface PartitionGroupsOptions extends PartitionSpaceOptions {
   readonly onFatal: (error: unknown) => void
   /** Called when the disk is full. Local replicas stay readable, and resume once there is space. */
   readonly onOutOfSpace?: ((error: MetastoreError) => void) | undefined
+  /** Called when the scrub has found the shared log damaged, and has rewritten it without loss. */
+  readonly onLogRewritten?: ((damage: ReplicaDamage) => void) | undefined
   /** Defers a callback until the event loop has handled pending I/O. Defaults to `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }
@@ -63,7 +65,7 @@ const maxNewBytes = 64 * 1024 * 1024
 
 /**
  * Opens the storage. Groups must be started explicitly.
- * @throws MetastoreError `log-corrupt`, `data-directory-unusable`, `no-space`, `disk-failed`
+ * @throws MetastoreError `data-directory-unusable`, `no-space`, `disk-failed`
  */
 export async function openPartitionGroups(
   options: PartitionGroupsOptions,
@@ -111,7 +113,10 @@ export class PartitionGroups {
       resumed: () => this.#resumeAll(),
     })
     this.#storage = storage
-    storage.attach((id) => this.#replicas.get(id))
+    storage.attach((id) => this.#replicas.get(id), {
+      damaged: (id, damage) => this.reportDamage(id, damage),
+      logRewritten: (damage) => options.onLogRewritten?.(damage),
+    })
     this.#scheduler = new ReadyScheduler(
       options.defer ?? ((callback) => void setImmediate(callback)),
     )

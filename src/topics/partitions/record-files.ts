@@ -56,7 +56,11 @@ export class RecordFiles implements RecordStore {
   readonly #onDamage: ((damage: ReplicaDamage) => void) | undefined
 
   /** `onDamage` is called just before a method throws a {@link DamageError}. */
-  constructor(fileSystem: FileSystem, directory: string, onDamage?: (damage: ReplicaDamage) => void) {
+  constructor(
+    fileSystem: FileSystem,
+    directory: string,
+    onDamage?: (damage: ReplicaDamage) => void,
+  ) {
     this.#onDamage = onDamage
     this.#fileSystem = fileSystem
     this.#directory = directory
@@ -348,7 +352,9 @@ function baseOffsetAt(bytes: Buffer, header: number): number {
 }
 
 function filesAmong(names: readonly string[]): number[] {
-  return names.filter((name) => recordFilePattern.test(name)).map((name) => Number.parseInt(name, 16))
+  return names
+    .filter((name) => recordFilePattern.test(name))
+    .map((name) => Number.parseInt(name, 16))
 }
 
 function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {

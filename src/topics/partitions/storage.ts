@@ -15,18 +15,25 @@ import {
 } from '../../consensus/raft/index.js'
 import { creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import type { GroupWrite, OpenedSharedLog, SharedLog } from '../../consensus/wal/shared-log.js'
-import type { ReplicaDamage } from './damage.js'
-import { RecordFiles } from './record-files.js'
-import { MemoryRecordStore } from './record-store.js'
-import { Records } from './records.js'
 import { AsideLogs } from './aside-logs.js'
 import { TransferQueue } from './catch-up.js'
 import { findMissingRecords, scrubLog, scrubRecords } from './checks.js'
+import type { ReplicaDamage } from './damage.js'
 import { Inventory } from './inventory.js'
 import { openLog } from './open-log.js'
+import { RecordFiles } from './record-files.js'
+import { MemoryRecordStore } from './record-store.js'
+import { Records } from './records.js'
 import { salvageableEnd, salvageRecords } from './salvage.js'
 import { type Pace, startScrub } from './scrub.js'
-import { GroupLog, hasRemains, namesIn, readRemains, removeAside, setReplicaAside } from './set-aside.js'
+import {
+  GroupLog,
+  hasRemains,
+  namesIn,
+  readRemains,
+  removeAside,
+  setReplicaAside,
+} from './set-aside.js'
 
 /** Marks quarantined groups. Their data stays in place, because part of it is in the shared log. */
 const quarantineFolder = 'unknown'
@@ -189,7 +196,10 @@ export class DiskStorage implements PartitionStorage {
 
   static async open(options: DiskOptions): Promise<DiskStorage> {
     const inventory = await Inventory.read(options.fileSystem, `${options.directory}.inventory`)
-    const opened = await openLog({ ...options, directory: join(options.directory, 'log') }, inventory)
+    const opened = await openLog(
+      { ...options, directory: join(options.directory, 'log') },
+      inventory,
+    )
     const storage = new DiskStorage(options, opened, inventory)
     try {
       for (const id of opened.removed) {
@@ -205,7 +215,11 @@ export class DiskStorage implements PartitionStorage {
   }
 
   get groupIds(): readonly bigint[] {
-    const ids = new Set([...this.#inventory.replicas.keys(), ...this.#groups.keys(), ...this.#removing])
+    const ids = new Set([
+      ...this.#inventory.replicas.keys(),
+      ...this.#groups.keys(),
+      ...this.#removing,
+    ])
     return [...ids].filter((id) => !this.#quarantined.has(id))
   }
 
@@ -242,7 +256,13 @@ export class DiskStorage implements PartitionStorage {
     const records = new Records(this.#filesOf(id), checkpoint.state)
     // The log already shows that the replica exists, so a full disk need not keep it from starting.
     await this.#list(id).catch(() => {})
-    return { isNew: false, checkpoint: checkpoint.snapshot, hardState, entries: [...entries], records }
+    return {
+      isNew: false,
+      checkpoint: checkpoint.snapshot,
+      hardState,
+      entries: [...entries],
+      records,
+    }
   }
 
   markDamaged(id: bigint, damage: ReplicaDamage): Promise<void> {
