@@ -23,6 +23,8 @@ export function openTopics(data: OpenedData): Topics {
     clock,
     logger,
     counts: work.topics,
+    heapBytes: data.environment.heapBytes,
+    maxReplicas: data.configuration.maxPartitionReplicas,
     brokerTimeoutSeconds: Math.ceil(timeoutMs / 1000),
     openBackup: storage && (() => disk.openTopicsBackup(`${storage.directory}/topics-backup`)),
     openGroups: () => openPartitions(data, isNew()),
