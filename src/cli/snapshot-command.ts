@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { configurationError } from '../base/errors.js'
-import { excerpt } from '../base/quoting.js'
+import { escapeControls, excerpt } from '../base/quoting.js'
 import { readConfiguration } from '../member/configuration/index.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from '../member/restore.js'
+import { findRecords } from '../member/restore-topics.js'
+import { recordsPathOf, SavedTopics } from '../topics/backup/index.js'
 import type { Subcommand } from './command-line.js'
-import { counted, printLine } from './printing.js'
+import { counted, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 
@@ -34,7 +36,7 @@ export async function restoreSnapshot(
     )
   }
   const onRestored = (changes: number) => progress.show(`restoring: ${counted(changes, 'change')}`)
-  const { revision, changes, leases } = await restoreDataDirectory({
+  const { revision, changes, leases, topics, records } = await restoreDataDirectory({
     path,
     configuration,
     raisedBy: raise,
@@ -45,7 +47,19 @@ export async function restoreSnapshot(
     stdout,
     `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
   )
+  if (records !== undefined) {
+    printLine(
+      stdout,
+      `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+    )
+  }
   printLine(stdout, `revision ${revision}`)
+  if (records === undefined && topics > 0) {
+    printProblem(
+      stderr,
+      `the records of ${counted(topics, 'topic')} are left out because ${recordsPathOf(path)} does not exist; partitions start empty`,
+    )
+  }
 }
 
 function describe(path: string, progress: ProgressLine): Promise<string> {
@@ -55,6 +69,13 @@ function describe(path: string, progress: ProgressLine): Promise<string> {
     const { revision, compactedRevision, auth, hasChecksum } = snapshot
     const { storageVersion = 'before 3.6' } = snapshot
     const history = compactedRevision < 0 ? 'all' : `from revision ${compactedRevision}`
+    const topics = await SavedTopics.read(snapshot)
+    const records = (await findRecords(path, snapshot, topics))?.summary
+    const recordsPath = escapeControls(recordsPathOf(path))
+    const recordsLine =
+      records === undefined
+        ? `records: left out (${recordsPath} does not exist)`
+        : `records: ${records.records} in ${recordsPath} (checksum valid)`
     return [
       `revision: ${revision}`,
       `history: ${history}`,
@@ -64,6 +85,9 @@ function describe(path: string, progress: ProgressLine): Promise<string> {
       `bytes: ${sizeBytes}`,
       `storage version: ${excerpt(storageVersion)}`,
       `checksum: ${hasChecksum ? 'valid' : 'none'}`,
+      ...(topics.count > 0 || records !== undefined
+        ? [`topics: ${topics.count}`, recordsLine]
+        : []),
     ].join('\n')
   })
 }

@@ -1,12 +1,21 @@
+import { TopicsService } from '../api/grpc/index.js'
 import { systemFileSystem } from '../base/file-system.js'
 import { ProcessRef } from '../base/process-ref.js'
-import { readSnapshot } from '../client/index.js'
-import { writeSnapshotFile } from '../store/backup/index.js'
+import { connectStore, readSnapshot } from '../client/index.js'
+import {
+  type ExportRecords,
+  recordsPathOf,
+  type SavedBackup,
+  saveBackup,
+} from '../topics/backup/index.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
 import type { Subcommand } from './command-line.js'
-import { counted, printLine } from './printing.js'
+import { counted, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
+
+/** For one page of records. Outlasts the server's wait for a partition leader. */
+const timeoutMs = 30_000
 
 /**
  * Runs `metastore snapshot save`.
@@ -16,18 +25,60 @@ export async function saveSnapshot(command: Subcommand, process: CommandProcess)
   const [path = ''] = command.operands
   const flags = new ClientFlags(command.flags, process.env)
   const progress = new ProgressLine(process.stderr)
+  const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
+  const signal = stopSignal(process)
+  const store = flags.has('include-records')
+    ? connectStore(endpoints, { timeoutMs, ...options })
+    : undefined
+  let records = 0
+  const exportRecords: ExportRecords | undefined =
+    store &&
+    (async (request) => {
+      const callOptions = { signal, repeatable: true }
+      const page = await store.call(TopicsService.exportRecords, request, callOptions)
+      records += page.nextOffset - page.offset
+      progress.show(`saving: ${counted(records, 'record')}`)
+      return page
+    })
   // Client sockets do not keep the process alive.
   const saving = new ProcessRef().during(
-    writeSnapshotFile({
+    saveBackup({
       files: systemFileSystem,
       path,
-      responses: readSnapshot(flags.endpoints(), flags.connectOptions(), stopSignal(process)),
+      responses: readSnapshot(endpoints, options, signal),
       onProgress: (writtenBytes, totalBytes) => progress.showBytes(writtenBytes, totalBytes),
+      exportRecords,
     }),
   )
-  const { revision, changes, leases } = await saving.finally(() => progress.clear())
+  const saved = await saving.finally(() => {
+    progress.clear()
+    store?.close()
+  })
+  report(saved, path, process)
+}
+
+function report(saved: SavedBackup, path: string, { stdout, stderr }: CommandProcess): void {
+  const { revision, changes, leases, records } = saved
+  const topics = counted(saved.topics, 'topic')
   printLine(
-    process.stdout,
+    stdout,
     `saved revision ${revision} with ${counted(changes, 'change')} and ${counted(leases, 'lease')} to ${path}`,
   )
+  if (records !== undefined) {
+    printLine(stdout, `saved ${counted(records.records, 'record')} in ${topics} to ${records.path}`)
+  } else if (saved.topics > 0) {
+    printProblem(
+      stderr,
+      `the records of ${topics} are left out; add --include-records to save them`,
+    )
+  }
+  for (const name of saved.deletedTopics) {
+    printProblem(
+      stderr,
+      `topic ${name} was deleted during the save, so records are missing from it`,
+    )
+  }
+  if (saved.removedRecords) {
+    printProblem(stderr, `removed ${recordsPathOf(path)}, which belonged to the replaced snapshot`)
+  }
 }

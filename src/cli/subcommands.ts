@@ -46,7 +46,10 @@ const snapshot: CommandDefinition = {
       summary: 'Save a snapshot of a running server',
       details: 'Uses the first endpoint to respond. Authentication requires the root role.',
       operands: [file],
-      flags: clientFlags,
+      flags: [
+        flag('--include-records', 'Also save topic records, in <file>.records'),
+        ...clientFlags,
+      ],
     },
     {
       name: 'status',
@@ -59,7 +62,8 @@ const snapshot: CommandDefinition = {
       name: 'restore',
       summary: "Create a new member's data directory from a snapshot",
       details:
-        `${fileKinds} To restore a cluster, restore every member from the same file.\n\n` +
+        `${fileKinds} To restore a cluster, restore every member from the same file. ` +
+        'Topic records are restored from <file>.records, if it exists.\n\n' +
         'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
         '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
         '--initial-cluster-token.',

@@ -122,9 +122,11 @@ export class Bootstrap {
         `${this.#options?.dataDirectory}: was just initialized by another member`,
       )
     }
+    // A cluster that was restored with records does not have the ID that its initial members imply.
+    const clusterId = clusterIdOf(this.identity.founders.map(({ id }) => id))
     if (
       this.#configured.source !== undefined &&
-      !isSameMember(this.identity, this.#configured.identity)
+      !isSameMember({ ...this.identity, clusterId }, this.#configured.identity)
     ) {
       logger.warn(
         '--initial-cluster has no effect: the data directory already records the initial members',

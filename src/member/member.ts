@@ -1,5 +1,6 @@
 import { clusterStatus } from '../api/grpc/index.js'
 import type { ReplicatedStore } from '../store/index.js'
+import type { Topics } from '../topics/controller/index.js'
 import { ClusterWait } from './cluster-wait.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
@@ -77,9 +78,9 @@ export class Member {
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
-      const host = await serveClients(data)
+      const { host, topics } = await serveClients(data)
       if (data.hasData) check.checkAfterStart()
-      startBackups(data)
+      startBackups(data, topics)
       fatalErrors.startEnded()
       return new Member(data, host)
     } catch (error) {
@@ -118,7 +119,7 @@ export class Member {
  * Serves clients once a leader is known and the log is applied, or after
  * `--wait-cluster-ready-timeout`, as in etcd.
  */
-async function serveClients(data: OpenedData): Promise<ClientListener> {
+async function serveClients(data: OpenedData): Promise<{ host: ClientListener; topics: Topics }> {
   const { clock, network, logger, signal, prepare } = data.environment
   const { configuration, cleanup, store, identity, tls, work, statuses } = data
   const clusterWait = new ClusterWait({
@@ -155,7 +156,7 @@ async function serveClients(data: OpenedData): Promise<ClientListener> {
     const fields = { quotaBytes, quotaUsedBytes }
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
-  return host
+  return { host, topics }
 }
 
 function startCorruptionCheck(data: OpenedData): CorruptionCheck {
@@ -175,13 +176,14 @@ function startCorruptionCheck(data: OpenedData): CorruptionCheck {
   return check
 }
 
-function startBackups(data: OpenedData): void {
+function startBackups(data: OpenedData, topics: Topics): void {
   const { configuration, cleanup, store, work, statuses } = data
   const { clock, disk, logger } = data.environment
   if (configuration.backups === undefined) return
   const backups = new ScheduledBackups({
     configuration: configuration.backups,
     store,
+    topics,
     work,
     logger,
     files: disk.fileSystem,

@@ -17,9 +17,11 @@ import {
   restoreContents,
   type StateContents,
 } from '../store/mvcc/index.js'
+import { type RecordsSummary, RestorePlan, SavedTopics } from '../topics/backup/index.js'
 import { configuredIdentity } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { DataDirectory, directoryError, recordFileName } from './data-directory/data-directory.js'
+import { findRecords, type PlannedRecords, restorePartitions } from './restore-topics.js'
 import { systemDisk } from './system/disk.js'
 
 /**
@@ -66,11 +68,15 @@ export interface Restored {
   readonly revision: number
   readonly changes: number
   readonly leases: number
+  readonly topics: number
+  /** Undefined if the snapshot has no records file. */
+  readonly records: RecordsSummary | undefined
 }
 
 /**
  * Creates the data directory for a member of a new cluster from a snapshot. All members must be
- * restored from the same snapshot. The directory is completed only if the whole snapshot is valid.
+ * restored from the same snapshot. The directory is completed only if the whole snapshot is valid,
+ * and so is its records file, if there is one.
  * @throws MetastoreError `data-directory-unusable` if data already exists; `data-corrupt`, naming
  * the file; `no-space`, `disk-failed`
  */
@@ -90,8 +96,25 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   if ((await DataDirectory.inspect(target)) !== undefined) {
     throw directoryError(`data directory ${dataDirectory}: already contains member data`)
   }
-  const revision = Math.max(snapshot.revision, snapshot.compactedRevision) + raisedBy
+  const savedRevision = Math.max(snapshot.revision, snapshot.compactedRevision)
+  const topics = await SavedTopics.read(snapshot).catch(nameFile(path))
+  // A damaged snapshot must not be reported as a mismatched records file.
+  const found = await findRecords(path, snapshot, topics).catch(async (error: unknown) => {
+    await snapshot.checkChecksum().catch(nameFile(path))
+    throw error
+  })
   const read = new ReadContents(snapshot, options)
+  let { identity } = configured
+  let contents: StateContents = read
+  let records: PlannedRecords | undefined
+  if (found !== undefined && topics.count > 0) {
+    const plan = new RestorePlan(topics, identity.founders, savedRevision + 1)
+    const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
+    identity = { ...identity, clusterId }
+    contents = plan.applyTo(read)
+    records = { source: found.source, plan }
+  }
+  const revision = savedRevision + (records === undefined ? 0 : 1) + raisedBy
   const created: string[] = []
   for (const folder of folders) if (!(await files.exists(folder))) created.push(folder)
   try {
@@ -99,11 +122,12 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
       disk: systemDisk,
       dataDirectory: join(dataDirectory, buildingFolder),
       walDirectory: walDirectory && join(walDirectory, buildingFolder),
-      configured,
+      configured: { ...configured, identity },
     })
     try {
-      await fill(directory, raisedBy === 0 ? read : raiseRevision(read, revision))
+      await fill(directory, raisedBy === 0 ? contents : raiseRevision(contents, revision))
       await snapshot.checkChecksum().catch(nameFile(path))
+      if (topics.count > 0) await restorePartitions(directory, records)
     } finally {
       await directory.close()
     }
@@ -114,7 +138,8 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   } finally {
     for (const folder of folders) await files.remove(join(folder, buildingFolder))
   }
-  return { revision, changes: read.changeCount, leases: read.leaseCount }
+  const { changeCount: changes, leaseCount: leases } = read
+  return { revision, changes, leases, topics: topics.count, records: found?.summary }
 }
 
 /** Counts the items read from a snapshot, and adds the file name to errors. */

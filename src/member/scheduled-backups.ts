@@ -4,9 +4,10 @@ import type { Clock, Timer } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { FileSystem } from '../base/file-system.js'
 import type { Logger } from '../base/logger.js'
-import { writeSnapshotFile } from '../store/backup/index.js'
 import type { ReplicatedStore } from '../store/index.js'
-import type { GetClusterStatusResponse, MemberStatus } from '../wire/index.js'
+import { recordsPathOf, type SavedBackup, saveBackup } from '../topics/backup/index.js'
+import type { Topics } from '../topics/controller/index.js'
+import type { ExportRecordsRequest, GetClusterStatusResponse, MemberStatus } from '../wire/index.js'
 import type { BackupConfiguration } from './configuration/index.js'
 
 export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
@@ -14,6 +15,7 @@ export type BackupCounts = Pick<WorkCounts, 'lastBackupMs' | 'isBackupFailing'>
 export interface ScheduledBackupsOptions {
   readonly configuration: BackupConfiguration
   readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
+  readonly topics: Pick<Topics, 'exportRecords'>
   readonly clusterStatus: (signal: AbortSignal) => Promise<GetClusterStatusResponse>
   readonly files: FileSystem
   readonly clock: Clock
@@ -30,12 +32,14 @@ const checkIntervalMs = 60_000
 /**
  * Names contain a timestamp, so they sort chronologically: metastore-2026-01-31T23-59-59.999Z.db
  */
-const namePattern = /^metastore-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.db(\..+\.part)?$/
+const namePattern =
+  /^metastore-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.db(\.records|\..+\.part)?$/
 
 interface Backup {
   readonly name: string
   readonly dateMs: number
-  readonly isPart: boolean
+  /** A `part` is a temporary file. */
+  readonly kind: 'snapshot' | 'records' | 'part'
 }
 
 /**
@@ -62,6 +66,8 @@ export class ScheduledBackups {
   readonly #closing = new AbortController()
   #timer: Timer | undefined
   #checking: Promise<void>
+  /** The last backup that this member wrote should have had records, but has none. */
+  #lacksRecords = false
 
   constructor(options: ScheduledBackupsOptions) {
     this.#options = {
@@ -83,7 +89,7 @@ export class ScheduledBackups {
     const { configuration, clock, logger, work } = this.#options
     try {
       await this.#saveIfDue()
-      work.isBackupFailing = false
+      work.isBackupFailing = this.#lacksRecords
     } catch (error) {
       if (this.#closing.signal.aborted) return
       work.isBackupFailing = true
@@ -100,7 +106,11 @@ export class ScheduledBackups {
     const { configuration, store, files, dateMs, work, logger, clusterStatus } = this.#options
     const { directory, everyMs } = configuration
     await files.makeDirectory(directory)
-    work.lastBackupMs = (await this.#list()).findLast(({ isPart }) => !isPart)?.dateMs
+    const backups = await this.#list()
+    const last = backups.findLast(({ kind }) => kind === 'snapshot')
+    work.lastBackupMs = last?.dateMs
+    // Another member may have written a complete backup since.
+    if (last !== undefined && hasRecords(last, backups)) this.#lacksRecords = false
     const startMs = dateMs()
     const isDue = work.lastBackupMs === undefined || startMs - work.lastBackupMs >= everyMs
     if (!isDue) return
@@ -112,21 +122,66 @@ export class ScheduledBackups {
     await store.range({ key: Buffer.of(0) }, { signal })
     const name = `metastore-${new Date(startMs).toISOString().replaceAll(':', '-')}.db`
     const path = join(directory, name)
-    const responses = store.snapshot({ signal })
-    const { revision, sizeBytes } = await writeSnapshotFile({ files, path, responses })
+    const { revision, sizeBytes, topics, records, deletedTopics } = await this.#save(path)
     const lastAgeSeconds = work.lastBackupMs && Math.round((startMs - work.lastBackupMs) / 1000)
     work.lastBackupMs = startMs
-    logger.info('saved backup', { path, revision, sizeBytes, lastAgeSeconds })
+    logger.info('saved backup', {
+      path,
+      revision,
+      sizeBytes,
+      lastAgeSeconds,
+      records: records?.records,
+    })
+    if (topics > 0 && !configuration.includesRecords) {
+      logger.warn('topic records are left out of the backup; set --backup-include-records', {
+        path,
+        topics,
+      })
+    }
+    for (const topic of deletedTopics) {
+      logger.warn('topic was deleted during the backup, so records are missing from it', {
+        path,
+        topic,
+      })
+    }
     await this.#removeOld()
   }
 
-  /** Removes old backups and partial files left by crashes. */
+  /** An unavailable partition does not prevent the backup of keys. */
+  async #save(path: string): Promise<SavedBackup> {
+    const { configuration, store, topics, files, logger } = this.#options
+    const { signal } = this.#closing
+    const exportRecords = (request: ExportRecordsRequest) =>
+      topics.exportRecords(request, { signal })
+    const saved = await saveBackup({
+      files,
+      path,
+      responses: store.snapshot({ signal }),
+      exportRecords: configuration.includesRecords ? exportRecords : undefined,
+      onRecordsFailure: (error) => {
+        signal.throwIfAborted()
+        logger.error('backup of topic records failed; they are left out', { path, error })
+      },
+    })
+    this.#lacksRecords = configuration.includesRecords && saved.records === undefined
+    return saved
+  }
+
+  /**
+   * Removes old backups and files left by crashes. While records cannot be saved, the newest backup
+   * that has them is kept too.
+   */
   async #removeOld(): Promise<void> {
     const { configuration, files } = this.#options
     const backups = await this.#list()
-    const old = backups.filter(({ isPart }) => !isPart).slice(0, -configuration.keep)
-    for (const { name } of [...old, ...backups.filter(({ isPart }) => isPart)]) {
-      await files.remove(join(configuration.directory, name))
+    const snapshots = backups.filter(({ kind }) => kind === 'snapshot')
+    const kept = snapshots.slice(-configuration.keep)
+    const complete = this.#lacksRecords && snapshots.findLast((each) => hasRecords(each, backups))
+    if (complete) kept.push(complete)
+    const keptNames = new Set(kept.flatMap(({ name }) => [name, recordsPathOf(name)]))
+    // A snapshot sorts before its records file, so a crash cannot leave it without one.
+    for (const { name } of backups) {
+      if (!keptNames.has(name)) await files.remove(join(configuration.directory, name))
     }
   }
 
@@ -139,10 +194,15 @@ export class ScheduledBackups {
     const names = await files.list(configuration.directory)
     const latestMs = this.#options.dateMs() + configuration.everyMs
     return names.flatMap((name) => {
-      const [, hour, minute, second, part] = namePattern.exec(name) ?? []
+      const [, hour, minute, second, suffix] = namePattern.exec(name) ?? []
       if (hour === undefined) return []
       const dateMs = Date.parse(`${hour}:${minute}:${second}`)
-      return dateMs <= latestMs ? { name, dateMs, isPart: part !== undefined } : []
+      const kind = suffix === undefined ? 'snapshot' : suffix === '.records' ? 'records' : 'part'
+      return dateMs <= latestMs ? { name, dateMs, kind } : []
     })
   }
+}
+
+function hasRecords(snapshot: Backup, backups: readonly Backup[]): boolean {
+  return backups.some(({ name }) => name === recordsPathOf(snapshot.name))
 }

@@ -52,7 +52,7 @@ test('a member writes a backup when the last one is old enough, and keeps the ne
   await using folder = await temporaryFolder('backups')
   await using server = await createMetastore()
   const directory = `${folder.path}/backups`
-  const configuration = { directory, everyMs: 2 * minuteMs, keep: 2 }
+  const configuration = { directory, everyMs: 2 * minuteMs, keep: 2, includesRecords: false }
   const clock = new FakeClock()
   const lines: Line[] = []
   const member = { cluster: 'L', isBroken: false }

@@ -31,6 +31,7 @@ const mayImport: Record<string, readonly string[]> = {
     'consensus/driver',
     'wire',
   ],
+  'topics/backup': ['topics/controller', 'store/backup', 'store/mvcc', 'wire'],
   'api/grpc': ['topics/controller', 'store', 'client/concurrency', 'net/rpc', 'wire'],
   'api/http': ['api/grpc', 'topics/controller', 'store', 'net/rpc', 'net/http2', 'wire'],
   'member/migrations': [
@@ -45,6 +46,7 @@ const mayImport: Record<string, readonly string[]> = {
     'member/migrations',
     'api/grpc',
     'api/http',
+    'topics/backup',
     'topics/controller',
     'topics/partitions',
     'store',
@@ -59,7 +61,7 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
-  cli: ['member', 'api/grpc', 'store/backup', 'client', 'wire'],
+  cli: ['member', 'api/grpc', 'topics/backup', 'client', 'wire'],
   ui: [],
 }
 const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch']

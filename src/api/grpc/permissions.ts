@@ -28,6 +28,7 @@ const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'roo
   'metastore.v1.Topics': 'by-keys',
   'metastore.v1.Topics/RegisterBroker': 'root',
   'metastore.v1.Topics/UnregisterBroker': 'root',
+  'metastore.v1.Topics/ExportRecords': 'root',
   'metastore.v1.Topics/ListBrokers': 'users',
 }
 

@@ -33,6 +33,7 @@ export function topicsRoutes(topics: Topics): Route[] {
     ),
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
+    storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
     storeRoute(service.append, (request, options) => topics.append(request, options)),
     unary(service.read, (request, context) => topics.read(request, readOptions(context))),
     followRoute(topics),

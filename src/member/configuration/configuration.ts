@@ -136,6 +136,7 @@ export interface BackupConfiguration {
   readonly everyMs: number
   /** Number of backups to keep. */
   readonly keep: number
+  readonly includesRecords: boolean
 }
 
 /**
@@ -224,7 +225,12 @@ function backupConfiguration(values: SettingValues): BackupConfiguration | undef
   const directory = values['backup-directory']
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep } = values
-  return { directory: resolve(directory), everyMs, keep }
+  return {
+    directory: resolve(directory),
+    everyMs,
+    keep,
+    includesRecords: values['backup-include-records'],
+  }
 }
 
 type WebSettings = Pick<

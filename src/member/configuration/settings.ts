@@ -229,6 +229,10 @@ export const settings = {
     defaultText: '7',
     schema: integer(1, 1_000_000),
   }),
+  'backup-include-records': backups.boolean(
+    false,
+    'Also save topic records, in a file beside each backup',
+  ),
   'max-txn-ops': limits.setting<number>({
     placeholder: '<count>',
     description:

@@ -317,6 +317,12 @@ export class EtcdSnapshot implements StateContents {
     throw new MetastoreError('data-corrupt', 'damaged: SHA-256 checksum mismatch')
   }
 
+  /** The SHA-256 at the end of the file, if any. Not verified. */
+  async checksum(): Promise<Buffer | undefined> {
+    if (!this.hasChecksum) return undefined
+    return this.#file.read(checksumBytes, (await this.#file.size()) - checksumBytes)
+  }
+
   leases(): AsyncGenerator<Lease[], void> {
     return each(this.#bolt.rows('lease'), ({ value }) => {
       const { id, ttl, remainingTtl } = readable('lease', () => StoredLease.decode(value))

@@ -1,2 +1,7 @@
-export { EtcdSnapshot, encodeSnapshot, raiseRevision } from './etcd-snapshot.js'
-export { writeSnapshotFile } from './snapshot-file.js'
+export {
+  EtcdSnapshot,
+  encodeSnapshot,
+  raiseRevision,
+  type SnapshotSummary,
+} from './etcd-snapshot.js'
+export { type SnapshotFileOptions, writeSnapshotFile } from './snapshot-file.js'

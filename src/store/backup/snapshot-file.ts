@@ -12,6 +12,8 @@ export interface SnapshotFileOptions {
   /** The file's chunks, followed by its SHA-256. */
   readonly responses: AsyncIterable<SnapshotResponse>
   readonly onProgress?: (writtenBytes: number, totalBytes: number) => void
+  /** Runs once the snapshot is verified. If it rejects, the file is discarded. */
+  readonly beforeRename?: (snapshot: EtcdSnapshot) => Promise<void>
 }
 
 /**
@@ -38,7 +40,7 @@ export async function writeSnapshotFile(options: SnapshotFileOptions): Promise<S
 
 async function fill(
   file: FileHandle,
-  { responses, onProgress }: SnapshotFileOptions,
+  { responses, onProgress, beforeRename }: SnapshotFileOptions,
 ): Promise<SnapshotSummary> {
   let writtenBytes = 0
   for await (const { blob, remainingBytes } of responses) {
@@ -54,5 +56,7 @@ async function fill(
       'snapshot is incomplete: its SHA-256 checksum is missing',
     )
   }
-  return await snapshot.check()
+  const summary = await snapshot.check()
+  await beforeRename?.(snapshot)
+  return summary
 }

@@ -7,6 +7,8 @@ import {
   BrokerDone,
   type BrokerRequest,
   DescribeQuorumResponse,
+  type ExportRecordsRequest,
+  ExportRecordsResponse,
   FollowerStatus,
   ImpairmentsResponse,
   ReadResponse,
@@ -126,6 +128,19 @@ export class LocalBroker {
     return DescribeQuorumResponse.create({ replicas })
   }
 
+  async #export(
+    groupId: bigint,
+    request: ExportRecordsRequest,
+    signal: CancelSignal,
+  ): Promise<Buffer> {
+    const { groups } = this
+    // As for a read, a backup has every append that was acknowledged before it.
+    if (groups.status(groupId)?.isRetired !== true)
+      await groups.confirmLeadership(groupId, { signal })
+    const page = await groups.exportRecords(groupId, request)
+    return ExportRecordsResponse.encode(ExportRecordsResponse.create(page))
+  }
+
   async #handle(request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     const { append, read, targetId, started, stopped, groupId = 0n } = request
     const { groups, reconciler } = this
@@ -139,6 +154,8 @@ export class LocalBroker {
       const { roomBytes = 0 } = request
       return ReadResponse.encode(await readAsLeader(groups, { groupId, read, roomBytes }, signal))
     }
+    if (request.exportRecords !== undefined)
+      return this.#export(groupId, request.exportRecords, signal)
     if (request.quorum !== undefined) {
       return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
     }

@@ -7,6 +7,8 @@ import type { CallOptions } from '../../store/index.js'
 import {
   AppendRequest,
   AppendResponse,
+  type ExportRecordsRequest,
+  ExportRecordsResponse,
   type ReadRequest,
   type ReadResponse,
 } from '../../wire/index.js'
@@ -122,6 +124,29 @@ export class PartitionCalls {
       return this.#askLeader(called, options, ask, waitMs)
     }
     return new BudgetedReads(this.#readMemory, askLeader, request, options.delivery)
+  }
+
+  /** Reads a page of batches for a backup. @throws MetastoreError `partition-leaderless` */
+  async exportRecords(
+    request: ExportRecordsRequest,
+    options: CallOptions,
+  ): Promise<ExportRecordsResponse> {
+    const { topic, topicId, partition } = request
+    const { broker, refresh } = this.#parts
+    // A stale cache must not make the topic look deleted.
+    if (broker.metadata.topics.get(topic)?.id !== topicId) await refresh(topic, options)
+    try {
+      const response = await this.#askLeader(
+        { topic, topicId, partition },
+        options,
+        (leader, groupId, signal) =>
+          broker.ask(leader, { exportRecords: request, groupId }, signal),
+      )
+      return ExportRecordsResponse.decode(response)
+    } catch (error) {
+      if (!hasCode(error, 'topic-not-found')) throw error
+      return ExportRecordsResponse.create({ topicDeleted: true })
+    }
   }
 
   /** Sends a request to the partition leader, following leader changes until the timeout. */

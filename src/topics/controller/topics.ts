@@ -18,6 +18,8 @@ import type {
   DescribeTopicRequest,
   DescribeTopicResponse,
   ElectPreferredLeadersRequest,
+  ExportRecordsRequest,
+  ExportRecordsResponse,
   ReadRequest,
   ReadResponse,
   ReassignPartitionsRequest,
@@ -170,6 +172,14 @@ export class Topics {
       this.#requireStillReadable(request.topic, options)
       if (found.records.length > 0) yield found
     }
+  }
+
+  /** See {@link PartitionCalls.exportRecords}. As for a snapshot, the API requires the root role. */
+  async exportRecords(
+    request: ExportRecordsRequest,
+    options: CallOptions,
+  ): Promise<ExportRecordsResponse> {
+    return (await this.#begin()).partitions.exportRecords(request, options)
   }
 
   /** Takes this broker offline and stops its partitions. Idempotent. */

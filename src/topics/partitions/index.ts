@@ -4,4 +4,5 @@ export {
   type PartitionGroups,
 } from './partition-groups.js'
 export type { Retention } from './record-store.js'
+export { type RestoredReplica, restoreReplicas } from './restored-replicas.js'
 export type { PartitionStatus, ReplicaCondition } from './status.js'

@@ -67,6 +67,8 @@ import {
   DowngradeResponse,
   ElectPreferredLeadersRequest,
   ElectPreferredLeadersResponse,
+  ExportRecordsRequest,
+  ExportRecordsResponse,
   GetClusterStatusRequest,
   GetClusterStatusResponse,
   GetRaftStatusRequest,
@@ -603,6 +605,12 @@ export const TopicsService = {
     kind: 'server-stream',
     request: ReadRequest,
     response: ReadResponse,
+  },
+  exportRecords: {
+    path: '/metastore.v1.Topics/ExportRecords',
+    kind: 'unary',
+    request: ExportRecordsRequest,
+    response: ExportRecordsResponse,
   },
 } as const satisfies Service
 

@@ -1,0 +1,150 @@
+import { randomUUID } from 'node:crypto'
+import { dirname } from 'node:path'
+import { emptyBuffer } from '../../base/bytes.js'
+import { invariant, MetastoreError } from '../../base/errors.js'
+import { type FileSystem, readingFile } from '../../base/file-system.js'
+import {
+  type EtcdSnapshot,
+  type SnapshotFileOptions,
+  type SnapshotSummary,
+  writeSnapshotFile,
+} from '../../store/backup/index.js'
+import { ExportRecordsRequest, type ExportRecordsResponse } from '../../wire/index.js'
+import { groupIdOf, type TopicMetadata } from '../controller/index.js'
+import { isRecordsFile, RecordsFileWriter, recordsPathOf } from './records-file.js'
+import { checkRecords, type RecordsSummary } from './saved-records.js'
+import { SavedTopics } from './saved-topics.js'
+
+/** How often a partition is read if retention keeps removing records before they are saved. */
+const maxStarts = 5
+const tooSlow = 'retention removes them faster than they are read'
+
+export type ExportRecords = (request: ExportRecordsRequest) => Promise<ExportRecordsResponse>
+
+export interface SaveBackupOptions extends Omit<SnapshotFileOptions, 'beforeRename'> {
+  /** Undefined leaves the records out. */
+  readonly exportRecords?: ExportRecords | undefined
+  /** Called if the records cannot be saved. If it returns, the snapshot is kept without them. */
+  readonly onRecordsFailure?: (error: unknown) => void
+}
+
+export interface SavedBackup extends SnapshotSummary {
+  readonly topics: number
+  /** Undefined if the records were left out. */
+  readonly records: RecordsSummary | undefined
+  /** Topics that were deleted before all their records were saved. */
+  readonly deletedTopics: readonly string[]
+  /** The records file of the replaced snapshot was deleted. */
+  readonly removedRecords: boolean
+}
+
+/**
+ * Writes a snapshot and, optionally, its records file. Neither gets its final name until both are
+ * verified. The records are read after the snapshot, so they are at least as new as the keys.
+ * @throws any error from {@link writeSnapshotFile} or `exportRecords`
+ */
+export async function saveBackup(options: SaveBackupOptions): Promise<SavedBackup> {
+  const { files, exportRecords, onRecordsFailure } = options
+  const path = recordsPathOf(options.path)
+  const part = `${path}.${randomUUID().slice(0, 8)}.part`
+  const deleted = new Set<string>()
+  let topicCount = 0
+  let records: RecordsSummary | undefined
+  const beforeRename = async (snapshot: EtcdSnapshot): Promise<void> => {
+    const topics = await SavedTopics.read(snapshot)
+    topicCount = topics.count
+    if (exportRecords === undefined) return
+    try {
+      await writeRecords(files, part, snapshot, { topics, exportRecords, deleted })
+      const checked = await checkRecords({ files, path: part, snapshot, topics })
+      // The snapshot is renamed last, so it never appears without its records.
+      await files.rename(part, path)
+      await files.syncDirectory(dirname(path))
+      records = { ...checked, path }
+    } catch (error) {
+      await files.remove(part)
+      if (onRecordsFailure === undefined) throw error
+      onRecordsFailure(error)
+    }
+  }
+  const summary = await writeSnapshotFile({ ...options, beforeRename })
+  const removedRecords = records === undefined && (await removeRecords(files, path))
+  return { ...summary, topics: topicCount, records, deletedTopics: [...deleted], removedRecords }
+}
+
+interface Export {
+  readonly topics: SavedTopics
+  readonly exportRecords: ExportRecords
+  /** Collects the names of topics that no longer exist. */
+  readonly deleted: Set<string>
+}
+
+async function writeRecords(
+  files: FileSystem,
+  path: string,
+  snapshot: EtcdSnapshot,
+  work: Export,
+): Promise<void> {
+  const checksum = await snapshot.checksum()
+  invariant(checksum !== undefined, 'a saved snapshot has a checksum')
+  const file = await files.open(path, 'create')
+  try {
+    const writer = new RecordsFileWriter(file)
+    await writer.begin(checksum)
+    for (const topic of work.topics.topics()) {
+      for (const partition of topic.partitions.keys()) {
+        await savePartition(writer, topic, partition, work)
+      }
+    }
+    await writer.end()
+  } finally {
+    await file.close()
+  }
+}
+
+async function savePartition(
+  writer: RecordsFileWriter,
+  { name, id }: TopicMetadata,
+  partition: number,
+  { exportRecords, deleted }: Export,
+): Promise<void> {
+  const groupId = groupIdOf(id, partition)
+  const request = ExportRecordsRequest.create({ topic: name, topicId: id, partition })
+  const failed = (error: unknown): never => {
+    if (!(error instanceof MetastoreError)) throw error
+    const problem =
+      error.code === 'unimplemented'
+        ? 'a member runs a release that cannot back up records'
+        : error.message
+    const message = `cannot save the records of partition ${partition} of topic ${name}: ${problem}`
+    throw new MetastoreError(error.code, message, { cause: error })
+  }
+  const rewind = writer.mark()
+  let range = { offset: 0, endOffset: 0 }
+  let starts = 0
+  while (!deleted.has(name)) {
+    const page = await exportRecords({ ...request, ...range }).catch(failed)
+    const { offset, nextOffset, endOffset, summary, batches } = page
+    if (page.topicDeleted) deleted.add(name)
+    else {
+      if (summary.length > 0) {
+        if (starts++ === maxStarts) failed(new MetastoreError('offset-out-of-range', tooSlow))
+        await rewind()
+        await writer.addPartition({ groupId, offset, endOffset, summary })
+      }
+      if (batches.length > 0) await writer.addBatches(batches)
+      if (nextOffset >= endOffset) return
+      range = { offset: nextOffset, endOffset }
+    }
+  }
+  await rewind()
+  await writer.addPartition({ groupId, offset: 0, endOffset: 0, summary: emptyBuffer })
+}
+
+/** A records file is useless without its snapshot. Any other file is left alone. */
+async function removeRecords(files: FileSystem, path: string): Promise<boolean> {
+  if (!(await readingFile(files, path, isRecordsFile).catch(() => false))) return false
+  await files.remove(path)
+  await files.syncDirectory(dirname(path))
+  return true
+}

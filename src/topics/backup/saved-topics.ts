@@ -1,0 +1,53 @@
+import { reservedSpan } from '../../base/reserved-keys.js'
+import type { EtcdSnapshot } from '../../store/backup/index.js'
+import { KeyValue } from '../../wire/index.js'
+import { decodeTopic, folders, groupIdOf, type TopicMetadata } from '../controller/index.js'
+
+/** The topic metadata in a snapshot, as of its last revision. */
+export class SavedTopics {
+  /** Keyed by the key's Latin-1 text. */
+  readonly keys: ReadonlyMap<string, KeyValue>
+
+  constructor(keys: ReadonlyMap<string, KeyValue>) {
+    this.keys = keys
+  }
+
+  /** @throws MetastoreError `data-corrupt` */
+  static async read(snapshot: EtcdSnapshot): Promise<SavedTopics> {
+    const keys = new Map<string, KeyValue>()
+    if (snapshot.prefixOwner === 'users') return new SavedTopics(keys)
+    const prefix = reservedSpan.start
+    for await (const changes of snapshot.changes()) {
+      for (const { keyValue, isDeletion } of changes) {
+        if (!keyValue.key.subarray(0, prefix.length).equals(prefix)) continue
+        const key = keyValue.key.toString('latin1')
+        if (isDeletion) keys.delete(key)
+        // The copy does not keep the snapshot's page in memory.
+        else keys.set(key, KeyValue.decode(Buffer.from(keyValue.encoded)))
+      }
+    }
+    return new SavedTopics(keys)
+  }
+
+  get count(): number {
+    return this.under(folders.topics).length
+  }
+
+  /** Ordered by ID. */
+  topics(): TopicMetadata[] {
+    return this.under(folders.topics)
+      .map(decodeTopic)
+      .sort((left, right) => left.id - right.id)
+  }
+
+  /** All partitions, in the order of the records file. */
+  groupIds(): bigint[] {
+    return this.topics().flatMap(({ id, partitions }) =>
+      partitions.map((_, partition) => groupIdOf(id, partition)),
+    )
+  }
+
+  under(folder: string): KeyValue[] {
+    return [...this.keys].flatMap(([key, keyValue]) => (key.startsWith(folder) ? [keyValue] : []))
+  }
+}

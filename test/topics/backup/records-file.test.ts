@@ -1,0 +1,238 @@
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { Readable } from 'node:stream'
+import { brotliDecompressSync } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { TopicsService } from '../../../src/api/grpc/index.js'
+import { WorkCounts } from '../../../src/api/http/index.js'
+import { MetastoreError } from '../../../src/base/errors.js'
+import { systemFileSystem as files } from '../../../src/base/file-system.js'
+import { recordFileName } from '../../../src/member/data-directory/data-directory.js'
+import { ScheduledBackups } from '../../../src/member/scheduled-backups.js'
+import { saveBackup } from '../../../src/topics/backup/index.js'
+import { RecordsFileReader } from '../../../src/topics/backup/records-file.js'
+import { groupIdOf } from '../../../src/topics/controller/index.js'
+import { encodeRecords, encodeRemoval } from '../../../src/topics/partitions/record-batch.js'
+import { exportPage } from '../../../src/topics/partitions/record-export.js'
+import { MemoryRecordStore } from '../../../src/topics/partitions/record-store.js'
+import { Records } from '../../../src/topics/partitions/records.js'
+import {
+  AppendRequest,
+  ExportRecordsResponse,
+  MemberStatus,
+  ReadRequest,
+  StatusResponse,
+} from '../../../src/wire/index.js'
+import { createMetastore } from '../../support/embedded-server.js'
+import { FakeClock } from '../../support/fake-clock.js'
+import { type Line, recordingLogger } from '../../support/recording-logger.js'
+import { snapshotCommand } from '../../support/snapshot-command.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
+import { TopicsClient } from '../controller/topics-cluster.js'
+import { savedPartitions } from './records-backup.js'
+
+/**
+ * Format 1. Topic `orders` (ID 4) has two partitions. The first has offsets 2 and 3, which producer
+ * 7 appended with sequence number 1; retention removed the rest. The second is empty.
+ */
+const fixture = `${import.meta.dirname}/fixtures/format-1.db`
+const snapshot = brotliDecompressSync(await readFile(`${fixture}.br`))
+const records = await readFile(`${fixture}.records`)
+
+async function backupFolder(recordsFile: Buffer = records) {
+  const folder = await temporaryFolder('records')
+  const file = `${folder.path}/backup.db`
+  await writeFile(file, snapshot)
+  await writeFile(`${file}.records`, recordsFile)
+  return Object.assign(folder, { file })
+}
+
+test('format 1 is restored with its offsets, timestamps and producers', async () => {
+  await using folder = await backupFolder()
+  const { file } = folder
+  const [, status] = await snapshotCommand('status', file)
+  expect(status).toContain(`topics: 1\nrecords: 2 in ${file}.records (checksum valid)\n`)
+  const dataDirectory = `${folder.path}/data`
+  expect(await snapshotCommand('restore', file, '--data-dir', dataDirectory)).toEqual([
+    0,
+    expect.stringContaining('restored 2 records in 1 topic'),
+  ])
+  await using server = await createMetastore({ dataDirectory })
+  using client = new TopicsClient(server.endpoints[0] ?? '')
+  const read = ReadRequest.create({ topic: 'orders', earliest: true })
+  const found = await client.raw.call(TopicsService.read, read)
+  expect([found.firstOffset, found.records.map(String)]).toEqual([2, ['two', 'three']])
+  const retry = { topic: 'orders', records: found.records, producerId: 7n, sequence: 1 }
+  const { baseOffset } = await client.raw.call(TopicsService.append, AppendRequest.create(retry))
+  expect(baseOffset).toBe(2)
+  expect(await client.append('orders', 1, 'first')).toBe(0)
+
+  const again = `${folder.path}/again.db`
+  const save = (...flags: string[]) =>
+    snapshotCommand('save', again, '--endpoints', server.endpoints.join(), ...flags)
+  expect(await save('--include-records')).toEqual([0, expect.stringContaining('saved 3 records')])
+  expect((await savedPartitions(again))[0]).toEqual((await savedPartitions(file))[0])
+
+  expect(await save()).toEqual([0, expect.stringMatching(/1 topic are left out.*\n.*removed/)])
+  expect((await snapshotCommand('status', again))[1]).toContain('records: left out')
+})
+
+test('every truncation and every changed byte is detected', async () => {
+  const check = async (bytes: Buffer) => {
+    const file = {
+      read: async (length: number, at: number) => bytes.subarray(at, at + length),
+      size: async () => bytes.length,
+    }
+    const reader = new RecordsFileReader(file as never, 'the-file')
+    const groupIds = [groupIdOf(4, 0), groupIdOf(4, 1)]
+    for await (const _ of reader.partitions(snapshot.subarray(-32), groupIds));
+    return reader.checksum
+  }
+  expect(await check(records)).toEqual(records.subarray(-32))
+  for (const [at, byte] of records.entries()) {
+    await expect(check(records.subarray(0, at))).rejects.toThrow(
+      `the-file: truncated at byte ${at}`,
+    )
+    const changed = Buffer.from(records).fill(byte ^ 1, at, at + 1)
+    await expect(check(changed)).rejects.toMatchObject({ code: 'data-corrupt' })
+  }
+})
+
+const withByte = (at: number, byte: number) => Buffer.from(records).fill(byte, at, at + 1)
+
+test.each([
+  ['truncated at byte 100', records.subarray(0, 100)],
+  ['damaged at byte 44: checksum mismatch', withByte(70, 0xff)],
+  ['belongs to another snapshot', withByte(20, ~records.readUInt8(20))],
+  ['needs a release of metastore newer', withByte(8, 2)],
+  ['not a metastore records file', snapshot],
+  ['damaged at byte', Buffer.concat([records, records])],
+])('a records file is rejected and nothing is restored: %s', async (problem, bytes) => {
+  await using folder = await backupFolder(bytes)
+  const failure = [1, expect.stringContaining(`${folder.file}.records: ${problem}`)]
+  const flags = ['--data-dir', `${folder.path}/data`]
+  expect(await snapshotCommand('restore', folder.file, ...flags)).toEqual(failure)
+  expect(await snapshotCommand('status', folder.file)).toEqual(failure)
+  expect(await readdir(folder.path)).toEqual(['backup.db', 'backup.db.records'])
+})
+
+test('members that are restored with and without records belong to different clusters', async () => {
+  await using folder = await backupFolder()
+  const urls = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2', c: 'http://127.0.0.1:3' }
+  const restore = async (name: keyof typeof urls, order: (keyof typeof urls)[]) => {
+    const [, printed] = await snapshotCommand(
+      ...['restore', folder.file, '--name', name, '--data-dir', `${folder.path}/${name}`],
+      ...['--initial-advertise-peer-urls', urls[name]],
+      ...['--initial-cluster', order.map((each) => `${each}=${urls[each]}`).join()],
+    )
+    const record = await readFile(`${folder.path}/${name}/${recordFileName}`, 'utf8')
+    return { printed, clusterId: JSON.parse(record).clusterId }
+  }
+  const [a, b] = [await restore('a', ['a', 'b', 'c']), await restore('b', ['c', 'b', 'a'])]
+  await rm(`${folder.file}.records`)
+  const c = await restore('c', ['a', 'b', 'c'])
+  expect(c.printed).toContain('the records of 1 topic are left out')
+  expect(b.clusterId).toBe(a.clusterId)
+  expect(c.clusterId).not.toBe(a.clusterId)
+})
+
+/** Saves the fixture's snapshot with a first partition of four large appends. */
+function saveWith(
+  path: string,
+  beforePage: (page: number, records: Records) => 'deleted' | undefined,
+) {
+  const [full, empty] = [new Records(new MemoryRecordStore()), new Records(new MemoryRecordStore())]
+  for (const letter of 'abcd') {
+    full.add(encodeRecords([Buffer.alloc(1 << 20, letter)], { producerId: 0n, sequence: 0 }, 5))
+  }
+  let pages = 0
+  return saveBackup({
+    files,
+    path,
+    responses: Readable.from([{ blob: snapshot, remainingBytes: 0 }]),
+    exportRecords: async (request) =>
+      ExportRecordsResponse.create(
+        beforePage(pages++, full) === 'deleted'
+          ? { topicDeleted: true }
+          : await exportPage(request.partition === 0 ? full : empty, request),
+      ),
+  })
+}
+
+test('a partition is read again if retention overtakes the save', async () => {
+  await using folder = await backupFolder()
+  await saveWith(folder.file, (page, partition) => {
+    if (page === 2) partition.add(encodeRemoval({ from: 0, to: 3, bytes: 0 }))
+  })
+  const [first] = await savedPartitions(folder.file)
+  expect([first?.offset, first?.records.map((record) => record[0])]).toEqual([3, ['d']])
+})
+
+test('a topic that is deleted during the save is reported and restored empty', async () => {
+  await using folder = await backupFolder()
+  const saved = await saveWith(folder.file, (page) => (page === 1 ? 'deleted' : undefined))
+  expect(saved).toMatchObject({ deletedTopics: ['orders'], records: { records: 0 } })
+  const restored = await snapshotCommand('restore', folder.file, '--data-dir', `${folder.path}/d`)
+  expect(restored).toEqual([0, expect.stringContaining('restored 0 records')])
+})
+
+test('a failed save names the partition and keeps the previous backup', async () => {
+  await using folder = await backupFolder()
+  const saving = saveWith(folder.file, (page) => {
+    if (page === 1) throw new MetastoreError('unimplemented')
+  })
+  await expect(saving).rejects.toThrow('partition 0 of topic orders: a member runs a release that')
+  expect(await readdir(folder.path)).toEqual(['backup.db', 'backup.db.records'])
+  expect(await readFile(`${folder.file}.records`)).toEqual(records)
+})
+
+test('scheduled backups prune records with their snapshot, but keep the last complete backup', async () => {
+  await using folder = await temporaryFolder('records')
+  const clock = new FakeClock()
+  const lines: Line[] = []
+  const work = new WorkCounts()
+  const status = StatusResponse.create({ leader: 1n })
+  const empty = new Records(new MemoryRecordStore())
+  const configuration = { directory: folder.path, everyMs: 1000, keep: 1, includesRecords: true }
+  let isOffline = false
+  const backups = new ScheduledBackups({
+    configuration,
+    store: {
+      getRaftStatus: () => ({ nodeId: 1n }),
+      range: async () => {},
+      snapshot: () => Readable.from([{ blob: snapshot, remainingBytes: 0 }]),
+    } as never,
+    topics: {
+      exportRecords: async (request) => {
+        if (isOffline) throw new MetastoreError('partition-leaderless')
+        return ExportRecordsResponse.create(await exportPage(empty, request))
+      },
+    },
+    clusterStatus: async () =>
+      ({ members: [MemberStatus.create({ memberId: 1n, status })] }) as never,
+    files,
+    clock,
+    work,
+    logger: recordingLogger(lines),
+    dateMs: () => clock.nowMs(),
+  })
+  const isIdle = () => waitFor('the next check is scheduled', () => clock.timerCount === 1)
+  const next = async () => {
+    await clock.advance(1000)
+    await isIdle()
+    return (await readdir(folder.path)).map((name) => name.replace(/.*-0(\d)\.000Z/, '$1'))
+  }
+  await isIdle()
+  expect(await next()).toEqual(['1.db', '1.db.records'])
+  isOffline = true
+  await next()
+  expect(await next()).toEqual(['1.db', '1.db.records', '3.db'])
+  expect(work.isBackupFailing).toBe(true)
+  isOffline = false
+  expect(await next()).toEqual(['4.db', '4.db.records'])
+  expect(work.isBackupFailing).toBe(false)
+  configuration.includesRecords = false
+  expect(await next()).toEqual(['5.db'])
+  expect(lines.at(-1)?.message).toContain('topic records are left out')
+  await backups.close()
+})
