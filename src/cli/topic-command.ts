@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { TopicsService } from '../api/grpc/index.js'
+import { acceptLossCommand } from '../base/accept-loss-command.js'
 import { configurationError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
 import { ProcessRef } from '../base/process-ref.js'
 import { excerpt } from '../base/quoting.js'
 import { nextTurn } from '../base/timers.js'
 import { connectStore, type RemoteStore } from '../client/index.js'
-import { acceptLossCommand, isLost } from '../topics/controller/partition-health.js'
 import {
   Broker,
   type ImpairedReplica,
@@ -286,7 +286,7 @@ class TopicCommand {
       const name = broker === undefined ? toHexId(each.brokerId) : nameOf(broker)
       this.#print(`    replica on ${name}: ${describeImpairment(each)}`)
     }
-    if (impaired.some(isLost)) {
+    if (impaired.some(({ condition }) => condition === 'lost')) {
       this.#print(
         `    to continue with the surviving records: ${acceptLossCommand(topic, partition)}`,
       )

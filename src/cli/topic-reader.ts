@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { TopicsService } from '../api/grpc/index.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { clearInterval, setInterval } from '../base/timers.js'
 import type { RemoteStore } from '../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../wire/index.js'
 import { counted, drained, printLine, printProblem } from './printing.js'

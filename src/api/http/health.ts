@@ -1,6 +1,6 @@
 import { hasCode, messageOf } from '../../base/errors.js'
 import type { Store } from '../../store/index.js'
-import { describeTotals } from '../../topics/controller/partition-health.js'
+import { describeTotals } from '../../topics/controller/index.js'
 import { AlarmAction, AlarmType } from '../../wire/index.js'
 import { alarmNames, lacksLeader } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'

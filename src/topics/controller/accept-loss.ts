@@ -4,16 +4,8 @@ import { hasCode, MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import type { CallOptions } from '../../store/index.js'
 import { AcceptDataLossResponse, ReadRequest, type ReadResponse } from '../../wire/index.js'
-import type { BrokerContext } from './context.js'
-import { impairmentOf } from './impairments.js'
 import type { LocalBroker } from './local-broker.js'
-import {
-  groupIdOf,
-  hostsOf,
-  partitionOf,
-  type TopicMetadata,
-  topicIdOf,
-} from './metadata-schema.js'
+import { groupIdOf, hostsOf, type TopicMetadata } from './metadata-schema.js'
 import type { PartitionCalls } from './partition-calls.js'
 import { within } from './within.js'
 
@@ -88,21 +80,4 @@ async function readWhenLed(
     }
   })
   return found
-}
-
-/**
- * The broker's side of {@link acceptLoss}.
- * @throws MetastoreError `partition-not-lost`, `partition-not-found`
- */
-export async function acceptLocalLoss(
-  { groups, memberId, logger }: Pick<BrokerContext, 'groups' | 'memberId' | 'logger'>,
-  groupId: bigint,
-): Promise<void> {
-  const lost = impairmentOf(memberId, groups.status(groupId))
-  if (!(await groups.acceptLoss(groupId))) throw new MetastoreError('partition-not-lost')
-  logger.with({ caller: 'topics/controller/accept-loss.ts' }).warn('accepted data loss', {
-    topicId: topicIdOf(groupId),
-    partition: partitionOf(groupId),
-    file: lost?.file,
-  })
 }

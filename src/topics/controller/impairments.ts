@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto'
+import { MetastoreError } from '../../base/errors.js'
 import { abridge, maxQuotedBytes } from '../../base/quoting.js'
 import { ImpairedGroup, ImpairedReplica, ImpairmentsResponse } from '../../wire/index.js'
 import type { PartitionGroups, PartitionStatus } from '../partitions/index.js'
+import type { BrokerContext } from './context.js'
+import { partitionOf, topicIdOf } from './metadata-schema.js'
 
 /** Undefined if the replica is healthy. */
 export function impairmentOf(
@@ -16,6 +19,23 @@ export function impairmentOf(
   }
   const reason = abridge(damage?.reason ?? '', maxQuotedBytes)
   return ImpairedReplica.create({ brokerId, condition, file: damage?.file ?? '', reason })
+}
+
+/**
+ * Restarts a partition whose replica on this member is lost.
+ * @throws MetastoreError `partition-not-lost`, `partition-not-found`
+ */
+export async function acceptLocalLoss(
+  { groups, memberId, logger }: Pick<BrokerContext, 'groups' | 'memberId' | 'logger'>,
+  groupId: bigint,
+): Promise<void> {
+  const lost = impairmentOf(memberId, groups.status(groupId))
+  if (!(await groups.acceptLoss(groupId))) throw new MetastoreError('partition-not-lost')
+  logger.with({ caller: 'topics/controller/impairments.ts' }).warn('accepted data loss', {
+    topicId: topicIdOf(groupId),
+    partition: partitionOf(groupId),
+    file: lost?.file,
+  })
 }
 
 /** Tracks this member's impaired replicas, so that a report does not have to visit healthy ones. */

@@ -15,5 +15,6 @@ export {
   topicKey,
   withReplicas,
 } from './metadata-schema.js'
+export { describeTotals } from './partition-health.js'
 export { TopicCounts } from './topic-counts.js'
 export { Topics } from './topics.js'

@@ -15,12 +15,11 @@ import {
   ReplicaStatus,
 } from '../../wire/index.js'
 import type { PartitionGroups } from '../partitions/index.js'
-import { acceptLocalLoss } from './accept-loss.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './broker-calls.js'
 import type { BrokerContext } from './context.js'
 import { HealthMonitor } from './health-monitor.js'
 import { Heartbeat } from './heartbeat.js'
-import { impairmentOf } from './impairments.js'
+import { acceptLocalLoss, impairmentOf } from './impairments.js'
 import { readAsLeader } from './leader-reads.js'
 import { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'

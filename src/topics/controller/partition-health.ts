@@ -1,3 +1,4 @@
+import { acceptLossCommand } from '../../base/accept-loss-command.js'
 import { MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import type { ImpairedReplica } from '../../wire/index.js'
@@ -50,13 +51,6 @@ export function describeTotals(totals: PartitionTotals): string {
     .filter((state) => totals[state] > 0)
     .map((state) => `${totals[state]} ${state === 'underReplicated' ? 'under-replicated' : state}`)
     .join(', ')
-}
-
-export function acceptLossCommand(topic: string, partition: number): string {
-  // A name that starts with a dash would be read as a flag.
-  return topic.startsWith('-')
-    ? `metastore topic accept-loss --partition ${partition} -- ${topic}`
-    : `metastore topic accept-loss ${topic} --partition ${partition}`
 }
 
 export interface DataLoss {

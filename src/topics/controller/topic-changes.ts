@@ -438,7 +438,8 @@ function requireSame(
   spec: TopicSpec,
 ): void {
   if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
-  const message = `topic ${excerpt(name)} already exists with ${partitions.length} partitions and replication factor ${replicationFactor}`
+  const count = partitions.length === 1 ? '1 partition' : `${partitions.length} partitions`
+  const message = `topic ${excerpt(name)} already exists with ${count} and replication factor ${replicationFactor}`
   throw new MetastoreError('topic-exists', message)
 }
 

@@ -3,6 +3,7 @@ import { silentLogger } from '../../../src/base/logger.js'
 import { HealthLog } from '../../../src/topics/controller/health-log.js'
 import { assess, noPartitions } from '../../../src/topics/controller/partition-health.js'
 import { DescribeTopicRequest, ImpairedReplica } from '../../../src/wire/index.js'
+import { partitionsDirectory } from './simulated-brokers.js'
 import { SimulatedTopic } from './simulated-topic.js'
 
 const impairedAt = (brokerId: bigint, condition: string) =>
@@ -67,3 +68,44 @@ test.for([
   await topic.startAll()
   await topic.clock.until(() => unhealthy().underReplicated + unhealthy().offline === 0)
 })
+
+test.for([
+  [1, [1n]],
+  [3, [1n, 2n]],
+] as const)(
+  'a lost partition with %i replicas fails until the loss is accepted',
+  async ([replicas, damaged]) => {
+    const topic = await SimulatedTopic.withReplicas(replicas)
+    const accept = () =>
+      topic.clock.complete(topic.at(3n).topics.acceptLoss({ name: 'orders', partition: 0 }, {}))
+    await topic.append('first')
+    await expect(accept()).rejects.toMatchObject({ code: 'partition-not-lost' })
+    await topic.clock.until(() => topic.hosts.every((id) => topic.status(id)?.endOffset === 1))
+    for (const id of damaged) {
+      topic.crash(id, false)
+      topic.disk(id).erase(partitionsDirectory)
+    }
+    await topic.startAll()
+    await topic.clock.until(() =>
+      topic.running.every(({ counts }) => counts.unhealthy().lost === 1),
+    )
+    const lost = {
+      code: 'partition-data-lost',
+      message: expect.stringMatching(
+        /\/data\/partitions.* on broker m1.*: metastore topic accept-loss orders --partition 0$/,
+      ),
+    }
+    const startedMs = topic.clock.nowMs()
+    for (const via of topic.ids) {
+      await expect(topic.append('rejected', via)).rejects.toMatchObject(lost)
+      await expect(topic.read(via)).rejects.toMatchObject(lost)
+    }
+    expect(topic.clock.nowMs() - startedMs).toBeLessThan(1000)
+    const accepted = await accept()
+    expect(accepted.lost.map(({ brokerId }) => brokerId)).toEqual(damaged)
+    expect(await topic.append('second', 2n)).toBe(accepted.endOffset)
+    const kept = replicas === 1 ? [] : ['first']
+    expect(await topic.read(1n, { earliest: true })).toEqual([...kept, 'second'])
+    await topic.clock.until(() => topic.at(2n).counts.unhealthy().underReplicated === 0)
+  },
+)
