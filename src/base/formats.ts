@@ -31,7 +31,7 @@ const storedFormats = {
   snapshot: { name: 'snapshot', introducedIn: { 2: first } },
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */
-  backupRecords: { name: 'backup records', introducedIn: { 1: '0.3.0' } },
+  backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
 } as const satisfies Record<string, StoredFormat>

@@ -24,7 +24,7 @@ export async function restoreReplicas(
   options: PartitionStorageOptions & { memberId: MemberId; random: Random; clock: Clock },
   replicas: AsyncIterable<RestoredReplica> | Iterable<RestoredReplica>,
 ): Promise<void> {
-  const storage = await DiskStorage.open(options)
+  const storage = await DiskStorage.open({ ...options, isNew: true })
   try {
     storage.attach(() => undefined)
     for await (const replica of replicas) await restoreReplica(storage, replica)
