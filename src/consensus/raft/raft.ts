@@ -144,6 +144,11 @@ export class Raft {
     leaderState?.commitUpdates.markUrgent(log.commit, log.commit)
   }
 
+  /** Gives up leadership, if this member has it, without naming a successor. */
+  stepDown(): void {
+    if (this.#member.role === 'leader') this.#member.stepDown()
+  }
+
   /** Lets a follower vote as if it had no leader, until it hears from the leader again. */
   forgetLeader(): void {
     this.#member.forgetLeader()

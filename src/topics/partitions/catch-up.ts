@@ -36,8 +36,6 @@ interface RecordSenderOptions {
   readonly transport: Transport
   readonly clock: Clock
   readonly queue: TransferQueue
-  /** Called when the local records cannot be read. */
-  readonly onError: (error: unknown) => void
   /** Called when a transfer succeeds or fails. */
   readonly onEnded: (to: MemberId, arrived: boolean) => void
 }
@@ -86,7 +84,7 @@ export class RecordSender {
 
   async #send(request: SnapshotRequest, all: RecordTransfer, source: CancelSource): Promise<void> {
     if (source.aborted) throw source.reason
-    const { transport, records, clock, onError } = this.#options
+    const { transport, records, clock } = this.#options
     const stall = () => source.abort(new MetastoreError('request-timed-out'))
     let timer = clock.schedule(stallMs, stall)
     const progress = () => {
@@ -96,7 +94,7 @@ export class RecordSender {
     try {
       const response = await transport.sendRequest(request.to, endOffsetRequest, source)
       const offset = Math.min(Math.max(readOffset(response), all.offset), all.endOffset)
-      const pieces = piecesOf(records, { ...all, offset }, progress, onError)
+      const pieces = piecesOf(records, { ...all, offset }, progress)
       await transport.sendSnapshot(request, pieces, source, progress)
     } finally {
       timer.cancel()
@@ -167,18 +165,12 @@ async function* piecesOf(
   records: Records,
   transfer: RecordTransfer,
   onProgress: () => void,
-  onError: (error: unknown) => void,
 ): AsyncGenerator<Buffer> {
   const { offset, endOffset, summary } = transfer
   yield joined([Buffer.concat([offsetBytes(offset), offsetBytes(endOffset), summary])])
-  try {
-    for await (const batches of records.batches(offset, endOffset, pieceBytes)) {
-      onProgress()
-      yield joined(batches)
-    }
-  } catch (error) {
-    onError(error)
-    throw error
+  for await (const batches of records.batches(offset, endOffset, pieceBytes)) {
+    onProgress()
+    yield joined(batches)
   }
 }
 

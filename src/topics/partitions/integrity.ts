@@ -51,6 +51,8 @@ export class Integrity {
   /** The latest entry that another replica has applied. No leader may lack it. */
   #committed: LogPosition = { index: 0, term: 0 }
   readonly #startTerm: number
+  /** A record file is being repaired. The Raft state is intact. */
+  #isRepairing = false
   #delayed: VoteRequest | undefined
 
   constructor(options: IntegrityOptions) {
@@ -61,12 +63,17 @@ export class Integrity {
     this.#mayBeOld = !options.isNew
   }
 
-  get isRebuilding(): boolean {
-    return this.#sources !== undefined
+  get isHealthy(): boolean {
+    return this.#sources === undefined && !this.#isRepairing
+  }
+
+  repairing(): void {
+    this.#isRepairing = true
   }
 
   rebuilt(): void {
     this.#sources = undefined
+    this.#isRepairing = false
   }
 
   /** Called when a peer process starts, and may know more. */
@@ -103,10 +110,11 @@ export class Integrity {
   isAbandonedBy(term: number): boolean {
     const { raft } = this.#options
     if (historyOf(term) <= historyOf(raft.term)) return false
-    return raft.logStatus.lastIndex > 0 || this.isRebuilding
+    return raft.logStatus.lastIndex > 0 || this.#sources !== undefined
   }
 
   mayVote(request: VoteRequest): boolean {
+    if (this.#isRepairing) return false
     const candidate = { index: request.lastIndex, term: request.lastTerm }
     // Too few sources could never elect the leader that rebuilds this replica. It votes as if it had
     // copied their best log, which excludes every candidate that its lost log would have excluded.
@@ -117,7 +125,7 @@ export class Integrity {
   }
 
   mayCampaign(): boolean {
-    return !this.isRebuilding && this.#allows(this.report(0).last, undefined)
+    return this.isHealthy && this.#allows(this.report(0).last, undefined)
   }
 
   report(endOffset: number): ReplicaReport {
@@ -131,9 +139,9 @@ export class Integrity {
       configuration = changed(configuration, decodeChange(data)) ?? configuration
       configurations.push(configuration)
     }
-    const state = this.isRebuilding ? 'copying' : 'intact'
+    const state = this.#sources ? 'copying' : 'intact'
     const last = entries.at(-1) ?? applied
-    return { state, term: raft.term, last, applied, endOffset, configurations }
+    return { state, term: raft.term, last, applied, endOffset, sizeBytes: 0, configurations }
   }
 
   /** The first election after a restart waits until the live replicas have said what is committed. */

@@ -272,7 +272,7 @@ export class PartitionGroups {
     if (replica === undefined || this.#closing !== undefined) return
     const rebuild = this.#rebuilds.get(id)
     if (rebuild === undefined) this.#rebuild({ id, replicas: replica.replicas }, damage)
-    else rebuild.spoil()
+    else rebuild.spoil(damage)
   }
 
   /**
@@ -327,6 +327,7 @@ export class PartitionGroups {
       damage,
       replica,
       storage: this.#storage,
+      fileSystem: this.#options.storage?.fileSystem,
       clock,
       connect: () => network.transport(id),
       startReplica: (stored, sources) => this.#startReplica(group, stored, sources),

@@ -4,6 +4,7 @@ import {
   isVoter,
   type LogPosition,
   type MemberId,
+  noMember,
   reachedByQuorum,
 } from '../../consensus/raft/index.js'
 import type { ReplicaReport, Reports } from './replica-reports.js'
@@ -61,22 +62,42 @@ export function isBeyondRepair(reports: Reports, replicas: readonly MemberId[]):
   return (known ?? [configurationOf(replicas)]).some((each) => hasQuorum(each, isDamaged))
 }
 
+/** The voters according to the best intact replica. */
+export function votersIn(reports: Reports): readonly MemberId[] | undefined {
+  return mostUpToDate(intactAmong(reports))?.[1].configurations[0]?.voters
+}
+
+/** How a lost partition restarts. */
+interface Restart {
+  /** The replica whose data begins the new history. */
+  readonly seed: MemberId
+  /** The first term of the new history. */
+  readonly term: number
+  /** The highest end offset that any replica knows of. */
+  readonly endOffset: number
+  /** The best intact replica, whose records a damaged seed adds to its own. */
+  readonly intact: { readonly id: MemberId; readonly term: number } | undefined
+}
+
 /**
- * Chooses the replica from which a lost partition restarts, and the first term of the new history.
- * Every member makes the same choice from the same reports. `reports` includes the local replica.
+ * The seed is the best intact voter, unless a damaged replica knows of later records. Every member
+ * makes the same choice from the same reports. `reports` includes the local replica.
  */
-export function chooseSeed(reports: Reports): { readonly id: MemberId; readonly term: number } {
-  const ids = [...reports.keys()].sort((one, other) => (one < other ? -1 : 1))
-  const voters = [...intactAmong(reports)].filter(([id, report]) => votes(id, report))
-  const intact = mostUpToDate(new Map(voters))
-  let [id, { endOffset }] = intact ?? [0n, { endOffset: -1 }]
-  for (const other of ids) {
-    const report = reports.get(other)
-    if (report?.state !== 'damaged' || report.endOffset <= endOffset) continue
-    id = other
-    endOffset = report.endOffset
-  }
-  return { id, term: (historyOf(highestTerm(reports)) + 1) * termsPerHistory }
+export function planRestart(reports: Reports, replicas: readonly MemberId[]): Restart {
+  const endOffset = Math.max(...[...reports.values()].map((report) => report.endOffset))
+  const intact = intactAmong(reports)
+  const best = mostUpToDate(intact)
+  const [largest] = [...reports]
+    .filter(([, { state }]) => state === 'damaged')
+    .sort(
+      ([id, one], [otherId, other]) => other.sizeBytes - one.sizeBytes || (id < otherId ? -1 : 1),
+    )
+  const hasAll = [...intact.values()].some((report) => report.endOffset === endOffset)
+  const [seed = noMember] = (best && hasAll && votes(...best) ? best : largest) ?? []
+  // Members that cannot reach each other may choose different seeds, whose histories must differ.
+  const rank = replicas.filter((id) => id < seed).length
+  const term = (historyOf(highestTerm(reports)) + 1 + rank) * termsPerHistory
+  return { seed, term, endOffset, intact: best && { id: best[0], term: best[1].term } }
 }
 
 /** The intact replicas of the latest history. */

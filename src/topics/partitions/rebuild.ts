@@ -1,11 +1,22 @@
+import { emptyBuffer } from '../../base/bytes.js'
 import { CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { type Clock, pause } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
+import type { FileSystem } from '../../base/file-system.js'
 import { toHexId } from '../../base/ids.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import { type MemberId, membersOf, noMember } from '../../consensus/raft/index.js'
+import { allBatchesOf, decodeBatchRequest } from './batch-requests.js'
 import type { ReplicaDamage } from './damage.js'
-import { chooseSeed, findSources, isBeyondRepair, type RebuildSources } from './rebuild-plan.js'
+import {
+  findSources,
+  isBeyondRepair,
+  planRestart,
+  type RebuildSources,
+  votersIn,
+} from './rebuild-plan.js'
+import { isRecordFile } from './record-repair.js'
+import { Repair } from './repair.js'
 import type { Replica } from './replica.js'
 import {
   decodeReportRequest,
@@ -16,12 +27,11 @@ import {
   type Survey,
   survey,
 } from './replica-reports.js'
+import type { Remains } from './salvage.js'
 import type { PartitionStatus, ReplicaCondition } from './status.js'
 import type { PartitionStorage, StoredReplica } from './storage.js'
 
 const surveyMs = 2_000
-/** Salvaging reads all of a replica's records. */
-const seedMs = 600_000
 /** The pause between surveys doubles from the first value to the second. */
 const minPauseMs = 100
 const maxPauseMs = 2_000
@@ -30,7 +40,15 @@ const lostAfterMs = 10_000
 /** Copying starts over after this long without a leader. */
 const leaderlessMs = 5_000
 
-export interface RebuildOptions {
+const seedIsSilent = 'the replica with the most records did not respond: try again'
+
+/** The state with which the next replica starts. It is healthy unless it has `sources`. */
+interface Prepared {
+  readonly stored: StoredReplica
+  readonly sources?: RebuildSources
+}
+
+interface RebuildOptions {
   readonly groupId: bigint
   readonly memberId: MemberId
   /** The voters as last known. */
@@ -39,6 +57,7 @@ export interface RebuildOptions {
   /** The damaged replica, if it is running. */
   readonly replica?: Replica | undefined
   readonly storage: PartitionStorage
+  readonly fileSystem: FileSystem | undefined
   readonly clock: Clock
   /** Opens the group's transport. Only one may be open at a time. */
   readonly connect: () => Transport
@@ -52,7 +71,7 @@ export interface RebuildOptions {
 }
 
 /**
- * Replaces a damaged replica. It stays out of Raft until it has fenced enough intact replicas into a
+ * Repairs a damaged replica, or else replaces it. It then stays out of Raft until it has fenced enough intact replicas into a
  * new term, then starts empty and copies from the next leader. Nothing but the damage mark is
  * stored, so a crash at any point starts the rebuild over. See README.md for why this is safe.
  */
@@ -71,15 +90,24 @@ export class Rebuild {
   #isSpoiled = false
   /** Set once this replica is chosen as the seed: the first term of the new history. */
   #seedTerm: number | undefined
-  /** The offset after the last record that can be salvaged. */
-  #endOffset = 0
+  /** Set while the replica's files are being repaired in place. */
+  #repair: Repair | undefined
+  #stopping: Promise<void> | undefined
+  #isMarked = false
+  #remains: Remains = { term: 0, endOffset: 0, sizeBytes: 0 }
+  /** When recovery last seemed possible. */
+  #hopefulMs: number
 
   constructor(options: RebuildOptions) {
     this.#options = options
     this.#replicas = options.replicas
     this.#meet([...options.replicas, ...(options.replica?.members ?? [])])
-    if (options.replicas.every((id) => id === options.memberId) && this.#peers.size === 0) {
-      this.#condition = 'lost'
+    const { memberId, replica, fileSystem, damage, clock } = options
+    this.#hopefulMs = clock.nowMs()
+    if (this.#peers.size === 0) this.#condition = 'lost'
+    else if (replica !== undefined && fileSystem !== undefined && isRecordFile(damage.file)) {
+      this.#repair = new Repair({ memberId, replica, fileSystem, clock, signal: this.#closing })
+      this.#repair.add(damage.file)
     }
     this.#running = this.#run()
   }
@@ -122,32 +150,37 @@ export class Rebuild {
     if (this.#peers.has(member)) this.#wake()
   }
 
-  /** Called when the new copy turns out to be damaged too. */
-  spoil(): void {
+  /** Called with further damage, in the replica that is being repaired or in its new copy. */
+  spoil(damage: ReplicaDamage): void {
     this.#isSpoiled = true
-    this.#wake()
+    if (isRecordFile(damage.file)) this.#repair?.add(damage.file)
+    else this.#repair = undefined
   }
 
   /** See `PartitionGroups.acceptLoss`. */
   async acceptLoss(): Promise<boolean> {
+    const { memberId, clock } = this.#options
     if (this.#condition !== 'lost') return false
-    const { reports } = await this.#ask(this.#peers, { kind: 'damaged', term: 0 })
-    if (this.#condition !== 'lost' || findSources(reports) !== undefined) return false
-    const { id, term } = chooseSeed(this.#withOwn(reports))
-    if (id === this.#options.memberId) {
-      this.#seed(term)
-      await this.#running
-      if (this.#closing.aborted) throw this.#closing.reason
-      return true
-    }
-    const seeded = await this.#ask([id], { kind: 'seed', term }, seedMs)
-    if (seeded.reports.size === 0) {
-      const message = 'the replica with the most records did not respond: try again'
-      throw new MetastoreError('partition-leaderless', message)
-    }
-    this.#enter('rebuilding')
+    this.#repair = undefined
     this.#wake()
-    return true
+    while (this.#condition === 'lost' && this.#transport === undefined) {
+      await pause(clock, 10, this.#closing)
+      if (this.#closing.aborted) throw this.#closing.reason
+    }
+    const found = await this.#ask(this.#peers, { kind: 'damaged', term: 0 })
+    if (this.#closing.aborted) throw this.#closing.reason
+    if (this.#condition !== 'lost') return false
+    const isNeeded = !hasHope(found)
+    if (isNeeded) {
+      const { seed, term } = planRestart(this.#withOwn(found.reports), this.#replicas)
+      if (seed === memberId) this.#seedTerm ??= term
+      else if ((await this.#ask([seed], { kind: 'seed', term })).reports.size === 0) {
+        throw new MetastoreError('partition-leaderless', seedIsSilent)
+      }
+    }
+    this.#hope()
+    this.#wake()
+    return isNeeded
   }
 
   /** Resolves once the rebuild no longer uses the storage. The owner stops a started replica. */
@@ -157,86 +190,114 @@ export class Rebuild {
   }
 
   async #run(): Promise<void> {
-    const { groupId, storage, damage, replica, clock, onFailure } = this.#options
-    const stopping = replica?.stop()
+    const { replica, clock, onFailure } = this.#options
+    if (this.#repair === undefined) this.#stopping = replica?.stop()
     // Listeners may ask for the status, which needs this object to be registered.
     await Promise.resolve()
     this.#options.onConditionChange(this.#condition)
-    let isMarked = false
-    while (!this.#closing.aborted || !isMarked) {
+    if (await this.#repairInPlace()) return this.#enter('healthy')
+    do {
       try {
-        if (!isMarked) {
-          await stopping
-          await storage.markDamaged(groupId, damage)
-          this.#options.onReplicaStopped()
-          isMarked = true
-        }
+        await this.#mark()
         if (await this.#attempt()) return this.#enter('healthy')
       } catch (error) {
         if (this.#closing.aborted) return
-        if (!hasCode(error, 'no-space')) return onFailure(error)
+        if (!hasCode(error, 'no-space', 'partition-leaderless')) return onFailure(error)
         await pause(clock, leaderlessMs, this.#closing)
       }
+    } while (!this.#closing.aborted)
+  }
+
+  /** Returns true if the replica is healthy again without having been replaced. */
+  async #repairInPlace(): Promise<boolean> {
+    for (let pauseMs = minPauseMs; this.#repair !== undefined; pauseMs = longer(pauseMs)) {
+      const outcome = await this.#repair.attempt()
+      if (this.#closing.aborted) break
+      if (this.#repair?.isDone) {
+        this.#options.replica?.rebuilt()
+        return true
+      }
+      if (outcome === 'failed' || (outcome === 'blocked' && this.#isLate)) this.#repair = undefined
+      else if (this.#isLate) this.#enter('lost')
+      if (this.#repair !== undefined) await this.#sleep(pauseMs)
     }
+    return false
+  }
+
+  /** An interrupted repair leaves no mark: the Raft state is sound, and reads verify checksums. */
+  async #mark(): Promise<void> {
+    if (this.#isMarked || this.#repair !== undefined) return
+    const { groupId, storage, damage, replica, onReplicaStopped } = this.#options
+    await (this.#stopping ?? replica?.stop())
+    await storage.markDamaged(groupId, damage)
+    onReplicaStopped()
+    this.#remains = await storage.remains(groupId)
+    this.#isMarked = true
   }
 
   /** Returns true once a healthy replica is running. */
   async #attempt(): Promise<boolean> {
-    const { groupId: id, memberId, storage, startReplica } = this.#options
-    const sources = await this.#waitForSources()
     if (this.#closing.aborted) return false
-    const isSeed = sources === undefined
-    if (!isSeed) this.#enter('rebuilding')
-    const replicas = [...new Set([...this.#replicas, memberId])]
-    const empty = await (isSeed ? storage.salvage({ id, replicas }) : storage.reset(id))
-    // The lost state may have held a vote in this term.
-    const term = sources?.term ?? this.#seedTerm ?? 0
-    const hardState = { term, vote: memberId, commit: empty.hardState.commit }
-    await storage.append(id, { checkpoint: undefined, entries: [], hardState, mustSync: true })
+    const transport = this.#connect()
+    const prepared = await this.#prepare(transport).finally(() => {
+      this.#transport = undefined
+      this.#seedTerm = undefined
+      return transport.close()
+    })
+    if (prepared === undefined) return false
+    const { stored, sources } = prepared
     this.#isSpoiled = false
-    const replica = startReplica({ ...empty, isNew: false, hardState }, sources)
-    let isRebuilt = isSeed
+    const replica = this.#options.startReplica(stored, sources)
+    let isRebuilt = sources === undefined
     try {
-      isRebuilt ||= await this.#copy(replica, term)
+      isRebuilt ||= await this.#copy(replica, stored.hardState.term)
     } finally {
       if (!isRebuilt) {
         await replica.stop()
         this.#options.onReplicaStopped()
+        this.#hopefulMs = this.#options.clock.nowMs()
       }
     }
     return isRebuilt
   }
 
-  /** Returns the fenced sources, or undefined if this replica is the seed or is closing. */
-  async #waitForSources(): Promise<RebuildSources | undefined> {
-    const { clock } = this.#options
-    const transport = this.#connect()
-    let hopefulMs = clock.nowMs()
-    try {
-      for (let pauseMs = minPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
-        const { reports, hasOldRelease } = await this.#ask(this.#peers, {
-          kind: 'damaged',
-          term: 0,
-        })
-        if (this.#closing.aborted || this.#seedTerm !== undefined) return undefined
-        if (this.#learn(reports)) continue
-        const sources = findSources(reports)
-        const fenced = sources && (await this.#fence(sources))
-        if (this.#seedTerm !== undefined) return undefined
-        if (fenced !== undefined) return fenced
-        const isCopying = [...reports.values()].some(({ state }) => state === 'copying')
-        const hasHope = sources !== undefined || hasOldRelease || isCopying
-        if (hasHope) hopefulMs = clock.nowMs()
-        const isLate = clock.nowMs() - hopefulMs >= lostAfterMs
-        if (hasHope) this.#enter('rebuilding')
-        else if (isLate || isBeyondRepair(this.#withOwn(reports), this.#replicas))
-          this.#enter('lost')
-        await this.#sleep(pauseMs)
+  /** Waits until the stored data can be replaced, and replaces it. Undefined if closing. */
+  async #prepare(transport: Transport): Promise<Prepared | undefined> {
+    for (let pauseMs = minPauseMs; ; pauseMs = longer(pauseMs)) {
+      const found = await this.#ask(this.#peers, { kind: 'damaged', term: 0 })
+      const { reports } = found
+      if (this.#closing.aborted) return undefined
+      if (this.#learn(reports)) continue
+      if (this.#seedTerm !== undefined) return this.#salvage(this.#seedTerm, reports, transport)
+      if (hasHope(found)) this.#hope()
+      else if (this.#isLate || isBeyondRepair(this.#withOwn(reports), this.#replicas)) {
+        this.#enter('lost')
       }
-    } finally {
-      this.#transport = undefined
-      await transport.close()
+      const sources = findSources(reports)
+      const fenced = sources && (await this.#fence(sources))
+      if (fenced !== undefined) return this.#reset(fenced)
+      await this.#sleep(pauseMs)
     }
+  }
+
+  async #reset(sources: RebuildSources): Promise<Prepared> {
+    const { groupId, memberId, storage } = this.#options
+    const empty = await storage.reset(groupId)
+    // The lost state may have held a vote in this term.
+    const hardState = { term: sources.term, vote: memberId, commit: 0 }
+    await storage.append(groupId, { checkpoint: undefined, entries: [], hardState, mustSync: true })
+    return { stored: { ...empty, hardState }, sources }
+  }
+
+  async #salvage(term: number, reports: Reports, transport: Transport): Promise<Prepared> {
+    const { groupId: id, memberId, storage, clock } = this.#options
+    const replicas = [...new Set([...this.#replicas, memberId])]
+    const { endOffset, intact } = planRestart(this.#withOwn(reports), replicas)
+    const options = { transport, clock, timeoutMs: leaderlessMs, signal: this.#closing }
+    const batches = intact && allBatchesOf(intact.id, intact.term, options)
+    this.#hope()
+    const stored = await storage.salvage({ id, replicas }, { term, endOffset, batches })
+    return { stored: { ...stored, isNew: false } }
   }
 
   /**
@@ -273,48 +334,56 @@ export class Rebuild {
     this.#transport = transport
     transport.start({
       // The replica set may have changed since this replica last knew it.
-      receive: ({ from }) => this.#meet([from]),
+      receive: ({ from }) => {
+        this.#meet([from])
+        if (this.#condition === 'lost') this.#wake()
+      },
       connected: () => {},
       receiveSnapshot: () => Promise.reject(new MetastoreError('partition-not-found')),
       handleRequest: async (from, bytes) => {
+        if (decodeBatchRequest(bytes) !== undefined) return emptyBuffer
         const request = decodeReportRequest(bytes)
         if (request === undefined) throw new MetastoreError('partition-not-found')
         this.#meet([from])
-        if (request.kind === 'seed') this.#seed(request.term)
+        if (request.kind === 'seed') {
+          this.#seedTerm ??= request.term
+          this.#wake()
+        }
         return encodeReport(this.#report)
       },
     })
     return transport
   }
 
-  #seed(term: number): void {
-    this.#seedTerm ??= term
-    this.#wake()
-  }
-
   get #report(): ReplicaReport {
     const last = { index: 0, term: 0 }
-    const endOffset = this.#endOffset
-    return { state: 'damaged', term: 0, last, applied: last, endOffset, configurations: [] }
+    const state = this.#seedTerm === undefined ? 'damaged' : 'copying'
+    return { ...this.#remains, state, last, applied: last, configurations: [] }
+  }
+
+  get #isLate(): boolean {
+    return this.#options.clock.nowMs() - this.#hopefulMs >= lostAfterMs
+  }
+
+  #hope(): void {
+    this.#hopefulMs = this.#options.clock.nowMs()
+    this.#enter('rebuilding')
   }
 
   #withOwn(reports: Reports): Reports {
     return new Map(reports).set(this.#options.memberId, this.#report)
   }
 
-  async #ask(
-    to: Iterable<MemberId>,
-    request: ReportRequest,
-    timeoutMs = surveyMs,
-  ): Promise<Survey> {
+  async #ask(to: Iterable<MemberId>, request: ReportRequest): Promise<Survey> {
     const transport = this.#transport
     if (transport === undefined) return { reports: new Map(), hasOldRelease: false }
     const { clock } = this.#options
-    return survey(to, request, { transport, clock, timeoutMs, signal: this.#closing })
+    return survey(to, request, { transport, clock, timeoutMs: surveyMs, signal: this.#closing })
   }
 
   /** Returns true if the reports name members that have not been asked. */
   #learn(reports: Reports): boolean {
+    this.#replicas = votersIn(reports) ?? this.#replicas
     const before = this.#peers.size
     for (const { configurations } of reports.values()) this.#meet(configurations.flatMap(membersOf))
     return this.#peers.size > before
@@ -342,4 +411,14 @@ export class Rebuild {
   #wake(): void {
     this.#pause?.abort(new MetastoreError('request-canceled'))
   }
+}
+
+/** Whether the partition can recover, or may be able to, without accepting a loss. */
+function hasHope({ reports, hasOldRelease }: Survey): boolean {
+  const isCopying = [...reports.values()].some(({ state }) => state === 'copying')
+  return hasOldRelease || isCopying || findSources(reports) !== undefined
+}
+
+function longer(pauseMs: number): number {
+  return Math.min(2 * pauseMs, maxPauseMs)
 }

@@ -20,7 +20,7 @@ const readBytes = 256 * 1024
 /** Write chunk size. */
 const pieceBytes = 512 * 1024
 /** Data length, checksum and base offset. */
-const headerBytes = 16
+export const headerBytes = 16
 const stateBytes = 24
 /** Maximum number of files with a cached sparse index. */
 const maxMarkedFiles = 16
@@ -351,13 +351,13 @@ function baseOffsetAt(bytes: Buffer, header: number): number {
   return bytes.readUInt32LE(header + 8) + bytes.readUInt32LE(header + 12) * 0x1_0000_0000
 }
 
-function filesAmong(names: readonly string[]): number[] {
+export function filesAmong(names: readonly string[]): number[] {
   return names
     .filter((name) => recordFilePattern.test(name))
     .map((name) => Number.parseInt(name, 16))
 }
 
-function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {
+export function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {
   writer.reserve(headerBytes + data.length)
   writer.uint32(data.length)
   writer.uint32(crc32(data, baseOffset >>> 0))
@@ -366,7 +366,7 @@ function writeBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void
 }
 
 /** Returns undefined if the batch is corrupt. */
-function readBatch(header: Buffer, data: Buffer, length: number): RecordBatch | undefined {
+export function readBatch(header: Buffer, data: Buffer, length: number): RecordBatch | undefined {
   const baseOffset = baseOffsetAt(header, 0)
   const isWhole = data.length === length && crc32(data, baseOffset >>> 0) === header.readUInt32LE(4)
   return isWhole ? { baseOffset, data } : undefined

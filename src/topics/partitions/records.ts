@@ -107,6 +107,11 @@ export class Records {
     return this.#endOffset
   }
 
+  /** The offset after the last record that has been moved to the store. */
+  get flushedOffset(): number {
+    return this.#new[0]?.baseOffset ?? this.#endOffset
+  }
+
   /** The size of removed records not yet reclaimed by {@link flush} and {@link giveBack}. */
   get removedBytes(): number {
     return this.#removedBytes
@@ -149,6 +154,11 @@ export class Records {
     }
     const { records, nextOffset } = reader
     return { records, nextOffset, endOffset: this.#endOffset, firstOffset: this.#firstOffset }
+  }
+
+  /** Feeds whole batches to `reader` until it is full or has seen the last one. */
+  readInto(reader: RecordReader): Promise<void> {
+    return this.#read(reader, this.#endOffset)
   }
 
   /** Returns the records to remove as of `nowMs`, if any. */
@@ -268,7 +278,7 @@ export class Records {
   async #read(reader: RecordReader, endOffset: number): Promise<void> {
     while (!reader.isFull && reader.nextOffset < endOffset) {
       const before = reader.nextOffset
-      const firstNew = this.#new[0]?.baseOffset ?? this.#endOffset
+      const firstNew = this.flushedOffset
       if (reader.nextOffset >= firstNew) readBatches(this.#new, reader, endOffset)
       else await this.#store.read(reader, Math.min(firstNew, endOffset))
       if (reader.nextOffset === before && !reader.isFull) {

@@ -42,7 +42,7 @@ export interface ReplicaOptions {
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void
   readonly onReplicasChange: () => void
   readonly space: PartitionSpace
-  /** Called when the stored data turns out to be incomplete or corrupt. Must stop the replica. */
+  /** Called when another replica shows that the local log cannot be trusted. */
   readonly onDamage: (damage: ReplicaDamage) => void
   /** Called with the error when the replica cannot continue. */
   readonly onFailure: (error: unknown) => void

@@ -34,6 +34,8 @@ export interface ReplicaReport {
   readonly applied: LogPosition
   /** The offset after the last committed record that it has, or can salvage. */
   readonly endOffset: number
+  /** For a damaged replica, the size of what it can salvage. */
+  readonly sizeBytes: number
   /** The applied configuration, followed by those that the rest of the log would establish. */
   readonly configurations: readonly Configuration[]
 }
@@ -57,15 +59,14 @@ export interface SurveyOptions {
 export function survey(
   members: Iterable<MemberId>,
   request: ReportRequest,
-  { transport, clock, timeoutMs, signal }: SurveyOptions,
+  options: SurveyOptions,
 ): Promise<Survey> {
   const writer = new ByteWriter()
   writer.uint8(kinds.indexOf(request.kind))
   writer.uint53(request.term)
   const bytes = Buffer.from(writer.view())
-  return withLinkedSource(signal, async (source) => {
-    const late = () => source.abort(new MetastoreError('request-timed-out'))
-    const timer = clock.schedule(timeoutMs, late)
+  const { transport } = options
+  return withTimeout(options, async (source) => {
     const reports = new Map<MemberId, ReplicaReport>()
     let hasOldRelease = false
     const ask = async (member: MemberId) => {
@@ -76,8 +77,18 @@ export function survey(
       }
     }
     await Promise.all([...members].map(ask))
-    timer.cancel()
     return { reports, hasOldRelease }
+  })
+}
+
+export function withTimeout<T>(
+  { clock, timeoutMs, signal }: SurveyOptions,
+  work: (signal: CancelSignal) => Promise<T>,
+): Promise<T> {
+  return withLinkedSource(signal, (source) => {
+    const late = () => source.abort(new MetastoreError('request-timed-out'))
+    const timer = clock.schedule(timeoutMs, late)
+    return work(source).finally(() => timer.cancel())
   })
 }
 
@@ -92,12 +103,13 @@ export function decodeReportRequest(bytes: Buffer): ReportRequest | undefined {
 }
 
 export function encodeReport(report: ReplicaReport): Buffer {
-  const { state, term, last, applied, endOffset, configurations } = report
+  const { state, term, last, applied, endOffset, sizeBytes, configurations } = report
   const writer = new ByteWriter()
   writer.uint8(states.indexOf(state))
   for (const number of [term, last.index, last.term, applied.index, applied.term, endOffset]) {
     writer.uint53(number)
   }
+  writer.uint53(sizeBytes)
   writer.uint32(configurations.length)
   for (const configuration of configurations) putConfiguration(writer, configuration)
   return Buffer.from(writer.view())
@@ -111,7 +123,8 @@ function decodeReport(bytes: Buffer): ReplicaReport {
   const last = { index: reader.uint53(), term: reader.uint53() }
   const applied = { index: reader.uint53(), term: reader.uint53() }
   const endOffset = reader.uint53()
+  const sizeBytes = reader.uint53()
   const configurations: Configuration[] = []
   for (let left = reader.uint32(); left > 0; left--) configurations.push(takeConfiguration(reader))
-  return { state, term, last, applied, endOffset, configurations }
+  return { state, term, last, applied, endOffset, sizeBytes, configurations }
 }

@@ -1,7 +1,6 @@
 import { asBuffer } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors.js'
-import { toHexId } from '../../base/ids.js'
 import type { PeerMessage, SnapshotRequest, WaitOptions } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import { type ReadyHost, ReadyLoop } from '../../consensus/driver/ready-loop.js'
@@ -13,7 +12,6 @@ import {
   type MemberId,
   type Message,
   noMember,
-  type ProposeResult,
   Raft,
   type ReadState,
   type Ready,
@@ -21,16 +19,18 @@ import {
   type SoftState,
 } from '../../consensus/raft/index.js'
 import { invalidSequence, PendingAppend, PendingAppends } from './appends.js'
+import { decodeBatchRequest, serveBatches } from './batch-requests.js'
 import { Campaigns } from './campaigns.js'
 import { handleReplicaRequest, RecordSender, receiveRecords } from './catch-up.js'
+import { DamageError } from './damage.js'
 import { Idleness } from './idleness.js'
 import { abandonedHistory, Integrity, lostEntries } from './integrity.js'
 import { defaultTimeoutMs, PartitionLeader } from './partition-leader.js'
 import { type AppendOrigin, encodedBytes, encodeRecords, encodeRemoval } from './record-batch.js'
-import { damageOf } from './record-errors.js'
 import { type ExportedPage, type ExportRange, exportPage } from './record-export.js'
 import type { ReadLimits, Retention } from './record-store.js'
 import type { ReadRecords } from './records.js'
+import { proposalError, retriable } from './replica-errors.js'
 import type { AppendOptions, ReadOptions, ReplicaOptions } from './replica-options.js'
 import { decodeReportRequest, encodeReport } from './replica-reports.js'
 import type { PartitionStatus } from './status.js'
@@ -108,7 +108,7 @@ export class Replica implements ReadyHost {
     transport.start({
       receive: (message) => this.#loop.guard(() => this.#receive(message)),
       connected: () => {},
-      receiveSnapshot: (request, pieces) => this.#checked(this.#receiveRecords(request, pieces)),
+      receiveSnapshot: (request, pieces) => this.#receiveRecords(request, pieces),
       handleRequest: (from, request) => this.#handleRequest(from, request),
     })
     this.#sender = new RecordSender({
@@ -116,7 +116,6 @@ export class Replica implements ReadyHost {
       transport,
       clock,
       queue,
-      onError: (error) => this.#isDamage(error),
       onEnded: (to, arrived) => {
         this.#loop.guard(() => raft.reportSnapshot(to, arrived))
         this.#loop.schedule()
@@ -159,7 +158,17 @@ export class Replica implements ReadyHost {
     return this.#options.store(write)
   }
 
-  /** Lets a replica that started with `sources` take part in elections. */
+  /** Gives up leadership and stays out of elections until {@link rebuilt}. */
+  beginRepair(): Pick<ReplicaOptions, 'records' | 'transport'> {
+    this.#integrity.repairing()
+    for (const read of this.#reads) read.reject(new MetastoreError('leader-changed'))
+    this.#sender.stopAll()
+    this.#raft.stepDown()
+    this.#wake()
+    return this.#options
+  }
+
+  /** Ends a repair, or the rebuild of a replica that started with `sources`. */
   rebuilt(): void {
     this.#integrity.rebuilt()
   }
@@ -173,7 +182,7 @@ export class Replica implements ReadyHost {
   makeCheckpoint(): Promise<void> {
     this.#checkpointing ??= this.#makeCheckpoint()
       .catch((error: unknown) => {
-        if (!this.#isDamage(error)) this.#loop.storageFailed(error)
+        if (!(error instanceof DamageError)) this.#loop.storageFailed(error)
       })
       .finally(() => {
         this.#checkpointing = undefined
@@ -221,7 +230,8 @@ export class Replica implements ReadyHost {
       const request = [this.#appends, sizeBytes, deadlineMs, signal, resolve, reject] as const
       const pending = new PendingAppend(...request)
       const data = encodeRecords(records, origin, Math.floor(this.#options.dateMs()))
-      const error = this.#errorOf(this.#raft.propose([{ data, attachment: pending }]))
+      const result = this.#raft.propose([{ data, attachment: pending }])
+      const error = proposalError(result, this.#options.groupId, this.#raft)
       if (error !== undefined) {
         pending.reject(error)
         return
@@ -236,17 +246,17 @@ export class Replica implements ReadyHost {
     const { records } = this.#options
     const { waitMs = 0, signal } = options
     if (offset === records.endOffset && waitMs > 0) await this.#nextRecords(waitMs, signal)
-    return this.#checked(records.read(offset, limits))
+    return retriable(records.read(offset, limits))
   }
 
   exportRecords(range: ExportRange): Promise<ExportedPage> {
-    return this.#checked(exportPage(this.#options.records, range))
+    return retriable(exportPage(this.#options.records, range))
   }
 
   /** See `PartitionGroups.removeOld`. */
   async removeOld(retention: Retention): Promise<void> {
     const { records, dateMs } = this.#options
-    const removal = await this.#checked(records.findOld(retention, dateMs()))
+    const removal = await retriable(records.findOld(retention, dateMs()))
     if (removal === undefined || this.#stopped || this.#retired !== undefined) return
     this.#raft.propose([{ data: encodeRemoval(removal) }])
     this.#wake()
@@ -350,7 +360,7 @@ export class Replica implements ReadyHost {
       if (message.from === raft.status().leaderId) raft.forgetLeader()
       return this.#integrity.mayVote(message)
     }
-    if (message.type === 'timeout-now') return !this.#integrity.isRebuilding
+    if (message.type === 'timeout-now') return this.#integrity.isHealthy
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     return !hasEntries || this.newBytes <= maxNewBytes
   }
@@ -446,6 +456,8 @@ export class Replica implements ReadyHost {
 
   async #handleRequest(from: MemberId, bytes: Buffer): Promise<Buffer> {
     const { records } = this.#options
+    const wanted = decodeBatchRequest(bytes)
+    if (wanted !== undefined) return serveBatches(wanted, { records, term: this.#raft.term })
     const request = decodeReportRequest(bytes)
     if (request === undefined) return handleReplicaRequest(bytes, records)
     const { kind, term } = request
@@ -472,20 +484,6 @@ export class Replica implements ReadyHost {
 
   #damaged(reason: string): void {
     if (!this.#stopped) this.#options.onDamage({ file: this.#options.directory, reason })
-  }
-
-  /** Reports the damage that `error` shows, if any. */
-  #isDamage(error: unknown): boolean {
-    const damage = damageOf(error, this.#options.directory)
-    if (damage !== undefined && !this.#stopped) this.#options.onDamage(damage)
-    return damage !== undefined
-  }
-
-  /** After damage, the caller must retry on another replica. */
-  #checked<T>(work: Promise<T>): Promise<T> {
-    return work.catch((error: unknown) => {
-      throw this.#isDamage(error) ? new MetastoreError('leader-changed') : error
-    })
   }
 
   /** Forgets a leader that was removed from the group. */
@@ -563,24 +561,6 @@ export class Replica implements ReadyHost {
     if (this.#retired !== undefined) return this.#retired
     if (this.newBytes > maxNewBytes) return new MetastoreError('too-many-requests')
     return this.#appends.admissionError(sizeBytes)
-  }
-
-  #errorOf(result: ProposeResult): MetastoreError | undefined {
-    if (result.outcome === 'accepted') return undefined
-    if (result.outcome === 'too-much-uncommitted') return new MetastoreError('too-many-requests')
-    const { leaderId } = this.#raft.status()
-    const group = toHexId(this.#options.groupId)
-    if (result.outcome === 'transferring') {
-      return new MetastoreError(
-        'not-leader',
-        `leadership transfer in progress for partition group ${group}`,
-      )
-    }
-    const leader = leaderId === noMember ? 'unknown' : `member ${toHexId(leaderId)}`
-    return new MetastoreError(
-      'not-leader',
-      `not the leader of partition group ${group} (leader: ${leader})`,
-    )
   }
 }
 

@@ -1,12 +1,31 @@
 import { join } from 'node:path'
 import { asBuffer } from '../../base/bytes.js'
-import { type FileSystem, readWholeFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile, readWholeFile } from '../../base/file-system.js'
 import type { Entry } from '../../consensus/raft/index.js'
 import { countRecords, encodeGap, headerOf, isGap } from './record-batch.js'
 import { intactBatchesIn, RecordFiles } from './record-files.js'
 import { endOffsetOf, type RecordBatch } from './record-store.js'
 import { Records } from './records.js'
 import { asideNumberOf, type GroupLog, namesIn, setRecordsAside } from './set-aside.js'
+
+/** What the other replicas of a lost partition contribute. */
+export interface SalvageExtras {
+  /** The lowest term in which the salvaged replica may start. */
+  readonly term: number
+  /** Offsets before this one have been used. */
+  readonly endOffset: number
+  /** The batches of an intact replica, in offset order. */
+  readonly batches: AsyncIterator<RecordBatch> | undefined
+}
+
+/** What is left of a damaged replica. */
+export interface Remains {
+  readonly term: number
+  /** The offset after the last record that it is known to have had. */
+  readonly endOffset: number
+  /** Includes unreadable parts of its files. */
+  readonly sizeBytes: number
+}
 
 /** Salvaged batches are written in chunks of this size. */
 const chunkBytes = 4 * 1024 * 1024
@@ -19,6 +38,7 @@ export async function salvageRecords(
   fileSystem: FileSystem,
   folder: string,
   log: GroupLog | undefined,
+  extras?: SalvageExtras,
 ): Promise<Records> {
   await setRecordsAside(fileSystem, folder)
   const replayed = new Records(new RecordFiles(fileSystem, folder), log?.checkpoint?.state)
@@ -30,7 +50,7 @@ export async function salvageRecords(
     return batchesOf(fileSystem, folder, paths)
   })
   let knownEnd = replayed.endOffset
-  for await (const batch of merged([...sources, placed.values()])) {
+  for await (const batch of merged([extras?.batches ?? [].values(), ...sources, placed.values()])) {
     knownEnd = Math.max(knownEnd, endOffsetOf(batch))
     if (!isGap(batch.data)) await copy.add(batch)
   }
@@ -38,11 +58,11 @@ export async function salvageRecords(
     await copy.add({ baseOffset: knownEnd, data })
     knownEnd += countRecords(data)
   }
-  return copy.finish(knownEnd, replayed)
+  return copy.finish(Math.max(knownEnd, extras?.endOffset ?? 0), replayed)
 }
 
 /** The offset after the last record that {@link salvageRecords} would keep at a known offset. */
-export async function salvageableEnd(
+async function salvageableEnd(
   fileSystem: FileSystem,
   folder: string,
   log: GroupLog | undefined,
@@ -55,6 +75,22 @@ export async function salvageableEnd(
     end = Math.max(end, endOffsetOf(batch))
   }
   return end
+}
+
+export async function remainsOf(
+  fileSystem: FileSystem,
+  folder: string,
+  log: GroupLog | undefined,
+): Promise<Remains> {
+  const replayed = new Records(new RecordFiles(fileSystem, folder), log?.checkpoint?.state)
+  replay(replayed, log)
+  let sizeBytes = (log?.entries ?? []).reduce((sum, { data }) => sum + data.length, 0)
+  for (const name of await namesIn(fileSystem, folder)) {
+    if (!name.includes('.records')) continue
+    sizeBytes += await readingFile(fileSystem, join(folder, name), (handle) => handle.size())
+  }
+  const endOffset = Math.max(replayed.endOffset, await salvageableEnd(fileSystem, folder, log))
+  return { term: log?.currentHardState.term ?? 0, endOffset, sizeBytes }
 }
 
 /**

@@ -24,7 +24,7 @@ import { openLog } from './open-log.js'
 import { RecordFiles } from './record-files.js'
 import { MemoryRecordStore } from './record-store.js'
 import { Records } from './records.js'
-import { salvageableEnd, salvageRecords } from './salvage.js'
+import { type Remains, remainsOf, type SalvageExtras, salvageRecords } from './salvage.js'
 import { type Pace, startScrub } from './scrub.js'
 import {
   GroupLog,
@@ -112,13 +112,13 @@ export interface PartitionStorage {
   reset(id: bigint): Promise<StoredReplica>
   /** Clears the mark and deletes the old data. */
   markRebuilt(id: bigint): Promise<void>
-  /** The offset after the last record that {@link salvage} would keep. */
-  salvageableEnd(id: bigint): Promise<number>
+  /** Describes what {@link salvage} would start from. */
+  remains(id: bigint): Promise<Remains>
   /**
    * Replaces a stopped, damaged replica with one that has all its readable records and
    * `group.replicas` as its voters. Clears the mark.
    */
-  salvage(group: FoundingGroup): Promise<StoredReplica>
+  salvage(group: FoundingGroup, extras?: SalvageExtras): Promise<StoredReplica>
   append(id: bigint, write: GroupWrite): Promise<void>
   remove(id: bigint): Promise<void>
   quarantine(id: bigint): Promise<void>
@@ -143,12 +143,13 @@ export class MemoryStorage implements PartitionStorage {
 
   async markRebuilt(): Promise<void> {}
 
-  async salvageableEnd(): Promise<number> {
-    return 0
+  async remains(): Promise<Remains> {
+    return { term: 0, endOffset: 0, sizeBytes: 0 }
   }
 
-  salvage(group: FoundingGroup): Promise<StoredReplica> {
-    return this.open(group)
+  async salvage(group: FoundingGroup, extras?: SalvageExtras): Promise<StoredReplica> {
+    const stored = await this.open(group)
+    return { ...stored, hardState: { ...stored.hardState, term: extras?.term ?? 1 } }
   }
 
   async append(): Promise<void> {}
@@ -291,20 +292,20 @@ export class DiskStorage implements PartitionStorage {
     await this.#asideLogs.removeUnneeded()
   }
 
-  salvageableEnd(id: bigint): Promise<number> {
+  remains(id: bigint): Promise<Remains> {
     return this.#inFolder(id, async (folder) => {
-      return salvageableEnd(this.#fileSystem, folder, await this.#longestLogOf(id))
+      return remainsOf(this.#fileSystem, folder, await this.#longestLogOf(id))
     })
   }
 
-  async salvage({ id, replicas }: FoundingGroup): Promise<StoredReplica> {
+  async salvage({ id, replicas }: FoundingGroup, extras?: SalvageExtras): Promise<StoredReplica> {
     const { log, records } = await this.#inFolder(id, async (folder) => {
       const log = await this.#longestLogOf(id)
-      return { log, records: await salvageRecords(this.#fileSystem, folder, log) }
+      return { log, records: await salvageRecords(this.#fileSystem, folder, log, extras) }
     })
     // An index above 1 keeps an empty replica from looking up to date.
     const index = Math.max(log?.lastIndex ?? 0, 1) + 1
-    const term = (log?.currentHardState.term ?? 0) + 1
+    const term = Math.max((log?.currentHardState.term ?? 0) + 1, extras?.term ?? 0)
     const checkpoint = { index, term: 1, configuration: configurationOf(replicas) }
     const hardState = { ...initialHardState, term, commit: index }
     const replica = { isNew: false, checkpoint, hardState, entries: [] }

@@ -1,0 +1,74 @@
+import { basename, dirname } from 'node:path'
+import type { FileHandle, FileSystem } from '../../base/file-system.js'
+import { BufferedFileReader } from '../../consensus/wal/disk-io.js'
+import { ByteWriter } from '../../consensus/wal/format.js'
+import { filesAmong, headerBytes, readBatch, writeBatch } from './record-files.js'
+import { endOffsetOf, type RecordBatch } from './record-store.js'
+
+interface RepairOptions {
+  readonly fileSystem: FileSystem
+  /** The offset after the last record that has been flushed to the files. */
+  readonly endOffset: number
+  /** Returns consecutive batches that start at `offset`, or none if no replica has them. */
+  readonly fetch: (offset: number) => Promise<readonly RecordBatch[]>
+}
+
+export function isRecordFile(path: string): boolean {
+  return filesAmong([basename(path)]).length > 0
+}
+
+/**
+ * Overwrites the unreadable batches of a record file with copies from other replicas. Committed
+ * batches are identical everywhere, so each one fits its place exactly. Returns false if the file is
+ * missing or a batch is not available.
+ */
+export async function repairRecordFile(path: string, options: RepairOptions): Promise<boolean> {
+  const { fileSystem } = options
+  const [first] = filesAmong([basename(path)])
+  if (first === undefined || !(await fileSystem.exists(path))) return false
+  const later = filesAmong(await fileSystem.list(dirname(path))).filter((file) => file > first)
+  const end = later.reduce((one, other) => Math.min(one, other), options.endOffset)
+  const handle = await fileSystem.open(path, 'read-write')
+  try {
+    const isRepaired = await overwriteUnreadable(handle, first, end, options.fetch)
+    await handle.sync()
+    return isRepaired
+  } finally {
+    await handle.close()
+  }
+}
+
+async function overwriteUnreadable(
+  handle: FileHandle,
+  first: number,
+  end: number,
+  fetch: RepairOptions['fetch'],
+): Promise<boolean> {
+  const size = await handle.size()
+  const reader = new BufferedFileReader(handle, size)
+  const batchAt = async (position: number) => {
+    if (position + headerBytes > size) return undefined
+    const header = await reader.read(position, headerBytes)
+    const length = header.readUInt32LE(0)
+    if (length === 0 || position + headerBytes + length > size) return undefined
+    return readBatch(header, await reader.read(position + headerBytes, length), length)
+  }
+  for (let offset = first, position = 0; offset < end; ) {
+    const batch = await batchAt(position)
+    if (batch?.baseOffset === offset) {
+      offset = endOffsetOf(batch)
+      position += headerBytes + batch.data.length
+      continue
+    }
+    const writer = new ByteWriter()
+    for (const copy of await fetch(offset)) {
+      if (offset >= end) break
+      writeBatch(writer, copy)
+      offset = endOffsetOf(copy)
+    }
+    if (writer.length === 0) return false
+    await handle.write(writer.view(), position)
+    position += writer.length
+  }
+  return true
+}
