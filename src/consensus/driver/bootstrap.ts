@@ -197,6 +197,11 @@ async function openLog(
       clock: options.clock,
       onSynced: options.onLogSynced,
       segmentBytes: storage.segmentBytes,
+      marksNewestSegment: true,
+      stateFiles:
+        snapshots.store === undefined
+          ? storage.stateFiles
+          : `the newest file in ${join(storage.directory, 'snapshots')}`,
       stall,
     })
     const { memberId, forceNewCluster: removalOf } = options

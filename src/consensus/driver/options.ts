@@ -14,6 +14,8 @@ export interface NodeStorage {
   readonly fileSystem: FileSystem
   /** The log is in `<directory>/log`, snapshots are in `<directory>/snapshots`. */
   readonly directory: string
+  /** Names the files of a state machine that is on disk, for error messages. */
+  readonly stateFiles?: string | undefined
   /** The size of a log segment. Default 64 MiB. */
   readonly segmentBytes?: number
   /** Minimum log growth between snapshots. Default 64 MiB. */

@@ -26,6 +26,8 @@ export interface GroupCommitOptions<Item> {
   toFailure(what: string, cause: unknown): MetastoreError
   /** Delays the first batch by a microtask, so that other callers can join it. */
   readonly defersStart: boolean
+  /** Called after each batch is written. The batch is acknowledged once the result resolves. */
+  readonly beforeAcknowledging?: () => Promise<void> | undefined
 }
 
 /**
@@ -88,6 +90,8 @@ export class GroupCommit<Item> {
       this.#waiting = batch.splice(count)
       try {
         const bytes = frame === undefined ? 0 : await this.#segments.write(frame, before)
+        const extra = this.#options.beforeAcknowledging?.()
+        if (extra !== undefined) await extra
         this.writtenBytes += bytes
         onDurable?.()
         for (const { resolve } of batch) resolve()

@@ -19,6 +19,7 @@ import {
 } from './format.js'
 import { type EncodedBatch, GroupCommit, type Waiting } from './group-commit.js'
 import type { LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
+import { NewestSegment, segmentPathOf } from './newest-segment.js'
 import {
   corruptAt,
   openLogDirectory,
@@ -46,7 +47,12 @@ export class WriteAheadLog implements LogStorage {
   /** The hard state has changed since it was last written. */
   #hardStateChanged = false
 
-  constructor(segments: SegmentWriter, state: LogStart, unappliedBytes: number) {
+  constructor(
+    segments: SegmentWriter,
+    state: LogStart,
+    unappliedBytes: number,
+    newest?: NewestSegment,
+  ) {
     this.#segments = segments
     this.#state = state
     this.#unappliedBytes = unappliedBytes
@@ -54,6 +60,8 @@ export class WriteAheadLog implements LogStorage {
       encode: (waiting) => this.#encode(waiting),
       toFailure: asDiskError,
       defersStart: false,
+      beforeAcknowledging: () =>
+        newest?.isNew(segments.sequence) ? newest.record(segments.sequence) : undefined,
     })
   }
 
@@ -135,6 +143,10 @@ export interface WriteAheadLogOptions extends SegmentWriterOptions {
    * it, the log is replaced on open.
    */
   readonly installedSnapshot?: SnapshotMetadata | undefined
+  /** Keeps a {@link NewestSegment} file in the parent directory. Default false. */
+  readonly marksNewestSegment?: boolean
+  /** The files that hold the applied state, for the error if that is older than the log. */
+  readonly stateFiles?: string | undefined
 }
 
 /**
@@ -149,15 +161,19 @@ export async function openWriteAheadLog(
   const segments = await openLogDirectory(options, options, (header) => {
     return `belongs to ${describeOwner(header)}, not to ${describeOwner(options)}`
   })
-  const read = await replayLog(options.fileSystem, segments, options.applied, options.retain)
-  return read === undefined ? createLog(options) : continueLog(options, read)
+  const { fileSystem, directory, marksNewestSegment = false } = options
+  const newest = marksNewestSegment
+    ? await NewestSegment.check(fileSystem, directory, segments)
+    : undefined
+  const read = await replayLog(fileSystem, segments, options.applied, options.retain)
+  return read === undefined ? createLog(options, newest) : continueLog(options, read, newest)
 }
 
 function describeOwner({ groupId, memberId }: LogOwner): string {
   return `member ${memberId.toString(16)} of group ${groupId.toString(16)}`
 }
 
-async function createLog(options: WriteAheadLogOptions) {
+async function createLog(options: WriteAheadLogOptions, newest: NewestSegment | undefined) {
   const { directory, applied, groupId, memberId } = options
   if (applied > 0) {
     const message = `write-ahead log is damaged: ${directory} has no segments, but the applied index is ${applied}`
@@ -168,7 +184,8 @@ async function createLog(options: WriteAheadLogOptions) {
   const start = { previous, hardState: initialHardState, configuration }
   const owner = { groupId, memberId }
   const segments = await SegmentWriter.create(options, owner, start)
-  const log = new WriteAheadLog(segments, start, 0)
+  await newest?.record(segments.sequence)
+  const log = new WriteAheadLog(segments, start, 0, newest)
   const recovered: RecoveredLog = {
     hardState: initialHardState,
     configuration,
@@ -180,7 +197,11 @@ async function createLog(options: WriteAheadLogOptions) {
   return { log, recovered }
 }
 
-async function continueLog(options: WriteAheadLogOptions, read: ReplayedLog) {
+async function continueLog(
+  options: WriteAheadLogOptions,
+  read: ReplayedLog,
+  newest: NewestSegment | undefined,
+) {
   const { installedSnapshot } = options
   const { replay, segments, end: position } = read
   const last = segments.at(-1) as Segment
@@ -188,19 +209,29 @@ async function continueLog(options: WriteAheadLogOptions, read: ReplayedLog) {
   const mustReplace = installedSnapshot !== undefined && replay.lacks(installedSnapshot)
   if (applied === undefined && !mustReplace) {
     const reason = `the log covers indexes ${replay.indexRange}, but the applied index is ${options.applied}`
-    throw corruptAt(last.path, position, reason)
+    throw corruptAt(last.path, position, reason + causeOfGap(options, segments))
   }
   const { entries, previous } = replay
   const { currentHardState: hardState, currentConfiguration: configuration } = replay
   const state = { previous: replay.lastPosition, hardState, configuration }
   const writer = await SegmentWriter.continue(options, read)
-  const log = new WriteAheadLog(writer, state, bytesAfter(options.applied, entries))
+  await newest?.record(writer.sequence)
+  const log = new WriteAheadLog(writer, state, bytesAfter(options.applied, entries), newest)
   const { tornTail } = read
   if (mustReplace || applied === undefined) {
     const recovered = { hardState, tornTail, ...(await replaceLog(log, installedSnapshot)) }
     return { log, recovered }
   }
   return { log, recovered: { hardState, configuration, applied, previous, entries, tornTail } }
+}
+
+/** If the log starts after the applied index, either side of the gap may have lost a file. */
+function causeOfGap(options: WriteAheadLogOptions, segments: readonly Segment[]): string {
+  const { applied, directory, stateFiles = 'the stored state' } = options
+  const { previous, sequence } = (segments[0] as Segment).header
+  if (applied >= previous.index) return ''
+  const segment = segmentPathOf(directory, sequence - 1)
+  return `: either ${segment} is missing, or ${stateFiles} is missing or incomplete`
 }
 
 function bytesAfter(applied: number, entries: readonly Entry[]): number {

@@ -69,8 +69,9 @@ export class DataDirectory {
     const files = options.disk.fileSystem
     this.identity = identity
     const directory = options.walDirectory ?? options.dataDirectory
-    this.storage = { fileSystem: files, directory }
     this.levelFolder = join(options.dataDirectory, 'level')
+    const stateFiles = `a .log or MANIFEST file in ${this.levelFolder}`
+    this.storage = { fileSystem: files, directory, stateFiles }
     this.indexFolder = { fileSystem: files, directory: options.dataDirectory }
     this.minVersion = new MinVersion(files, [...new Set([options.dataDirectory, directory])])
     this.#locks = locks

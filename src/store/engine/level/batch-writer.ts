@@ -281,6 +281,7 @@ export async function readLastBatch(
   database: LevelDatabase,
   checksum: RowChecksum,
   folder: string,
+  replayedLogs: readonly string[] = [],
 ): Promise<BatchId> {
   const rows = await readInternal(database, checksum, folder)
   if (rows.size === 0) {
@@ -299,10 +300,15 @@ export async function readLastBatch(
       `data directory "${folder}" has format "${format}", which this version cannot read`,
     )
   }
-  return findLastBatch(rows, folder)
+  return findLastBatch(rows, folder, replayedLogs)
 }
 
-function findLastBatch(rows: ReadonlyMap<string, string>, folder: string): BatchId {
+function findLastBatch(
+  rows: ReadonlyMap<string, string>,
+  folder: string,
+  replayedLogs: readonly string[],
+): BatchId {
+  const after = replayedLogs.length === 0 ? '' : ` after replaying ${replayedLogs.join(', ')}`
   const position = rows.get(positionName)
   if (position?.length !== 16) throw damaged(folder, 'the position row is missing')
   const last = {
@@ -311,11 +317,11 @@ function findLastBatch(rows: ReadonlyMap<string, string>, folder: string): Batch
   }
   for (let sequence = last.sequence; sequence > last.sequence - sequenceRows; sequence--) {
     if (rows.has(sequencePrefix + orderedNumber(sequence))) continue
-    throw damaged(folder, `batch ${sequence} of ${last.sequence} is missing`)
+    throw damaged(folder, `batch ${sequence} of ${last.sequence} is missing${after}`)
   }
   const expectedRows = sequenceRows + 2
   if (rows.size !== expectedRows) {
-    throw damaged(folder, `a batch before batch ${last.sequence} is missing`)
+    throw damaged(folder, `a batch before batch ${last.sequence} is missing${after}`)
   }
   if (rows.get(sequencePrefix + orderedNumber(last.sequence)) !== orderedNumber(last.position)) {
     throw damaged(folder, `batch ${last.sequence} does not match position ${last.position}`)

@@ -1,4 +1,5 @@
-import { readdir } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import type { ByteString } from '../../../base/bytes.js'
 import { crc32c } from '../../../base/crc32c.js'
@@ -64,11 +65,27 @@ export async function openLevelDatabase(
   try {
     await database.open()
   } catch (thrown) {
-    throw openFailure(folder, isError(thrown) ? (thrown.cause ?? thrown) : thrown)
+    throw await explainOpenFailure(folder, isError(thrown) ? (thrown.cause ?? thrown) : thrown)
   }
   // Pre-size the `getSync` key buffer for the longest string key.
   database.getSync(' '.repeat(2 * longestStringKey))
   return database
+}
+
+/** LevelDB does not say which file is damaged, and reports a lost manifest as an I/O error. */
+async function explainOpenFailure(folder: string, cause: unknown): Promise<MetastoreError> {
+  const failure = openFailure(folder, cause)
+  const current = await readFile(join(folder, 'CURRENT'), 'latin1').catch(() => undefined)
+  if (current === undefined || codeOf(cause) === 'LEVEL_LOCKED') return failure
+  const damaged = (what: string) =>
+    new MetastoreError('data-corrupt', `data directory "${folder}" is damaged: ${what}`, { cause })
+  const manifest = /^(MANIFEST-\d{1,20})\n$/.exec(current)?.[1]
+  if (manifest === undefined) return damaged('its CURRENT file does not name a manifest')
+  if (!(await listFolder(folder)).includes(manifest)) {
+    return damaged(`its CURRENT file names ${manifest}, which is missing`)
+  }
+  if (failure.code !== 'data-corrupt') return failure
+  return damaged(`${messageOf(cause)} (while reading ${manifest})`)
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   createLevelDatabase,
   type LevelDatabase,
   type LevelTuning,
+  listFolder,
   openLevelDatabase,
   RowChecksum,
 } from './level-database.js'
@@ -128,11 +129,13 @@ export class LevelEngine implements Engine {
     const tuning = { ...defaultTuning, ...options }
     const verifier = new TableVerifier(folder, options.clock ?? systemClock)
     await verifier.list()
+    // Opening replays and deletes these files, and skips their damaged records.
+    const logs = (await listFolder(folder)).filter((name) => /^\d+\.log$/.test(name))
     const database = await openLevelDatabase(folder, () => createDatabase(folder, tuning))
     try {
       await verifier.verify(options.verifiedAtOpenBytes ?? defaultVerifiedAtOpenBytes)
       const checksum = new RowChecksum()
-      const last = await readLastBatch(database, checksum, folder)
+      const last = await readLastBatch(database, checksum, folder, logs)
       const engine = new LevelEngine(database, checksum, last, verifier, options)
       await engine.#folderSize.measure()
       verifier.start((error) => engine.#failed(error))

@@ -53,7 +53,8 @@ export class LevelFolders {
     }
     const folder = join(this.#root, name)
     const inside = await listFolder(folder)
-    if (!inside.includes('CURRENT')) throw this.#damaged(`the active database "${name}" is missing`)
+    if (!inside.includes('CURRENT'))
+      throw this.#damaged(`the active database "${name}" is missing, or has no CURRENT file`)
     return folder
   }
 
