@@ -197,7 +197,7 @@ async function openLog(
       clock: options.clock,
       onSynced: options.onLogSynced,
       segmentBytes: storage.segmentBytes,
-      marksNewestSegment: true,
+      marksNewestSegment: storage.marksNewestSegment === true,
       stateFiles:
         snapshots.store === undefined
           ? storage.stateFiles

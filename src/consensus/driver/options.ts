@@ -16,6 +16,8 @@ export interface NodeStorage {
   readonly directory: string
   /** Names the files of a state machine that is on disk, for error messages. */
   readonly stateFiles?: string | undefined
+  /** Keeps a file in `directory` that reveals the loss of the newest segment. Default false. */
+  readonly marksNewestSegment?: boolean
   /** The size of a log segment. Default 64 MiB. */
   readonly segmentBytes?: number
   /** Minimum log growth between snapshots. Default 64 MiB. */

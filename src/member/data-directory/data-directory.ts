@@ -71,7 +71,7 @@ export class DataDirectory {
     const directory = options.walDirectory ?? options.dataDirectory
     this.levelFolder = join(options.dataDirectory, 'level')
     const stateFiles = `a .log or MANIFEST file in ${this.levelFolder}`
-    this.storage = { fileSystem: files, directory, stateFiles }
+    this.storage = { fileSystem: files, directory, stateFiles, marksNewestSegment: true }
     this.indexFolder = { fileSystem: files, directory: options.dataDirectory }
     this.minVersion = new MinVersion(files, [...new Set([options.dataDirectory, directory])])
     this.#locks = locks
