@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path'
 import { MetastoreError } from '../../base/errors.js'
 import type { FileSystem } from '../../base/file-system.js'
 import { asDiskError } from './disk-io.js'
-import type { Segment } from './segment.js'
+import { type Segment, segmentPath } from './segment.js'
 
 const prefix = 'newest-segment-'
 const namePattern = /^newest-segment-[0-9a-f]{16}$/
@@ -39,7 +39,7 @@ export class NewestSegment {
     if (recorded > (segments.at(-1)?.header.sequence ?? 0)) {
       throw new MetastoreError(
         'log-corrupt',
-        `write-ahead log is damaged: its newest segment ${segmentPathOf(logDirectory, recorded)} is missing`,
+        `write-ahead log is damaged: its newest segment ${segmentPath(logDirectory, recorded)} is missing`,
       )
     }
     return new NewestSegment(fileSystem, logDirectory, recorded)
@@ -67,14 +67,6 @@ export class NewestSegment {
   }
 
   #pathOf(sequence: number): string {
-    return join(dirname(this.#logDirectory), prefix + hexOf(sequence))
+    return join(dirname(this.#logDirectory), prefix + sequence.toString(16).padStart(16, '0'))
   }
-}
-
-export function segmentPathOf(logDirectory: string, sequence: number): string {
-  return join(logDirectory, `${hexOf(sequence)}.log`)
-}
-
-function hexOf(sequence: number): string {
-  return sequence.toString(16).padStart(16, '0')
 }

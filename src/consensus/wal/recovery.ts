@@ -22,6 +22,7 @@ import {
   type Segment,
   type SegmentHeader,
   segmentHeaderBytes,
+  segmentPath,
   segmentSequence,
 } from './segment.js'
 
@@ -70,7 +71,11 @@ export async function listSegments(fileSystem: FileSystem, directory: string): P
       throw corruptAt(segment.path, 0, `header belongs to segment ${segment.header.sequence}`)
     }
     if (sequence !== before + 1) {
-      throw corruptAt(segment.path, 0, `preceding segment ${sequence - 1} is missing`)
+      throw corruptAt(
+        segment.path,
+        0,
+        `preceding segment ${sequence - 1} is missing (${segmentPath(directory, sequence - 1)})`,
+      )
     }
     segments.push(segment)
   }

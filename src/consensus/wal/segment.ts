@@ -29,7 +29,7 @@ export interface OpenSegment extends Segment {
   readonly handle: FileHandle
 }
 
-function segmentPath(directory: string, sequence: number): string {
+export function segmentPath(directory: string, sequence: number): string {
   return join(directory, `${sequence.toString(16).padStart(16, '0')}.log`)
 }
 

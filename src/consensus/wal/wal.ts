@@ -19,7 +19,7 @@ import {
 } from './format.js'
 import { type EncodedBatch, GroupCommit, type Waiting } from './group-commit.js'
 import type { LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
-import { NewestSegment, segmentPathOf } from './newest-segment.js'
+import { NewestSegment } from './newest-segment.js'
 import {
   corruptAt,
   openLogDirectory,
@@ -27,7 +27,7 @@ import {
   type RetentionLimits,
   replayLog,
 } from './recovery.js'
-import type { LogOwner, Segment } from './segment.js'
+import { type LogOwner, type Segment, segmentPath } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
 
 /** Limits batch size to bound write latency. */
@@ -230,7 +230,7 @@ function causeOfGap(options: WriteAheadLogOptions, segments: readonly Segment[])
   const { applied, directory, stateFiles = 'the stored state' } = options
   const { previous, sequence } = (segments[0] as Segment).header
   if (applied >= previous.index) return ''
-  const segment = segmentPathOf(directory, sequence - 1)
+  const segment = segmentPath(directory, sequence - 1)
   return `: either ${segment} is missing, or ${stateFiles} is missing or incomplete`
 }
 

@@ -1,4 +1,4 @@
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import {
   type DiskSpace,
   type FileHandle,
@@ -46,7 +46,7 @@ export class MemoryFiles implements FileSystem {
 
   async list(directory: string): Promise<string[]> {
     const inside = this.paths.filter((path) => dirname(path) === directory)
-    return inside.map((path) => path.slice(directory.length + 1))
+    return inside.map((path) => basename(path))
   }
 
   async space(): Promise<DiskSpace> {
