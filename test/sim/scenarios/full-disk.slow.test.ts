@@ -1,0 +1,113 @@
+import { expect, test } from 'vitest'
+import { hasCode } from '../../../src/base/errors.js'
+import {
+  AlarmAction,
+  AlarmType,
+  AlterTopicConfigRequest,
+  AppendRequest,
+  CreateTopicRequest,
+  DeleteTopicRequest,
+} from '../../../src/wire/index.js'
+import { SimulatedCluster } from '../simulated-cluster.js'
+
+const capacityBytes = 8 * 1024 * 1024
+const value = Buffer.alloc(64 * 1024, 'v')
+
+/** Starts one member per name. Those in `small` have a small disk. */
+async function startCluster(names: string[], small: string[], flags: string[] = []) {
+  const cluster = new SimulatedCluster({ names, flags })
+  for (const name of small) cluster.machine(name).disk.capacityBytes = capacityBytes
+  for (const name of names) cluster.launch(name)
+  await cluster.converged()
+  /** Resolves with false if the request was rejected for lack of space. */
+  const fits = (request: Promise<unknown>) =>
+    cluster.complete(request).then(
+      () => true,
+      (error: unknown) => (hasCode(error, 'no-space') ? false : Promise.reject(error)),
+    )
+  const topics = () => cluster.topics('a')
+  const name = 'orders'
+  return {
+    cluster,
+    freeBytes: (member: string) => capacityBytes - cluster.machine(member).disk.usedBytes,
+    put: (key: string) => fits(cluster.store('a').put({ key: Buffer.from(key), value })),
+    append: () => fits(topics().append(AppendRequest.create({ topic: name, records: [value] }), {})),
+    create() {
+      const request = { name, partitions: 1, replicationFactor: names.length }
+      return cluster.complete(topics().create(CreateTopicRequest.create(request), {}))
+    },
+    retain(bytes: number) {
+      const config = [{ name: 'retention.bytes', value: String(bytes) }]
+      return cluster.complete(topics().alterConfig(AlterTopicConfigRequest.create({ name, config }), {}))
+    },
+    delete: () => cluster.complete(topics().delete(DeleteTopicRequest.create({ name }), {})),
+  }
+}
+
+/** Repeats a write until it is rejected, or has written more than a small disk holds. */
+async function fill(cluster: SimulatedCluster, write: (count: number) => Promise<boolean>) {
+  let count = 0
+  while (count * value.length < capacityBytes && (await write(count))) {
+    count++
+    await cluster.clock.advance(100)
+  }
+  return count * value.length
+}
+
+test('a topic stops before the disk is full, and retention or deletion makes room', async () => {
+  const { cluster, append, put, freeBytes, ...topic } = await startCluster(['a'], ['a'])
+  await topic.create()
+  expect(await fill(cluster, append)).toBeGreaterThan(capacityBytes / 4)
+  expect([await append(), await put('key')]).toEqual([false, true])
+  await topic.retain(4 * value.length)
+  await cluster.clock.advance(12_000)
+  await topic.retain(-1)
+  expect(await fill(cluster, append)).toBeGreaterThan(capacityBytes / 4)
+  await topic.delete()
+  await cluster.clock.advance(2000)
+  expect(freeBytes('a')).toBeGreaterThan(capacityBytes / 2)
+})
+
+test('followers with small disks make the leader reject appends', async () => {
+  const { cluster, append, freeBytes, ...topic } = await startCluster(['a', 'b', 'c'], ['b', 'c'])
+  await topic.create()
+  expect(await fill(cluster, append)).toBeLessThan(capacityBytes)
+  expect(Math.min(freeBytes('b'), freeBytes('c'))).toBeGreaterThan(capacityBytes / 32)
+  expect((await topic.delete()).failures).toEqual([])
+})
+
+test('a topic can be deleted after another program has filled the disk', async () => {
+  const { cluster, append, put, ...topic } = await startCluster(['a'], ['a'])
+  await topic.create()
+  await fill(cluster, append)
+  const { disk } = cluster.machine('a')
+  const other = await cluster.complete(disk.open('/other', 'create'))
+  await cluster.complete(other.truncate(capacityBytes - disk.usedBytes))
+  expect((await topic.delete()).failures).toEqual([])
+  await cluster.clock.advance(2000)
+  expect(await put('key')).toBe(true)
+})
+
+test('deleting and compacting keys frees a full disk', async () => {
+  const { cluster, put } = await startCluster(['a'], ['a'], ['--engine=memory'])
+  expect(await fill(cluster, (count) => put(`key ${count}`))).toBeLessThan(capacityBytes)
+  const store = cluster.store('a')
+  const all = { key: Buffer.from('key'), rangeEnd: Buffer.from('kez') }
+  const { header } = await cluster.complete(store.deleteRange(all))
+  await cluster.complete(store.compact({ revision: header?.revision ?? 0, physical: true }))
+  await cluster.clock.advance(10_000)
+  expect(await put('key')).toBe(true)
+})
+
+test('the NOSPACE alarm stops appends, but not deletion', async () => {
+  const { cluster, append, ...topic } = await startCluster(['a'], [])
+  await topic.create()
+  const alarm = (action: AlarmAction) =>
+    cluster.complete(cluster.store('a').alarm({ action, alarm: AlarmType.NOSPACE, memberId: 1n }))
+  await alarm(AlarmAction.ACTIVATE)
+  expect(await append()).toBe(false)
+  await alarm(AlarmAction.DEACTIVATE)
+  expect(await append()).toBe(true)
+  await alarm(AlarmAction.ACTIVATE)
+  expect((await topic.delete()).failures).toEqual([])
+})
