@@ -3,6 +3,7 @@ import { KvService } from '../../src/api/grpc/generated/services.js'
 import { PutRequest, RangeRequest } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
+import { waitFor } from '../support/wait-for.js'
 import { type SmallDisk, smallDisk } from './small-disk.js'
 
 const diskMebibytes = 48
@@ -11,7 +12,7 @@ const valueBytes = 128 * 1024
 const mostPuts = (diskMebibytes * 1024 * 1024) / valueBytes
 
 describe.each(engineNames)('a member with engine %s on a full disk', (engine) => {
-  test('rejects writes, serves reads, and has lost nothing once space is freed', {
+  test('rejects writes, serves reads, resumes once space is freed, and has lost nothing', {
     timeout: 120_000,
   }, async () => {
     await using disk = await smallDisk(diskMebibytes)
@@ -26,8 +27,12 @@ describe.each(engineNames)('a member with engine %s on a full disk', (engine) =>
         expect(rejection).toMatch(/^(RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL): /)
         acknowledged = 5 + more
         await expectAll(client, acknowledged)
+        await disk.makeRoom()
+        await waitFor('writes to resume', async () => {
+          return (await putUntilRefused(client, 1, acknowledged)).rejection === undefined
+        })
+        acknowledged++
       })
-      await disk.makeRoom()
     }
     await using member = await start()
     await withClient(member.endpoint, async (client) => {

@@ -46,7 +46,7 @@ export interface ReadyHost {
   dropped?(message: Message, problem: string): void
   /** Called with a message that shows that the log has lost acknowledged entries. It is dropped. */
   entriesLost?(message: Message): void
-  /** Called when a write failed because the disk is full. The write is never acknowledged. */
+  /** Called when a write gave up waiting for disk space. The write is never acknowledged. */
   outOfSpace(error: MetastoreError): void
   /** Called when the group cannot continue. */
   failed(cause: unknown): void

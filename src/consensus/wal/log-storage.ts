@@ -56,6 +56,7 @@ export interface LogStorage {
    * Appends in order and resolves once the write is durable. Appends made during a write are
    * batched. The caller must not modify the entries afterwards.
    *
+   * On a full disk, waits for space if the log has a `WriteStall`, until that is closed.
    * After a failure, this and all later appends reject with a MetastoreError: `no-space` if the
    * disk was full and nothing was written, `disk-failed` if the write may be partial, or
    * `server-stopped` after close.

@@ -30,7 +30,7 @@ test('after a full disk, the engine resumes with all its rows, and open views st
   engine.commit(rows({ failed: 'new', later: 'kept' }), 4)
   isFull = false
   await clock.advance(500)
-  await waitFor(() => engine.failure === undefined)
+  await waitFor('the engine to resume', () => engine.failure === undefined)
   await engine.flush()
   expect(engine.durablePosition).toBe(4)
   expect(view.get('deleted')?.toString()).toBe('x')
