@@ -8,6 +8,8 @@ import { endReadFault, injectReadFaults } from './read-faults.js'
 import type { Fault, Scenario } from './scenario.js'
 
 const maxFaultMs = 4000
+/** How long a member may take to notice that its disk has space again. */
+const resumeMs = 2000
 const promises = new Set(['vote-request', 'vote-response', 'append-response'])
 
 interface NemesisContext {
@@ -23,6 +25,8 @@ interface NemesisContext {
 /** Injects a sequence of temporary faults into the cluster. */
 export class Nemesis {
   private hasBegun = false
+  private readonly failingSyncs = new Set<SimulatedMember>()
+  private readonly lastFilled = new Map<SimulatedMember, symbol>()
   private over = false
   private crashesVoters = false
 
@@ -176,6 +180,7 @@ export class Nemesis {
 
   private failSyncs(member: SimulatedMember): void {
     member.diskFaulty = true
+    this.failingSyncs.add(member)
     member.disk.failure = (operation, path) => {
       const fails = operation === 'sync' && this.world.random.below(3) === 0
       return fails ? failed('EIO', path) : undefined
@@ -185,11 +190,23 @@ export class Nemesis {
 
   private fill(member: SimulatedMember): void {
     member.diskFaulty = true
-    member.disk.capacityBytes = member.disk.usedBytes + this.world.random.below(8192)
-    this.afterFault(() => this.restart(member))
+    const fault = Symbol()
+    this.lastFilled.set(member, fault)
+    const freeBytes = this.world.random.below(8192)
+    member.disk.capacityBytes = member.disk.usedBytes + freeBytes
+    this.afterFault(() => {
+      // Half of the time, a running member has to resume without a restart.
+      if (freeBytes % 2 === 0 || member.serving === undefined) return this.restart(member)
+      member.disk.capacityBytes = Number.POSITIVE_INFINITY
+      this.later(resumeMs, () => {
+        if (this.lastFilled.get(member) !== fault || this.failingSyncs.has(member)) return
+        member.diskFaulty = false
+      })
+    })
   }
 
   private restart(member: SimulatedMember): void {
+    this.failingSyncs.delete(member)
     member.disk.failure = () => undefined
     member.disk.capacityBytes = Number.POSITIVE_INFINITY
     member.end('process')
