@@ -1,3 +1,4 @@
+import { type SpaceGuard, unguarded } from '../../base/disk-guard.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
 import {
   configurationOf,
@@ -86,8 +87,15 @@ export interface SharedLogOptions extends SegmentWriterOptions {
   readonly memberId: MemberId
   /** Full segments are removed once their total size exceeds this. Default 128 MiB. */
   readonly maxSealedBytes?: number | undefined
+  /** All full segments are removed once they exceed a quarter of the free space. */
+  readonly space?: SpaceGuard | undefined
   /** An earlier {@link SharedLog.extent}. A log that lacks any of it is corrupt. */
   readonly known?: LogExtent | undefined
+}
+
+interface LogLimits {
+  readonly maxSealedBytes: number
+  readonly space: SpaceGuard
 }
 
 export interface OpenedSharedLog {
@@ -106,7 +114,7 @@ export interface OpenedSharedLog {
  */
 export class SharedLog {
   readonly #segments: SegmentWriter
-  readonly #maxSealedBytes: number
+  readonly #limits: LogLimits
   readonly #groups: Map<bigint, GroupState>
   readonly #commit: GroupCommit<Batch>
   #next = new Batch(new ByteWriter())
@@ -118,13 +126,9 @@ export class SharedLog {
   #user: SharedLogUser | undefined
   #firstNeeded: number
 
-  private constructor(
-    segments: SegmentWriter,
-    maxSealedBytes: number,
-    groups: Map<bigint, GroupState>,
-  ) {
+  private constructor(segments: SegmentWriter, limits: LogLimits, groups: Map<bigint, GroupState>) {
     this.#segments = segments
-    this.#maxSealedBytes = maxSealedBytes
+    this.#limits = limits
     this.#groups = groups
     this.#firstNeeded = segments.oldestSealed ?? segments.sequence
     this.#commit = new GroupCommit(segments, {
@@ -143,6 +147,7 @@ export class SharedLog {
   static async open(given: SharedLogOptions): Promise<OpenedSharedLog> {
     const options = { ...given, isSparse: true }
     const { fileSystem, directory, memberId, known, maxSealedBytes = 128 * mebibyte } = options
+    const limits = { maxSealedBytes, space: options.space ?? unguarded }
     const owner = { groupId: sharedGroupId, memberId }
     const segments = await openLogDirectory(options, owner, () => {
       return 'belongs to another member or is not part of a shared log'
@@ -150,7 +155,7 @@ export class SharedLog {
     if (segments.length === 0) {
       if (known !== undefined) requireExtent(directory, known, undefined, 0)
       const writer = await SegmentWriter.create(options, owner, emptyStart)
-      const log = new SharedLog(writer, maxSealedBytes, new Map())
+      const log = new SharedLog(writer, limits, new Map())
       return { log, groups: new Map(), removed: new Set(), tornTail: undefined }
     }
     const replay = new Replay()
@@ -168,7 +173,7 @@ export class SharedLog {
     const oldest = segments[0]?.header.sequence ?? 1
     const states = [...groups].map(([id, group]) => [id, GroupState.of(group, oldest)] as const)
     const writer = await SegmentWriter.continue(options, read)
-    const log = new SharedLog(writer, maxSealedBytes, new Map(states))
+    const log = new SharedLog(writer, limits, new Map(states))
     return { log, groups, removed: replay.removed, tornTail: read.tornTail }
   }
 
@@ -204,8 +209,8 @@ export class SharedLog {
 
   /**
    * Appends to a group's log and resolves once the write is durable. A group's first write must be
-   * a checkpoint. After a failure, this and all later appends reject with `no-space` if the disk
-   * was full, or with `disk-failed`. Either way, the failed write may be partial.
+   * a checkpoint. On a full disk, it waits for as long as the `stall` option allows. After a failure,
+   * this and all later appends reject with `no-space` or `disk-failed`, and the write may be partial.
    */
   append(groupId: bigint, write: GroupWrite): Promise<void> {
     const { rejection } = this.#commit
@@ -258,14 +263,20 @@ export class SharedLog {
     const onDurable = () => {
       batch.finish(this.#segments.sequence)
       this.#user?.grown?.()
-      if (this.#segments.sealedBytes > this.#maxSealedBytes) this.#reclaim()
+      if (this.#segments.sealedBytes > this.#limits.maxSealedBytes || this.#crowdsDisk)
+        this.#reclaim()
     }
     return { count: 1, frame: batch.frame, before: emptyStart, onDurable }
   }
 
+  get #crowdsDisk(): boolean {
+    return this.#segments.sealedBytes > Math.max(0, this.#limits.space.freeBytes / 4)
+  }
+
   #reclaim(): void {
     if (this.#commit.rejection !== undefined || this.#reclaiming !== undefined) return
-    this.#setReclaiming(this.#removeThrough(this.#segments.oldestSealed))
+    const { sequence, oldestSealed } = this.#segments
+    this.#setReclaiming(this.#removeThrough(this.#crowdsDisk ? sequence - 1 : oldestSealed))
   }
 
   #setReclaiming(work: Promise<void>): void {
@@ -292,6 +303,7 @@ export class SharedLog {
     const needing = [...this.#groups].filter(([, group]) => group.needs(oldest))
     await user.makeCheckpoints(needing.map(([id]) => id))
     if (this.#commit.rejection !== undefined) return
+    if (!this.#canRewrite(user, oldest)) throw new MetastoreError('no-space')
     for (const [id, group] of this.#groups) {
       const { checkpoint, hardState } = group
       if (checkpoint === undefined) continue
@@ -304,6 +316,16 @@ export class SharedLog {
     await this.#written()
     this.#firstNeeded = Math.max(this.#firstNeeded, oldest + 1)
     await this.#segments.removeOldest(({ sequence }) => sequence <= oldest + 1)
+  }
+
+  /** Rewriting more than fits would stall the log, and with it the removal of groups. */
+  #canRewrite(user: SharedLogUser, oldest: number): boolean {
+    let bytes = 0
+    for (const [id, group] of this.#groups) {
+      if (!group.needs(oldest)) continue
+      for (const { data } of user.entriesAfterCheckpoint(id)) bytes += data.length
+    }
+    return bytes <= Math.max(0, this.#limits.space.freeBytes / 2)
   }
 
   async #confirmLastWrite(): Promise<void> {

@@ -1,7 +1,12 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { MetastoreError } from '../../base/errors.js'
-import { type FileHandle, type FileSystem, readingFile } from '../../base/file-system.js'
+import {
+  type FileHandle,
+  type FileSystem,
+  measureSpace,
+  readingFile,
+} from '../../base/file-system.js'
 import { asDiskError, creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import { ByteWriter } from '../../consensus/wal/format.js'
 import { DamageError, type ReplicaDamage, unreadableReason } from './damage.js'
@@ -13,7 +18,9 @@ import {
 } from './record-store.js'
 
 const mebibyte = 1024 * 1024
-const maxFileBytes = 64 * mebibyte
+const largestFileBytes = 64 * mebibyte
+/** Retention removes whole files, so none takes more than this share of the disk. */
+const maxDiskShare = 1 / 64
 /** Spacing of the sparse index entries. */
 const markEveryBytes = 64 * 1024
 const readBytes = 256 * 1024
@@ -90,8 +97,12 @@ export class RecordFiles implements RecordStore {
   async append(batches: readonly RecordBatch[]): Promise<void> {
     try {
       if (this.#mayHaveRest) await this.#removeRest()
+      if (batches.length === 0) return
+      const maxFileBytes = await this.#fileLimitFor(batches)
       let written = 0
-      while (written < batches.length) written += await this.#appendToFile(batches.slice(written))
+      while (written < batches.length) {
+        written += await this.#appendToFile(batches.slice(written), maxFileBytes)
+      }
     } catch (error) {
       this.#mayHaveRest = true
       const reason = unreadableReason(error)
@@ -169,13 +180,24 @@ export class RecordFiles implements RecordStore {
     }
   }
 
+  /**
+   * Returns the size at which to start a new file.
+   * @throws MetastoreError `no-space` before a write that cannot fit takes what the log needs
+   */
+  async #fileLimitFor(batches: readonly RecordBatch[]): Promise<number> {
+    if (this.#lastBytes === 0) await makeDurableDirectory(this.#fileSystem, this.#directory)
+    const { totalBytes, freeBytes } = await measureSpace(this.#fileSystem, this.#directory)
+    const bytes = batches.reduce((sum, { data }) => sum + headerBytes + data.length, 0)
+    if (bytes > freeBytes) throw new MetastoreError('no-space')
+    return Math.min(largestFileBytes, totalBytes * maxDiskShare)
+  }
+
   /** Writes as many batches as fit in one file, and returns the count. */
-  async #appendToFile(batches: readonly RecordBatch[]): Promise<number> {
+  async #appendToFile(batches: readonly RecordBatch[], maxFileBytes: number): Promise<number> {
     const [first] = batches as [RecordBatch]
     const isNew = this.#lastBytes === 0 || this.#lastBytes >= maxFileBytes
     const file = isNew ? first.baseOffset : this.#last
     const start = isNew ? 0 : this.#lastBytes
-    if (isNew) await makeDurableDirectory(this.#fileSystem, this.#directory)
     const handle = await this.#fileSystem.open(this.#path(file), isNew ? 'create' : 'read-write')
     let end = start
     let count = 0

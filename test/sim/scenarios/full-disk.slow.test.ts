@@ -31,24 +31,29 @@ async function startCluster(names: string[], small: string[], flags: string[] = 
     cluster,
     freeBytes: (member: string) => capacityBytes - cluster.machine(member).disk.usedBytes,
     put: (key: string) => fits(cluster.store('a').put({ key: Buffer.from(key), value })),
-    append: () => fits(topics().append(AppendRequest.create({ topic: name, records: [value] }), {})),
+    append: () =>
+      fits(topics().append(AppendRequest.create({ topic: name, records: [value] }), {})),
     create() {
       const request = { name, partitions: 1, replicationFactor: names.length }
       return cluster.complete(topics().create(CreateTopicRequest.create(request), {}))
     },
     retain(bytes: number) {
       const config = [{ name: 'retention.bytes', value: String(bytes) }]
-      return cluster.complete(topics().alterConfig(AlterTopicConfigRequest.create({ name, config }), {}))
+      return cluster.complete(
+        topics().alterConfig(AlterTopicConfigRequest.create({ name, config }), {}),
+      )
     },
     delete: () => cluster.complete(topics().delete(DeleteTopicRequest.create({ name }), {})),
   }
 }
 
-/** Repeats a write until it is rejected, or has written more than a small disk holds. */
+/** Repeats a write until it keeps being rejected, or has written more than a small disk holds. */
 async function fill(cluster: SimulatedCluster, write: (count: number) => Promise<boolean>) {
   let count = 0
-  while (count * value.length < capacityBytes && (await write(count))) {
-    count++
+  // A rejection may be temporary, while the log is being truncated.
+  for (let rejections = 0; rejections < 15 && count * value.length < capacityBytes; ) {
+    if (await write(count)) [count, rejections] = [count + 1, 0]
+    else rejections++
     await cluster.clock.advance(100)
   }
   return count * value.length
