@@ -216,6 +216,8 @@ export class SegmentWriter {
 
   async #startSegment(before: LogStart, neededBytes: number): Promise<void> {
     const full = this.#current
+    // A segment is sealed early because of damage, which may include the preallocated file.
+    if (this.#isSealed) await this.#allocator.discardPreallocated()
     const header: SegmentHeader = {
       ...full.header,
       ...before,

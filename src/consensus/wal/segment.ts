@@ -212,6 +212,10 @@ export class SegmentAllocator {
   /** Removes the preallocated file. Idempotent. */
   async close(): Promise<void> {
     this.#stopping = true
+    await this.discardPreallocated()
+  }
+
+  async discardPreallocated(): Promise<void> {
     const file = await this.#preallocated?.catch(() => undefined)
     this.#preallocated = undefined
     if (file !== undefined) await this.#discard(file.handle)

@@ -18,7 +18,6 @@ import {
 } from './record-store.js'
 
 const mebibyte = 1024 * 1024
-const largestFileBytes = 64 * mebibyte
 /** Retention removes whole files, so none takes more than this share of the disk. */
 const maxDiskShare = 1 / 64
 /** Spacing of the sparse index entries. */
@@ -34,6 +33,13 @@ const maxMarkedFiles = 16
 /** A file's last batch is looked for in this much of its end. No batch exceeds the largest size. */
 const tailBytes = [64 * 1024, mebibyte, 16 * mebibyte]
 export const recordFilePattern = /^[0-9a-f]{16}\.records$/
+
+interface RecordFilesOptions {
+  /** Called just before a method throws a {@link DamageError}. */
+  readonly onDamage?: ((damage: ReplicaDamage) => void) | undefined
+  /** The size at which a new file is started. Defaults to 64 MiB. */
+  readonly maxFileBytes?: number | undefined
+}
 
 /** A sparse index entry: a batch's position in its file. */
 interface Mark {
@@ -60,15 +66,12 @@ export class RecordFiles implements RecordStore {
   #mayHaveRest = true
   /** Files with only earlier records may have been deleted. */
   #removedBefore = 0
-  readonly #onDamage: ((damage: ReplicaDamage) => void) | undefined
+  readonly #onDamage: RecordFilesOptions['onDamage']
+  readonly #maxFileBytes: number
 
-  /** `onDamage` is called just before a method throws a {@link DamageError}. */
-  constructor(
-    fileSystem: FileSystem,
-    directory: string,
-    onDamage?: (damage: ReplicaDamage) => void,
-  ) {
-    this.#onDamage = onDamage
+  constructor(fileSystem: FileSystem, directory: string, options: RecordFilesOptions = {}) {
+    this.#onDamage = options.onDamage
+    this.#maxFileBytes = options.maxFileBytes ?? 64 * mebibyte
     this.#fileSystem = fileSystem
     this.#directory = directory
   }
@@ -189,7 +192,7 @@ export class RecordFiles implements RecordStore {
     const { totalBytes, freeBytes } = await measureSpace(this.#fileSystem, this.#directory)
     const bytes = batches.reduce((sum, { data }) => sum + headerBytes + data.length, 0)
     if (bytes > freeBytes) throw new MetastoreError('no-space')
-    return Math.min(largestFileBytes, totalBytes * maxDiskShare)
+    return Math.min(this.#maxFileBytes, totalBytes * maxDiskShare)
   }
 
   /** Writes as many batches as fit in one file, and returns the count. */

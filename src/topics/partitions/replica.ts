@@ -173,11 +173,6 @@ export class Replica implements ReadyHost {
     this.#integrity.rebuilt()
   }
 
-  /** Returns all entries after the latest checkpoint. */
-  entriesAfter(checkpointIndex: number): readonly Entry[] {
-    return this.#raft.entriesAfter(checkpointIndex)
-  }
-
   /** Flushes new records to the store so that the log can be compacted. */
   makeCheckpoint(): Promise<void> {
     this.#checkpointing ??= this.#makeCheckpoint()

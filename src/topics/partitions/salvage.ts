@@ -29,6 +29,14 @@ export interface Remains {
 
 /** Salvaged batches are written in chunks of this size. */
 const chunkBytes = 4 * 1024 * 1024
+/** An append has at most 8 MiB, and a record takes at least 4 bytes. */
+const maxRecordsPerEntry = 2 * 1024 * 1024
+
+interface UnplacedBatch {
+  readonly data: Buffer
+  /** How many earlier log entries are missing. */
+  readonly missing: number
+}
 
 /**
  * Copies every readable batch of a damaged replica into new record files, at its original offset.
@@ -54,9 +62,9 @@ export async function salvageRecords(
     knownEnd = Math.max(knownEnd, endOffsetOf(batch))
     if (!isGap(batch.data)) await copy.add(batch)
   }
-  for (const data of notCopied(unplaced, copy.last)) {
-    await copy.add({ baseOffset: knownEnd, data })
-    knownEnd += countRecords(data)
+  for (const batch of place(unplaced, knownEnd, copy.last)) {
+    await copy.add(batch)
+    knownEnd = endOffsetOf(batch)
   }
   return copy.finish(Math.max(knownEnd, extras?.endOffset ?? 0), replayed)
 }
@@ -99,16 +107,18 @@ export async function remainsOf(
  */
 function replay(records: Records, log: GroupLog | undefined) {
   const placed: RecordBatch[] = []
-  const unplaced: Buffer[] = []
-  let next = (log?.checkpoint?.snapshot.index ?? Number.NaN) + 1
+  const unplaced: UnplacedBatch[] = []
+  // Every group starts empty after index 1.
+  let previous = log?.checkpoint?.snapshot.index ?? 1
+  let missing = 0
   for (const entry of log?.entries ?? []) {
-    const follows = entry.index === next
-    if (follows) next++
+    missing += Math.max(0, entry.index - previous - 1)
+    previous = entry.index
     if (!hasData(entry)) continue
     const data = asBuffer(entry.data)
     const baseOffset = records.endOffset
-    if (follows) records.add(data)
-    else if (countRecords(data) > 0) unplaced.push(data)
+    if (missing === 0) records.add(data)
+    else if (countRecords(data) > 0) unplaced.push({ data, missing })
     if (records.endOffset > baseOffset) placed.push({ baseOffset, data })
   }
   return { placed, unplaced }
@@ -123,17 +133,27 @@ function summaryWith(summary: Buffer, firstOffset: number, sizeBytes: number): B
   return summary
 }
 
-/** Omits retried appends, and batches up to `last`, which the record files already had. */
-function notCopied(batches: readonly Buffer[], last: Buffer | undefined): Buffer[] {
-  const copied = last === undefined ? -1 : batches.findIndex((data) => data.equals(last))
+/**
+ * Places batches from `offset` onward, beyond any offset that the missing entries may have used.
+ * Omits retried appends, and batches up to `last`, which the record files already had.
+ */
+function* place(
+  batches: readonly UnplacedBatch[],
+  offset: number,
+  last: Buffer | undefined,
+): Generator<RecordBatch> {
+  const copied = last === undefined ? -1 : batches.findIndex(({ data }) => data.equals(last))
+  const covered = batches[copied]?.missing ?? 0
   const sequences = new Map<bigint, number>()
-  return batches.filter((data, at) => {
-    const { producerId, sequence } = headerOf(data)
-    if (producerId === 0n) return at > copied
-    if (sequence < (sequences.get(producerId) ?? 0)) return false
+  let next = offset
+  for (const [at, { data, missing }] of batches.entries()) {
+    const { producerId, sequence, count } = headerOf(data)
+    if (producerId !== 0n && sequence < (sequences.get(producerId) ?? 0)) continue
     sequences.set(producerId, sequence + 1)
-    return at > copied
-  })
+    if (at <= copied) continue
+    yield { baseOffset: next + (missing - covered) * maxRecordsPerEntry, data }
+    next += count
+  }
 }
 
 async function* batchesOf(fileSystem: FileSystem, folder: string, names: readonly string[]) {

@@ -53,6 +53,8 @@ export interface PartitionStorageOptions {
   readonly segmentBytes?: number | undefined
   /** Log size above which space is reclaimed. Defaults to 128 MiB. */
   readonly maxSealedBytes?: number | undefined
+  /** Record file size. Defaults to 64 MiB. */
+  readonly recordFileBytes?: number | undefined
   /** The member is known to have had no replicas, so a missing inventory is no sign of loss. */
   readonly isNew?: boolean | undefined
 }
@@ -169,11 +171,14 @@ export class DiskStorage implements PartitionStorage {
   readonly #fileSystem: FileSystem
   readonly #directory: string
   readonly #clock: Clock
+  readonly #recordFileBytes: number | undefined
   readonly #log: SharedLog
   readonly #inventory: Inventory
   readonly #asideLogs: AsideLogs
   /** Each group's part of the log, which must survive reclaiming while its replica is stopped. */
   readonly #groups = new Map<bigint, GroupLog>()
+  /** The files of each group's current replica. Late reads of an earlier one show no damage. */
+  readonly #files = new Map<bigint, RecordFiles>()
   /** Groups with an incomplete removal. */
   readonly #removing = new Set<bigint>()
   readonly #quarantined = new Set<bigint>()
@@ -189,6 +194,7 @@ export class DiskStorage implements PartitionStorage {
     this.#fileSystem = options.fileSystem
     this.#directory = options.directory
     this.#clock = options.clock
+    this.#recordFileBytes = options.recordFileBytes
     this.#log = opened.log
     this.#inventory = inventory
     this.#asideLogs = new AsideLogs(options.fileSystem, join(options.directory, 'log'), inventory)
@@ -325,6 +331,7 @@ export class DiskStorage implements PartitionStorage {
 
   async remove(id: bigint): Promise<void> {
     this.#groups.delete(id)
+    this.#files.delete(id)
     this.#removing.add(id)
     await this.#log.remove(id)
     await this.#removeRecords(id)
@@ -492,8 +499,14 @@ export class DiskStorage implements PartitionStorage {
   }
 
   #filesOf(id: bigint): RecordFiles {
-    const onDamage = (damage: ReplicaDamage) => this.#listener?.damaged(id, damage)
-    return new RecordFiles(this.#fileSystem, this.#recordsOf(id), onDamage)
+    const files: RecordFiles = new RecordFiles(this.#fileSystem, this.#recordsOf(id), {
+      maxFileBytes: this.#recordFileBytes,
+      onDamage: (damage) => {
+        if (this.#files.get(id) === files) this.#listener?.damaged(id, damage)
+      },
+    })
+    this.#files.set(id, files)
+    return files
   }
 
   #recordsOf(id: bigint): string {

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Metastore } from '../../../src/index.js'
 import { substitute } from '../../../src/topics/controller/healer.js'
+import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -69,7 +70,14 @@ test('leaders of restored partitions are recorded regardless of term', async () 
   for (const id of topic.ids) topic.crash(id, false)
   for (const id of topic.ids) {
     topic.disk(id).handTo(topic.clock)
-    await topic.clock.complete(topic.disk(id).remove(partitionsDirectory))
+    const { clock, random } = topic
+    const fileSystem = topic.disk(id)
+    fileSystem.erase(partitionsDirectory)
+    fileSystem.erase(`${partitionsDirectory}.inventory`)
+    const options = { fileSystem, directory: partitionsDirectory, memberId: id, random, clock }
+    await clock.complete(
+      DiskStorage.open({ ...options, isNew: true }).then((empty) => empty.close()),
+    )
   }
   await topic.startAll()
   expect(await topic.append('one', 3n)).toBe(0)
