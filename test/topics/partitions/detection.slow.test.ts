@@ -80,7 +80,7 @@ test.each(losses)('losing %s is detected, and the rest is salvaged', async (_, .
     stored.losePower()
     expect(await stored.restart()).toEqual(damage)
   }
-  expect(await stored.clock.complete(stored.storage.salvageableEnd(group.id))).toBe(endOffset)
+  expect(await stored.clock.complete(stored.storage.remains(group.id))).toMatchObject({ endOffset })
   await stored.salvage()
   await stored.append(1)
   stored.losePower()
