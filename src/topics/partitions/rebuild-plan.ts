@@ -4,6 +4,7 @@ import {
   isVoter,
   type LogPosition,
   type MemberId,
+  membersOf,
   noMember,
   reachedByQuorum,
 } from '../../consensus/raft/index.js'
@@ -27,6 +28,8 @@ export function isBehind(one: LogPosition, other: LogPosition): boolean {
 /** The intact replicas that together know everything that a damaged one may have promised. */
 export interface RebuildSources {
   readonly members: readonly MemberId[]
+  /** All voters and learners, according to their best log. */
+  readonly group: readonly MemberId[]
   /** Their highest term. */
   readonly term: number
   /** The end of their most up-to-date log, which has every committed entry. */
@@ -46,6 +49,7 @@ export function findSources(reports: Reports): RebuildSources | undefined {
   if (!suffice && !isSeed(bestId, best[1])) return undefined
   return {
     members: [...intact.keys()],
+    group: configurations.flatMap(membersOf),
     term: highestTerm(intact),
     last,
     needsVote: configurations.some((each) => !hasQuorum(each, isSource)),

@@ -154,15 +154,14 @@ export class Rebuild {
   spoil(damage: ReplicaDamage): void {
     this.#isSpoiled = true
     if (isRecordFile(damage.file)) this.#repair?.add(damage.file)
-    else this.#repair = undefined
+    else if (this.#repair !== undefined) this.#abandonRepair()
   }
 
   /** See `PartitionGroups.acceptLoss`. */
   async acceptLoss(): Promise<boolean> {
     const { memberId, clock } = this.#options
     if (this.#condition !== 'lost') return false
-    this.#repair = undefined
-    this.#wake()
+    this.#abandonRepair()
     while (this.#condition === 'lost' && this.#transport === undefined) {
       await pause(clock, 10, this.#closing)
       if (this.#closing.aborted) throw this.#closing.reason
@@ -190,8 +189,8 @@ export class Rebuild {
   }
 
   async #run(): Promise<void> {
-    const { replica, clock, onFailure } = this.#options
-    if (this.#repair === undefined) this.#stopping = replica?.stop()
+    const { clock, onFailure } = this.#options
+    if (this.#repair === undefined) this.#abandonRepair()
     // Listeners may ask for the status, which needs this object to be registered.
     await Promise.resolve()
     this.#options.onConditionChange(this.#condition)
@@ -217,18 +216,24 @@ export class Rebuild {
         this.#options.replica?.rebuilt()
         return true
       }
-      if (outcome === 'failed' || (outcome === 'blocked' && this.#isLate)) this.#repair = undefined
+      if (outcome === 'failed' || (outcome === 'blocked' && this.#isLate)) this.#abandonRepair()
       else if (this.#isLate) this.#enter('lost')
       if (this.#repair !== undefined) await this.#sleep(pauseMs)
     }
     return false
   }
 
+  #abandonRepair(): void {
+    this.#repair = undefined
+    this.#stopping ??= this.#options.replica?.stop()
+    this.#wake()
+  }
+
   /** An interrupted repair leaves no mark: the Raft state is sound, and reads verify checksums. */
   async #mark(): Promise<void> {
     if (this.#isMarked || this.#repair !== undefined) return
-    const { groupId, storage, damage, replica, onReplicaStopped } = this.#options
-    await (this.#stopping ?? replica?.stop())
+    const { groupId, storage, damage, onReplicaStopped } = this.#options
+    await this.#stopping
     await storage.markDamaged(groupId, damage)
     onReplicaStopped()
     this.#remains = await storage.remains(groupId)
@@ -274,7 +279,9 @@ export class Rebuild {
         this.#enter('lost')
       }
       const sources = findSources(reports)
-      const fenced = sources && (await this.#fence(sources))
+      // No leader would send records to a replica that a move has yet to add, or has removed.
+      const isWanted = sources?.group.includes(this.#options.memberId)
+      const fenced = sources && isWanted ? await this.#fence(sources) : undefined
       if (fenced !== undefined) return this.#reset(fenced)
       await this.#sleep(pauseMs)
     }

@@ -104,13 +104,18 @@ test('a damaged replica does not elect one that lacks acknowledged records', asy
   expect(changes).toEqual(['rebuilding', 'lost', 'rebuilding', 'healthy'])
 })
 
-test.each([2, 3])('an idle group of %i notices a follower restored from a copy', async (count) => {
+test.each([
+  [2, 1n],
+  [2, 2n],
+  [3, 1n],
+  [3, 2n],
+])('in an idle group of %i, replica %i recovers from an old copy', async (count, id) => {
   await create(count)
-  const copy = members.disk(2n).copy('')
+  const copy = members.disk(id).copy('')
   await append(5)
   await members.clock.advance(2000)
-  await restart(2n, copy)
-  await members.clock.until(() => members.at(2n).status(group)?.endOffset === 8, 5_000)
+  await restart(id, copy)
+  await members.clock.until(() => members.at(id).status(group)?.endOffset === 8, 5_000)
   await expectHealed()
 })
 
@@ -196,6 +201,16 @@ test('a move completes although one of its replicas is damaged meanwhile', async
   await members.clock.until(() => conditionOf(2n) === 'healthy')
   await members.clock.complete(move(await members.leaderOf(group)))
   await expectHealed()
+})
+
+test('a damaged replica that is not a member yet leaves the leader alone', async () => {
+  await create(3)
+  const { term } = members.at(1n).status(group) ?? {}
+  const joining = await members.open(4n)
+  await members.clock.complete(joining.start({ id: group, replicas, joins: true }))
+  joining.reportDamage(group, damage)
+  await members.clock.advance(3000)
+  expect(members.at(1n).status(group)).toMatchObject({ role: 'leader', term })
 })
 
 test('accepting a loss combines the records of damaged and lagging replicas', async () => {
