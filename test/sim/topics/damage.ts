@@ -1,6 +1,6 @@
 import type { DiskCopy } from '../simulated-disk.js'
-import { partitionsFolder, type SimulatedBroker } from './broker.js'
-import { affects, type FileFault, fileFaults } from './file-faults.js'
+import type { SimulatedBroker } from './broker.js'
+import { affects, copyPartitionFiles, type FileFault, fileFaults } from './file-faults.js'
 import type { Placement, Replicas } from './replicas.js'
 import type { TopicWorld } from './topic-world.js'
 
@@ -24,7 +24,7 @@ export class Damage {
 
   /** Takes the copy that a later rollback restores. */
   copy(broker: SimulatedBroker): void {
-    this.#copies.set(broker, broker.machine.disk.copy(partitionsFolder))
+    this.#copies.set(broker, copyPartitionFiles(broker.machine.disk))
   }
 
   /** `calm` ends all other faults. The caller injects none until this resolves. */

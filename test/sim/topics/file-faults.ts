@@ -6,6 +6,7 @@ import type { TopicWorld } from './topic-world.js'
 
 const logFolder = `${partitionsFolder}/log`
 const recordsFolder = `${partitionsFolder}/records`
+const inventory = `${partitionsFolder}.inventory`
 
 /** One way to damage a member's partition files. */
 export interface FileFault {
@@ -23,10 +24,18 @@ const segments = (disk: SimulatedDisk) =>
   disk.filesUnder(logFolder).filter((path) => segmentNamePattern.test(basename(path)))
 const recordFiles = (disk: SimulatedDisk) =>
   disk.filesUnder(recordsFolder).filter((path) => disk.file(path).size > 0)
+const inventories = (disk: SimulatedDisk) => disk.filesUnder(inventory)
 const recordFolders = (disk: SimulatedDisk) => [...new Set(recordFiles(disk).map(dirname))]
 
 const erase: FileFault['inject'] = (disk, path) => disk.erase(path)
 const rollBack: FileFault['inject'] = (disk, path, _world, old) => disk.restore(path, old)
+
+/** Without its inventory, a member has no local trace of what it has lost. */
+const withInventory =
+  (inject: FileFault['inject']): FileFault['inject'] =>
+  (disk, path, ...rest) => {
+    for (const each of [path, inventory]) inject(disk, each, ...rest)
+  }
 
 const truncate: FileFault['inject'] = (disk, path, { random }) => {
   const file = disk.file(path)
@@ -60,7 +69,25 @@ export const fileFaults: readonly FileFault[] = [
   { name: 'old folder', isRollback: true, targets: () => [partitionsFolder], inject: rollBack },
   { name: 'old log', isRollback: true, targets: () => [logFolder], inject: rollBack },
   { name: 'old records folder', targets: recordFolders, inject: rollBack },
+  { name: 'lost inventory', isLive: true, targets: inventories, inject: erase },
+  { name: 'corrupt inventory', targets: inventories, inject: flip },
+  { name: 'old inventory', targets: inventories, inject: rollBack },
+  {
+    name: 'lost folder and inventory',
+    targets: () => [partitionsFolder],
+    inject: withInventory(erase),
+  },
+  {
+    name: 'old folder and inventory',
+    isRollback: true,
+    targets: () => [partitionsFolder],
+    inject: withInventory(rollBack),
+  },
 ]
+
+export function copyPartitionFiles(disk: SimulatedDisk): DiskCopy {
+  return new Map([...disk.copy(partitionsFolder), ...disk.copy(inventory)])
+}
 
 /** Whether damage to `path` can affect the group. */
 export function affects(path: string, groupId: bigint): boolean {
