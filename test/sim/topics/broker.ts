@@ -10,6 +10,7 @@ import type { LogLine } from '../world/recording-logger.js'
 import type { TopicWorld } from './topic-world.js'
 
 export const partitionsFolder = `${dataDirectory}/partitions`
+const restartDelayMs = 200
 
 /** Sizes small enough for a few hundred appends to cause rollovers and checkpoints. */
 export interface StorageSizes {
@@ -29,6 +30,7 @@ export class SimulatedBroker {
   readonly #flags: readonly string[]
   readonly #sizes: StorageSizes
   #groups: PartitionGroups | undefined
+  #shouldRun = false
 
   constructor(world: TopicWorld, name: string, cluster: readonly string[], sizes: StorageSizes) {
     this.name = name
@@ -47,6 +49,7 @@ export class SimulatedBroker {
       },
       onExit: () => {
         this.#groups = undefined
+        world.clock.schedule(restartDelayMs, () => this.#launch())
       },
     })
     this.machine.disk.note = (line) => {
@@ -72,11 +75,16 @@ export class SimulatedBroker {
     return this.#groups
   }
 
-  /** Does nothing if the member is running. */
+  /** Runs the member, and restarts it whenever it exits, until {@link kill}. */
   start(): void {
-    if (this.isUp) return
-    this.#world.trace.add(`${this.name} starts`)
-    this.machine.start(this.#flags, { tuning: this.#tuning() })
+    this.#shouldRun = true
+    // A process that was just killed must not get to use the disk through its successor.
+    this.#world.clock.schedule(1, () => this.#launch())
+  }
+
+  kill(how: 'process' | 'power' = 'process'): void {
+    this.#shouldRun = false
+    this.machine.kill(how)
   }
 
   /** Fails the run if a replica is reported as damaged without cause, or as lost. */
@@ -85,6 +93,12 @@ export class SimulatedBroker {
       const { condition = 'healthy', damage } = this.#groups?.status(id) ?? {}
       if (condition !== 'healthy') this.#checkReport(id, condition, inspect(damage))
     }
+  }
+
+  #launch(): void {
+    if (this.isUp || !this.#shouldRun) return
+    this.#world.trace.add(`${this.name} starts`)
+    this.machine.start(this.#flags, { tuning: this.#tuning() })
   }
 
   #tuning(): MemberTuning {
@@ -120,7 +134,7 @@ export class SimulatedBroker {
   }
 
   #logged({ level, message, fields }: LogLine): void {
-    if (level === 'debug' || level === 'info') return
+    if (level === 'debug' || level === 'info' || message.includes('unauthenticated')) return
     const { what = '', error = '' } = fields
     this.#world.trace.add(`${this.name} ${level}: ${message} ${what} ${error}`)
   }

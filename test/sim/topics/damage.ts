@@ -34,13 +34,13 @@ export class Damage {
     const { machine } = broker
     const fault = world.pick(fileFaults.filter(({ targets }) => targets(machine.disk).length > 0))
     if (fault.isRollback) return this.#rollBack(broker, fault, calm)
-    if (!(fault.isLive && world.oneIn(2))) machine.kill(world.pick(['process', 'power']))
+    if (!(fault.isLive && world.oneIn(2))) broker.kill(world.pick(['process', 'power']))
     this.#apply(broker, fault)
     // Losing the leader as well leaves the damaged replica to decide an election.
     if (world.oneIn(2)) {
       const other = world.pick(this.#brokers)
       world.count('crashes', other.name)
-      other.machine.kill()
+      other.kill()
     }
     broker.start()
   }
@@ -76,7 +76,7 @@ export class Damage {
     const lagAmong = (placement: Placement, hosts: readonly SimulatedBroker[]) =>
       hosts.map((host) => replicas.lagOf(host, placement)).find((lag) => lag !== undefined)
     await this.#untilEach('the replicas to catch up', (each) => lagAmong(each, each.hosts))
-    broker.machine.kill()
+    broker.kill()
     await world.pause(20)
     await this.#untilEach('the other replicas to agree', (placement) => {
       const others = placement.hosts.filter((host) => host !== broker)

@@ -68,20 +68,20 @@ export class TopicNemesis {
 
   #kill(broker: SimulatedBroker, how: 'process' | 'power'): void {
     this.#world.count(how === 'power' ? 'power losses' : 'crashes', broker.name)
-    broker.machine.kill(how)
+    broker.kill(how)
     if (this.#world.oneIn(2)) broker.start()
   }
 
   #killAll(): void {
     this.#world.count('power losses', 'all members')
-    for (const { machine } of this.#brokers) machine.kill('power')
+    for (const broker of this.#brokers) broker.kill('power')
     for (const broker of this.#brokers) broker.start()
   }
 
   #shutDown(broker: SimulatedBroker): void {
     if (!broker.isUp) return
     this.#world.count('shutdowns', broker.name)
-    void broker.machine.stop().then(() => this.#world.pause(1).then(() => broker.start()))
+    void broker.machine.stop()
   }
 
   #isolate({ name }: SimulatedBroker): void {
