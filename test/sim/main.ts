@@ -5,6 +5,7 @@ import { findPlantedBug, plantedBugs } from './planted-bugs/find-planted-bug.js'
 import { runSeeds } from './run/pool.js'
 import { runSeed } from './run/run-seed.js'
 import { Summary } from './run/summary.js'
+import { topicBugs } from './topics/planted-bugs.js'
 import { runTopicSeeds } from './topics/run-seeds.js'
 
 const usage = `Usage: npm run sim -- [options]
@@ -22,7 +23,7 @@ Runs are deterministic: the same seed gives the same run.
                 up to --seeds N (default 200)
   --plant TEXT  inject only bugs whose names contain TEXT
   --topics      append to a topic instead, during moves, crashes, full disks and file damage;
-                takes --seeds, --seed, --twice and --trace
+                takes --seeds, --seed, --twice, --trace and --plant
   --topic-changes
                 create, fill, move and delete many topics instead; takes --seeds and --seed
 
@@ -75,6 +76,8 @@ async function simulate(): Promise<void> {
 async function simulateTopics(): Promise<void> {
   const { first, count } = wantedSeeds()
   const seeds = Array.from({ length: count }, (_, at) => first + at)
+  const planted = topicBugs.filter(({ name }) => values.plant && name.includes(values.plant))
+  for (const { inject } of planted) inject()
   const failed = await runTopicSeeds(seeds, values, (line) => process.stdout.write(`${line}\n`))
   process.exitCode = failed > 0 ? 1 : 0
 }

@@ -87,6 +87,17 @@ export class SimulatedBroker {
     this.machine.kill(how)
   }
 
+  /** Cuts the links to these members, in both directions. */
+  cutOff(others: readonly SimulatedBroker[]): void {
+    const { network } = this.#world
+    const names = others.filter((other) => other !== this).map(({ name }) => name)
+    this.#world.count('network partitions', `${this.name} from ${names.join(', ')}`)
+    for (const other of names) {
+      network.cutLink(this.name, other)
+      network.cutLink(other, this.name)
+    }
+  }
+
   /** Fails the run if a replica is reported as damaged without cause, or as lost. */
   checkConditions(): void {
     for (const id of this.#groups?.list() ?? []) {

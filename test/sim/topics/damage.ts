@@ -1,11 +1,18 @@
 import type { DiskCopy } from '../simulated-disk.js'
 import type { SimulatedBroker } from './broker.js'
-import { affects, copyPartitionFiles, type FileFault, fileFaults } from './file-faults.js'
+import {
+  affects,
+  copyPartitionFiles,
+  corruptRecordFile,
+  type FileFault,
+  fileFaults,
+} from './file-faults.js'
 import type { Placement, Replicas } from './replicas.js'
 import type { TopicWorld } from './topic-world.js'
 
 /** How long the cluster may take to recover once nothing is in its way. */
 export const recoveryLimitMs = 45_000
+const scrubLimitMs = 20_000
 
 /** Damages the files of one member at a time, which is a minority of every partition. */
 export class Damage {
@@ -34,15 +41,32 @@ export class Damage {
     const { machine } = broker
     const fault = world.pick(fileFaults.filter(({ targets }) => targets(machine.disk).length > 0))
     if (fault.isRollback) return this.#rollBack(broker, fault, calm)
+    const leader = world.oneIn(2) ? await this.#leaveBehind(broker) : undefined
     if (!(fault.isLive && world.oneIn(2))) broker.kill(world.pick(['process', 'power']))
     this.#apply(broker, fault)
-    // Losing the leader as well leaves the damaged replica to decide an election.
-    if (world.oneIn(2)) {
-      const other = world.pick(this.#brokers)
-      world.count('crashes', other.name)
-      other.kill()
-    }
     broker.start()
+    if (leader === undefined) return
+    world.count('crashes', leader.name)
+    leader.kill()
+    world.network.restoreLinks()
+    await world.pause(world.random.below(3000))
+    calm()
+  }
+
+  /** Corrupts a record that nobody reads. Requires that the clients and faults have stopped. */
+  async testScrub(): Promise<void> {
+    const world = this.#world
+    const broker = world.pick(this.#brokers)
+    const reports = () => world.counts.get('reports of rebuilding')
+    const before = reports()
+    this.#apply(broker, corruptRecordFile)
+    if (this.victim === undefined) return
+    const endMs = world.clock.nowMs() + scrubLimitMs
+    while (reports() === before && world.clock.nowMs() < endMs) await world.pause(500)
+    if (reports() !== before) return world.count('finds by the scrub')
+    // The byte may not belong to a live record.
+    await this.#replicas.each((placement) => this.#replicas.verify(broker, placement))
+    if (reports() !== before) world.fail(`the scrub on ${broker.name} missed a corrupt record`)
   }
 
   /** Returns what keeps the victim from counting as recovered, and otherwise releases it. */
@@ -63,6 +87,22 @@ export class Damage {
     victim.mayBeDamaged = () => false
     this.victim = undefined
     return undefined
+  }
+
+  /**
+   * Lets a partition commit records on only its leader and `broker`, and returns that leader. Once
+   * it is down, a vote from the damaged replica would elect one that lacks those records.
+   */
+  async #leaveBehind(broker: SimulatedBroker): Promise<SimulatedBroker | undefined> {
+    const statuses = broker.groups?.list().flatMap((id) => broker.groups?.status(id) ?? []) ?? []
+    const status = statuses.find(({ role }) => role === 'follower')
+    const others = this.#brokers.filter((each) => each !== broker)
+    const leader = others.find(({ id }) => id === status?.leaderId)
+    const lagging = others.find((each) => each !== leader && status?.replicas.includes(each.id))
+    if (leader === undefined || lagging === undefined) return undefined
+    lagging.cutOff([leader])
+    await this.#world.pause(500)
+    return leader
   }
 
   /**

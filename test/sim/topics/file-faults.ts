@@ -49,6 +49,13 @@ const flip: FileFault['inject'] = (disk, path, { random }) => {
   file.corrupt(random.below(Math.max(used, 1)), random.below(8))
 }
 
+export const corruptRecordFile: FileFault = {
+  name: 'corrupt record file',
+  isLive: true,
+  targets: recordFiles,
+  inject: flip,
+}
+
 export const fileFaults: readonly FileFault[] = [
   { name: 'lost folder', targets: () => [partitionsFolder], inject: erase },
   { name: 'lost log', targets: () => [logFolder], inject: erase },
@@ -65,7 +72,7 @@ export const fileFaults: readonly FileFault[] = [
   { name: 'lost records folder', targets: recordFolders, inject: erase },
   { name: 'lost record file', isLive: true, targets: recordFiles, inject: erase },
   { name: 'truncated record file', targets: recordFiles, inject: truncate },
-  { name: 'corrupt record file', isLive: true, targets: recordFiles, inject: flip },
+  corruptRecordFile,
   { name: 'old folder', isRollback: true, targets: () => [partitionsFolder], inject: rollBack },
   { name: 'old log', isRollback: true, targets: () => [logFolder], inject: rollBack },
   { name: 'old records folder', targets: recordFolders, inject: rollBack },

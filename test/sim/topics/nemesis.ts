@@ -84,20 +84,14 @@ export class TopicNemesis {
     void broker.machine.stop()
   }
 
-  #isolate({ name }: SimulatedBroker): void {
-    const world = this.#world
-    const others = this.#brokers.map((each) => each.name).filter((other) => other !== name)
-    const cut = world.oneIn(3) ? [world.pick(others)] : others
-    world.count('network partitions', `${name} from ${cut.join(', ')}`)
-    for (const other of cut) {
-      world.network.cutLink(name, other)
-      world.network.cutLink(other, name)
-    }
+  #isolate(broker: SimulatedBroker): void {
+    const others = this.#brokers.filter((other) => other !== broker)
+    broker.cutOff(this.#world.oneIn(3) ? [this.#world.pick(others)] : others)
   }
 
   #fillDisk({ name, machine: { disk } }: SimulatedBroker): void {
     this.#world.count('full disks', name)
-    disk.capacityBytes = disk.usedBytes + this.#world.random.below(4096)
+    disk.capacityBytes = disk.usedBytes + this.#world.random.below(this.#world.pick([4096, 65_536]))
   }
 
   /** Sometimes cancels a move, or redirects one that is under way. */

@@ -72,10 +72,15 @@ class TopicRun {
       await nemesis.step()
     }
     nemesis.calm()
-    await world.waitUntil('recovery', recoveryLimitMs, async () => {
+    const obstacle = async () => {
       const pending = clients.map((each) => each.stop()).find((each) => each !== undefined)
       return (await damage.check()) ?? pending ?? this.#replicas.each((each) => this.#compare(each))
-    })
+    }
+    await world.waitUntil('recovery', recoveryLimitMs, obstacle)
+    if (world.oneIn(8)) {
+      await damage.testScrub()
+      await world.waitUntil('recovery after the scrub', recoveryLimitMs, obstacle)
+    }
     for (const broker of brokers) broker.checkConditions()
     for (const ledger of ledgers) ledger.checkOrder()
   }
