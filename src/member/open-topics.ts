@@ -16,7 +16,7 @@ export function openTopics(data: OpenedData): Topics {
   const hadTopics = store.isPrefixReserved
   const { commit } = store.getRaftStatus()
   // Entries up to the stored commit index may have created replicas in an earlier run.
-  const isNew = () => !data.hasData || (!hadTopics && store.getRaftStatus().applied > commit)
+  const isNew = () => !data.hasData || (!hadTopics && store.getRaftStatus().applied >= commit)
   return new Topics({
     store,
     network: peers,

@@ -349,7 +349,10 @@ export function* intactBatchesIn(file: Buffer, firstOffset: number): Generator<R
         ? readBatch(file.subarray(at), file.subarray(at + headerBytes, end), length)
         : undefined
     if (batch === undefined) {
-      at++
+      // Skip a batch whose length is intact, because its records could look like batches.
+      const isDelimited =
+        isPlausible && at === nextAt && (end === file.length || hasBatchAt(file, end))
+      at = isDelimited ? end : at + 1
       continue
     }
     yield batch
@@ -357,6 +360,13 @@ export function* intactBatchesIn(file: Buffer, firstOffset: number): Generator<R
     nextAt = end
     at = end
   }
+}
+
+function hasBatchAt(file: Buffer, at: number): boolean {
+  if (at + headerBytes >= file.length) return false
+  const length = file.readUInt32LE(at)
+  const data = file.subarray(at + headerBytes, at + headerBytes + length)
+  return length > 0 && readBatch(file.subarray(at), data, length) !== undefined
 }
 
 /** Whether the file ends with the header and data of a batch whose records end at `endOffset`. */
