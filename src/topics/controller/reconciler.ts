@@ -215,7 +215,7 @@ export class Reconciler {
         this.#waiting.delete(id)
         this.#failed(id, 'starting a partition', 'one of its brokers is not a cluster member')
       } else if (this.#admitted.has(id) || this.#admitted.size < capacity.runnable)
-        starts.push(this.#start(id, assignment))
+        starts.push(this.#start(id, assignment, isOurs))
       else {
         overload ??= this.#reportOverload(topic)
         this.#missing.set(id, overload)
@@ -225,9 +225,15 @@ export class Reconciler {
     await Promise.all(starts)
   }
 
-  async #start(id: bigint, { topic, partition, replicas }: Assignment): Promise<void> {
+  async #start(
+    id: bigint,
+    { topic, partition, replicas }: Assignment,
+    isOurs: (member: bigint) => boolean,
+  ): Promise<void> {
     const { groups, memberId, counts, metadata } = this.#options
-    const hadLeader = metadata.leaderOf(topic.name, partition) !== undefined
+    const leader = metadata.leaderOf(topic.name, partition)
+    // A leader from another cluster's snapshot never had records here.
+    const hadLeader = leader !== undefined && isOurs(leader.leaderId)
     this.#admitted.add(id)
     this.#waiting.delete(id)
     try {
