@@ -8,6 +8,7 @@ import { ReadyScheduler } from '../../consensus/driver/ready-loop.js'
 import { type MemberId, noMember } from '../../consensus/raft/index.js'
 import { TransferQueue } from './catch-up.js'
 import type { ReplicaDamage } from './damage.js'
+import { GroupPeers } from './group-peers.js'
 import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js'
 import { heartbeatGroupId, Presence } from './presence.js'
 import { Rebuild } from './rebuild.js'
@@ -100,8 +101,7 @@ export class PartitionGroups {
   readonly #presence: Presence
   readonly #ticker: Ticker
   readonly #scheduler: ReadyScheduler
-  /** Cached members that share a group with this one. */
-  #peers: ReadonlySet<MemberId> | undefined
+  readonly #peers = new GroupPeers((id) => this.#peersOf(id))
   #closing: Promise<void> | undefined
 
   constructor(options: PartitionGroupsOptions, storage: PartitionStorage, space: PartitionSpace) {
@@ -157,7 +157,7 @@ export class PartitionGroups {
       const replica = this.#replicas.get(id)
       this.#rebuilds.delete(id)
       this.#replicas.delete(id)
-      this.#peers = undefined
+      this.#peers.changed(id)
       await replica?.stop()
       await this.#storage.remove(id)
     })
@@ -332,11 +332,10 @@ export class PartitionGroups {
       connect: () => network.transport(id),
       startReplica: (stored, sources) => this.#startReplica(group, stored, sources),
       onReplicaStopped: () => this.#replicas.delete(id),
-      onPeersChange: () => {
-        this.#peers = undefined
-      },
+      onPeersChange: () => this.#peers.changed(id),
       onConditionChange: (condition) => {
         if (condition === 'healthy') this.#rebuilds.delete(id)
+        this.#peers.changed(id)
         for (const listener of this.#conditionListeners) listener(id, condition, damage)
       },
       onFailure: onFatal,
@@ -367,14 +366,12 @@ export class PartitionGroups {
       onLeaderChange: (leaderId, term) => {
         for (const listener of this.#listeners) listener(id, leaderId, term)
       },
-      onReplicasChange: () => {
-        this.#peers = undefined
-      },
+      onReplicasChange: () => this.#peers.changed(id),
       space: this.#space,
       onFailure: this.#options.onFatal,
     })
     this.#replicas.set(id, replica)
-    this.#peers = undefined
+    this.#peers.changed(id)
     return replica
   }
 
@@ -400,8 +397,9 @@ export class PartitionGroups {
 
   #tick(): void {
     if (this.#replicas.size === 0 && this.#rebuilds.size === 0) return
-    if (this.#space.stall.error === undefined) this.#presence.tick(this.#countPeers())
-    const isSpaceLow = this.#space.tick(this.#countPeers())
+    const peers = this.#peers.current()
+    if (this.#space.stall.error === undefined) this.#presence.tick(peers)
+    const isSpaceLow = this.#space.tick(peers)
     const nowMs = this.#options.clock.nowMs()
     let newBytes = 0
     for (const replica of this.#replicas.values()) {
@@ -423,13 +421,9 @@ export class PartitionGroups {
     }
   }
 
-  #countPeers(): ReadonlySet<MemberId> {
-    this.#peers ??= new Set(
-      [...this.#replicas.values()]
-        .flatMap(({ members }) => members)
-        .concat([...this.#rebuilds.values()].flatMap(({ peers }) => [...peers]))
-        .filter((id) => id !== this.#options.memberId),
-    )
-    return this.#peers
+  #peersOf(id: bigint): MemberId[] {
+    const members = this.#replicas.get(id)?.members ?? []
+    const sources = this.#rebuilds.get(id)?.peers ?? []
+    return [...members, ...sources].filter((member) => member !== this.#options.memberId)
   }
 }
