@@ -152,10 +152,12 @@ export class PartitionGroups {
   /** Stops the replica, if any, and deletes all its data. */
   remove(id: bigint): Promise<void> {
     return this.#change(id, async () => {
-      const rebuild = this.#rebuilds.get(id)
-      if (rebuild !== undefined) await rebuild.close()
+      // A rebuild may finish, and another begin, while this waits.
+      for (let rebuild = this.#rebuilds.get(id); rebuild; rebuild = this.#rebuilds.get(id)) {
+        await rebuild.close()
+        if (this.#rebuilds.get(id) === rebuild) this.#rebuilds.delete(id)
+      }
       const replica = this.#replicas.get(id)
-      this.#rebuilds.delete(id)
       this.#replicas.delete(id)
       this.#peers.changed(id)
       await replica?.stop()
