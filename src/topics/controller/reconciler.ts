@@ -23,12 +23,18 @@ const retryDelayMs = 200
 const pauseMs = 5
 /** Thousands of elections at startup must leave heap and proposal slots for keys. */
 const maxRecording = 256
+/** How many replicas start or stop at once, which bounds the heap that this takes. */
+const batchSize = 512
 
 /** A partition with a replica on this member. */
 interface Assignment {
   readonly topic: TopicMetadata
   readonly partition: number
   readonly replicas: readonly bigint[]
+}
+
+interface Start extends Pick<Assignment, 'replicas'> {
+  readonly hadLeader: boolean
 }
 
 /**
@@ -152,21 +158,21 @@ export class Reconciler {
   }
 
   async #compare(): Promise<void> {
-    const { groups, metadata, capacity } = this.#options
+    const { groups, metadata } = this.#options
     const { revision } = metadata
     const [changed, topics] = [this.#changed, this.#changedTopics]
     this.#changed = new Set()
     this.#changedTopics = new Set()
-    const removals: Promise<void>[] = []
+    const removals: bigint[] = []
     const missing: [bigint, Assignment][] = []
     for (const id of changed) {
       const assignment = this.#assignmentOf(id)
       this.#missing.delete(id)
       this.#leftovers.delete(id)
-      if (assignment === undefined) removals.push(this.#remove(id))
+      if (assignment === undefined) removals.push(id)
       else if (!groups.has(id)) missing.push([id, assignment])
     }
-    await Promise.all(removals)
+    await this.#inBatches(removals, (id) => this.#remove(id))
     await this.#startAll(missing)
     for (const id of changed) {
       const assignment = this.#assignmentOf(id)
@@ -177,9 +183,9 @@ export class Reconciler {
     }
     for (const name of topics) this.#mover.compare(name)
     if (this.#waiting.size === 0) this.#hasReportedOverload = false
-    this.#resume(this.#waiting, capacity.runnable - this.#admitted.size)
+    this.#resume(this.#waiting, this.#runnable() - this.#admitted.size)
     this.#resume(this.#unrecorded, maxRecording - this.#recording.size)
-    this.#compared = revision
+    if (!this.#closing.aborted) this.#compared = revision
   }
 
   #assignmentOf(id: bigint): Assignment | undefined {
@@ -196,7 +202,7 @@ export class Reconciler {
    */
   async #startAll(missing: [bigint, Assignment][]): Promise<void> {
     if (missing.length === 0) return
-    const { store, capacity } = this.#options
+    const { store, metadata } = this.#options
     for (const [id] of missing) this.#missing.set(id, undefined)
     let members: Set<bigint>
     try {
@@ -206,7 +212,8 @@ export class Reconciler {
       return
     }
     const isOurs = (id: bigint) => members.has(id) || store.wasRemoved(id)
-    const starts: Promise<void>[] = []
+    const starts: [bigint, Start][] = []
+    const runnable = this.#runnable()
     let overload: MetastoreError | undefined
     // If not all fit, the oldest topics run.
     for (const [id, assignment] of missing.sort(([left], [right]) => (left < right ? -1 : 1))) {
@@ -214,27 +221,38 @@ export class Reconciler {
       if (!hostsOf(topic, partition).every(isOurs)) {
         this.#waiting.delete(id)
         this.#failed(id, 'starting a partition', 'one of its brokers is not a cluster member')
-      } else if (this.#admitted.has(id) || this.#admitted.size < capacity.runnable)
-        starts.push(this.#start(id, assignment, isOurs))
-      else {
+      } else if (this.#admitted.has(id) || this.#admitted.size < runnable) {
+        this.#admitted.add(id)
+        const leader = metadata.leaderOf(topic.name, partition)
+        // A leader from another cluster's snapshot never had records here.
+        const hadLeader = leader !== undefined && isOurs(leader.leaderId)
+        starts.push([id, { replicas: assignment.replicas, hadLeader }])
+      } else {
         overload ??= this.#reportOverload(topic)
         this.#missing.set(id, overload)
         this.#waiting.add(id)
       }
     }
-    await Promise.all(starts)
+    await this.#inBatches(starts, ([id, start]) => this.#start(id, start))
   }
 
-  async #start(
-    id: bigint,
-    { topic, partition, replicas }: Assignment,
-    isOurs: (member: bigint) => boolean,
+  async #inBatches<Item>(
+    items: readonly Item[],
+    run: (item: Item) => Promise<void>,
   ): Promise<void> {
-    const { groups, memberId, counts, metadata } = this.#options
-    const leader = metadata.leaderOf(topic.name, partition)
-    // A leader from another cluster's snapshot never had records here.
-    const hadLeader = leader !== undefined && isOurs(leader.leaderId)
-    this.#admitted.add(id)
+    for (let first = 0; first < items.length; first += batchSize) {
+      if (this.#closing.aborted) return
+      await Promise.all(items.slice(first, first + batchSize).map(run))
+    }
+  }
+
+  #runnable(): number {
+    const { capacity, metadata, memberId } = this.#options
+    return capacity.runnable(metadata.loadOf(memberId).replicas)
+  }
+
+  async #start(id: bigint, { replicas, hadLeader }: Start): Promise<void> {
+    const { groups, memberId, counts } = this.#options
     this.#waiting.delete(id)
     try {
       await groups.start({ id, replicas, joins: !replicas.includes(memberId), hadLeader })
@@ -250,9 +268,9 @@ export class Reconciler {
 
   /** Returns the start error for replicas that do not fit, and logs it once per overload. */
   #reportOverload({ name }: TopicMetadata): MetastoreError {
-    const { metadata, memberId, capacity, logger } = this.#options
+    const { metadata, memberId, logger } = this.#options
     const { replicas } = metadata.loadOf(memberId)
-    const message = `this member has ${replicas} partition replicas, but its heap holds only ${capacity.runnable}, so those of the newest topics stay stopped, starting with topic ${name}: delete or reassign topics, or raise --max-old-space-size`
+    const message = `this member has ${replicas} partition replicas, but its heap holds only ${this.#runnable()}, so those of the newest topics stay stopped, starting with topic ${name}: delete or reassign topics, or raise --max-old-space-size`
     const error = new MetastoreError('too-many-replicas', message)
     if (!this.#hasReportedOverload) {
       logger

@@ -27,9 +27,8 @@ test('placement stays within every limit, and fails only if nothing fits', () =>
 
 test('a configured limit replaces the default, and never stops replicas that fit', () => {
   const heapBytes = 200 * 1024 * 1024
-  expect([0, 10, 50_000].map((limit) => replicaCapacity(heapBytes, limit))).toEqual([
-    { limit: 5120, runnable: 10_240 },
-    { limit: 10, runnable: 10_240 },
-    { limit: 50_000, runnable: 50_000 },
-  ])
+  const capacities = [0, 10, 50_000].map((limit) => replicaCapacity(heapBytes, limit))
+  expect(capacities.map(({ limit }) => limit)).toEqual([5120, 10, 50_000])
+  expect(capacities.map((each) => each.runnable(10_000))).toEqual([10_320, 10_320, 50_000])
+  expect(capacities.map((each) => each.runnable(40_000))).toEqual([5120, 320, 50_000])
 })

@@ -116,13 +116,13 @@ test('a member with more replicas than its heap holds runs the oldest topics', a
   await clock.complete(create(cluster, { partitions: 3, replicationFactor: 3 }))
   for (const id of cluster.ids) {
     cluster.crash(id, false)
-    cluster.heapBytes.set(id, 3 * 20 * 1024)
+    cluster.heapBytes.set(id, 60 * 1024)
   }
   await cluster.startAll()
   expect(await cluster.append('one')).toBe(0)
   await clock.complete(cluster.at(1n).store.put({ key: Buffer.from('key') }))
   const running = () => cluster.running.map(({ counts }) => counts.groupsRunning)
-  expect(running()).toEqual([3, 3, 3])
+  expect(running()).toEqual([2, 2, 2])
   expect((await cluster.delete()).failures).toEqual([])
   expect(await cluster.append('two', 1n, { topic: 'other', partition: 2 })).toBe(0)
   expect(running()).toEqual([3, 3, 3])
