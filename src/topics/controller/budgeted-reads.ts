@@ -41,7 +41,8 @@ export class BudgetedReads {
   #offset: number
   /** Whether records are known to exist at the offset, so that a long poll would be wasted. */
   #isBehind = false
-  #timedOutInQueue = false
+  /** Whether the wait for memory has used some of the timeout, so that the leader is not to blame. */
+  #hasQueued = false
 
   constructor(memory: ReadMemory, askLeader: AskLeader, request: ReadRequest, delivery?: Delivery) {
     this.#memory = memory
@@ -82,18 +83,18 @@ export class BudgetedReads {
       this.#roomBytes = maxRoomBytes
       return this.#accept(await this.#fetch())
     } catch (error) {
-      if (this.#timedOutInQueue && hasCode(error, 'partition-leaderless')) return undefined
+      if (this.#hasQueued && hasCode(error, 'partition-leaderless')) return undefined
       throw error
     }
   }
 
   /** Reserves per attempt, so that the readers of a leaderless partition hold no memory. */
   #fetch(): Promise<Buffer> {
-    this.#timedOutInQueue = false
+    this.#hasQueued = false
     return this.#askLeader(async (send, signal) => {
-      this.#timedOutInQueue = true
-      await this.#reader.reserve(this.#roomBytes, signal)
-      this.#timedOutInQueue = false
+      const waiting = this.#reader.reserve(this.#roomBytes, signal)
+      if (waiting !== undefined) this.#hasQueued = true
+      await waiting
       try {
         return await send(this.#readOf(0), this.#roomBytes)
       } catch (error) {

@@ -12,6 +12,8 @@ const turnMs = 1_000
 
 interface Waiter {
   readonly bytes: number
+  /** Whether the reader has had no response yet. */
+  readonly isFirst: boolean
   admit(): void
 }
 
@@ -28,7 +30,7 @@ export class ReadMemory {
   readonly #holders = new Set<Reader>()
   /** In arrival order. */
   readonly #waiters: Waiter[] = []
-  #isNewestNext = false
+  #admissions = 0
   #isAdmissionDue = false
   #stallCheck: Timer | undefined
 
@@ -55,8 +57,8 @@ export class ReadMemory {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#limitBytes
   }
 
-  /** Calls `take` once there is room for `bytes`. Rejects if the signal aborts first. */
-  waitFor(bytes: number, signal: CancelSignal, take: () => void): Promise<void> {
+  /** Calls `take` once there is room. Rejects if the signal aborts first. */
+  waitFor(need: Omit<Waiter, 'admit'>, signal: CancelSignal, take: () => void): Promise<void> {
     if (signal.aborted) return Promise.reject(readCanceledError(signal.reason))
     return new Promise((resolve, reject) => {
       const admit = () => {
@@ -64,7 +66,7 @@ export class ReadMemory {
         take()
         resolve()
       }
-      const waiter = { bytes, admit }
+      const waiter = { bytes: need.bytes, isFirst: need.isFirst, admit }
       const leave = () => {
         this.#waiters.splice(this.#waiters.indexOf(waiter), 1)
         reject(readCanceledError(signal.reason))
@@ -93,20 +95,27 @@ export class ReadMemory {
     void Promise.resolve().then(() => this.#admit())
   }
 
-  /**
-   * Alternates between both ends of the queue: the oldest, so that nobody starves, and the newest,
-   * so that a reader does not wait for a whole burst of stalled ones to be reset.
-   */
   #admit(): void {
     for (;;) {
-      const waiter = this.#waiters.at(this.#isNewestNext ? -1 : 0)
+      const at = this.#nextWaiter()
+      const waiter = this.#waiters.at(at)
       if (waiter === undefined || !this.fits(waiter.bytes)) break
-      if (this.#isNewestNext) this.#waiters.pop()
-      else this.#waiters.shift()
-      this.#isNewestNext = !this.#isNewestNext
+      this.#waiters.splice(at, 1)
+      this.#admissions++
       waiter.admit()
     }
     this.#isAdmissionDue = false
+  }
+
+  /**
+   * Rotates between the oldest waiter, so that nobody starves, the newest, and the newest without a
+   * response so far. The last two spare a reader from waiting until a whole burst of stalled ones
+   * has been reset. Returns an index, or -1 for the last.
+   */
+  #nextWaiter(): number {
+    const turn = this.#admissions % 3
+    if (turn === 0) return 0
+    return turn === 1 ? -1 : this.#waiters.findLastIndex(({ isFirst }) => isFirst)
   }
 
   /** Resets only as many readers as it takes to make room for those that wait. */
@@ -135,6 +144,7 @@ export class Reader implements DeliveryListener {
   #turnEndsMs = Number.NEGATIVE_INFINITY
   #isLost = false
   #hasEnded = false
+  #isFirst = true
 
   constructor(memory: ReadMemory, delivery: Delivery | undefined) {
     this.#memory = memory
@@ -147,16 +157,19 @@ export class Reader implements DeliveryListener {
     return this.#unsentBytes > 0 && this.#memory.clock.nowMs() - this.#progressMs >= stallMs
   }
 
-  /** Waits until there is room to read `bytes`. Follow it with {@link keep} or {@link release}. */
-  async reserve(bytes: number, signal: CancelSignal): Promise<void> {
+  /**
+   * Reserves room to read `bytes`. Returns a promise only if it has to wait. Follow it with
+   * {@link keep} or {@link release}.
+   */
+  reserve(bytes: number, signal: CancelSignal): Promise<void> | undefined {
     const memory = this.#memory
     // During its turn, a reader takes back the memory that its previous response has freed.
     const hasTurn = memory.clock.nowMs() < this.#turnEndsMs
     if (hasTurn ? memory.fits(0) : !memory.isShort && memory.fits(bytes)) {
       this.#setReserved(bytes)
-      return
+      return undefined
     }
-    await memory.waitFor(bytes, signal, () => {
+    return memory.waitFor({ bytes, isFirst: this.#isFirst }, signal, () => {
       this.#turnEndsMs = memory.clock.nowMs() + turnMs
       this.#setReserved(bytes)
     })
@@ -178,6 +191,7 @@ export class Reader implements DeliveryListener {
   }
 
   onQueued(bytes: number): void {
+    this.#isFirst = false
     if (this.#unsentBytes <= 0) this.#noteProgress()
     this.#unsentBytes += bytes
     this.release()

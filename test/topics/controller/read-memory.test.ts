@@ -40,7 +40,7 @@ function setUp(limitMebibytes: number) {
     const client = new Client()
     const reader = memory.reader(client)
     const read = () =>
-      reader.reserve(mebibyte, client.signal).then(
+      Promise.resolve(reader.reserve(mebibyte, client.signal)).then(
         () => client.receive(mebibyte),
         () => {},
       )
@@ -100,6 +100,20 @@ test('a reader that arrives after many stalled ones soon reads at full speed', a
   }
   await clock.advance(200_000)
   expect(stalled.every(({ responses }) => responses === 1)).toBe(true)
+})
+
+test('a new reader is not buried by readers that come back for more', async () => {
+  const { clock, open } = setUp(3)
+  const holders = Array.from({ length: 3 }, open)
+  await clock.advance(1)
+  Array.from({ length: 10 }, open)
+  const newcomer = open()
+  for (const holder of holders) {
+    holder.listener.onSent(mebibyte)
+    void holder.read()
+  }
+  await clock.advance(1)
+  expect(newcomer.responses).toBe(1)
 })
 
 /** Returns the budget of the member that serves the next read. */
