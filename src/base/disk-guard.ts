@@ -11,6 +11,8 @@ const freshMs = 50
 const minReserveBytes = 256 * 1024
 const maxReserveBytes = 32 * mebibyte
 const maxMarginBytes = 128 * mebibyte
+/** The most that one LevelDB compaction writes before it removes its inputs. */
+const maxCompactionBytes = 64 * mebibyte
 /** Data is written to a log, and then to its final place. */
 const copies = 2
 
@@ -24,7 +26,10 @@ export type Growth = keyof typeof margins
 
 /** What writers need to know about their disk. */
 export interface SpaceGuard {
-  /** As of the last measurement, less the writes admitted since. Excludes the reserve. */
+  /**
+   * As of the last measurement, less the writes admitted since. Excludes the space that the reserves
+   * and the engine's compactions need.
+   */
   readonly freeBytes: number
   /** Whether this kind of data must stop growing. */
   isLow(growth: Growth): boolean
@@ -65,6 +70,9 @@ export class DiskGuard implements SpaceGuard {
   #measuredBytes = 0
   /** The intended size of each reserve file. */
   #reserveBytes = 0
+  /** The engine's size at the last poll, which lags behind the recently admitted keys. */
+  #engineBytes = 0
+  #recentKeyBytes = 0
   #storedBytes: (() => number) | undefined
   #stopped: Parameters<DiskGuardOptions['onChange']>[0] = 'nothing'
   #polling: BackgroundTask | undefined
@@ -96,7 +104,12 @@ export class DiskGuard implements SpaceGuard {
   get freeBytes(): number {
     const unmeasured = copies * (this.#admittedBytes - this.#measuredBytes)
     const owed = this.#missingIn(this.#forStart) + this.#missingIn(this.#forWrites)
-    return this.#space.freeBytes - unmeasured - owed
+    const compactionBytes = Math.min(
+      (this.#engineBytes + this.#recentKeyBytes) / 2,
+      maxCompactionBytes,
+    )
+    const beyondMargin = Math.max(0, compactionBytes - this.#marginBytes)
+    return this.#space.freeBytes - unmeasured - owed - beyondMargin
   }
 
   /** Starts maintaining the reserves. They grow with `storedBytes`, so a small store stays small. */
@@ -116,6 +129,7 @@ export class DiskGuard implements SpaceGuard {
       return false
     }
     this.#admittedBytes += bytes
+    if (growth === 'keys') this.#recentKeyBytes += bytes
     // Measure early, so that the estimate alone rarely rejects a write.
     if (copies * (this.#admittedBytes - this.#measuredBytes) > spareBytes / 2) void this.#measure()
     return true
@@ -160,7 +174,9 @@ export class DiskGuard implements SpaceGuard {
     if (storedBytes === undefined || this.#isClosed || !Number.isFinite(this.totalBytes)) return
     this.#polling ??= new BackgroundTask(async (closing) => {
       while (!closing.aborted) {
-        await this.#keepReserves(storedBytes(), closing)
+        this.#engineBytes = storedBytes()
+        this.#recentKeyBytes = Math.floor(this.#recentKeyBytes / 2)
+        await this.#keepReserves(closing)
         this.#report()
         await pause(this.#options.clock, pollMs, closing)
         await this.#measure()
@@ -168,9 +184,9 @@ export class DiskGuard implements SpaceGuard {
     })
   }
 
-  async #keepReserves(storedBytes: number, closing: CancelSignal): Promise<void> {
+  async #keepReserves(closing: CancelSignal): Promise<void> {
     if (!Number.isFinite(this.totalBytes)) return
-    const usedBytes = Math.max(minReserveBytes, storedBytes + this.#admittedBytes)
+    const usedBytes = Math.max(minReserveBytes, this.#engineBytes + this.#admittedBytes)
     const wanted = Math.min(2 ** Math.ceil(Math.log2(usedBytes)), maxReserveBytes)
     this.#reserveBytes = Math.floor(Math.min(wanted, this.#marginBytes))
     if (this.#space.freeBytes < this.#marginBytes / 8) await this.releaseReserve()

@@ -7,9 +7,16 @@ const storedPattern = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/
 /**
  * Clones an open database that no longer receives writes, mostly with hard links. After a failed
  * write, LevelDB must be reopened, and opening a clone lets the original serve reads meanwhile.
+ *
+ * Tables that are not in use are normally the large remains of a failed compaction. If the write to
+ * the manifest is what failed, it may name them, and the clone opens only `withUnused` tables.
  * Rejects if a background compaction changes the original.
  */
-export async function cloneDatabase(database: LevelDatabase, to: string): Promise<void> {
+export async function cloneDatabase(
+  database: LevelDatabase,
+  to: string,
+  withUnused: boolean,
+): Promise<void> {
   const from = database.location
   const manifests = await manifestSizes(from)
   const listed = database.getProperty('leveldb.sstables').matchAll(/^ (\d+):\d+\[/gm)
@@ -18,9 +25,12 @@ export async function cloneDatabase(database: LevelDatabase, to: string): Promis
   for (const name of await readdir(from)) {
     if (!storedPattern.test(name)) continue
     const copy = () => copyFile(join(from, name), join(to, name))
-    // The clone may reuse the name of an unfinished table, so it must not share that file.
-    const isFinal = name.endsWith('.log') || liveTables.has(Number.parseInt(name, 10))
-    await (isFinal ? link(join(from, name), join(to, name)).catch(copy) : copy())
+    const isTable = /\.(ldb|sst)$/.test(name)
+    const isUnused = isTable && !liveTables.has(Number.parseInt(name, 10))
+    if (isUnused && !withUnused) continue
+    // The clone may reuse the name of an unused table, so it must not share that file.
+    const isShared = isTable ? !isUnused : name.endsWith('.log')
+    await (isShared ? link(join(from, name), join(to, name)).catch(copy) : copy())
   }
   if ((await manifestSizes(from)) !== manifests) {
     throw new Error(`the database in ${from} changed while it was being cloned`)

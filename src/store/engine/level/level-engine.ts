@@ -230,10 +230,10 @@ export class LevelEngine implements Engine {
     await this.#database.close()
   }
 
-  /** Clones the durable rows into a new folder. Only for an engine that has failed. */
-  cloneTo(folder: string): Promise<void> {
+  /** See {@link cloneDatabase}. Only for an engine that has failed. */
+  cloneTo(folder: string, withUnused: boolean): Promise<void> {
     invariant(this.#failure !== undefined, 'only an engine that no longer writes is cloned')
-    return cloneDatabase(this.#database, folder)
+    return cloneDatabase(this.#database, folder, withUnused)
   }
 
   /** Commits the rows that are not durable here to an engine that was opened on a clone. */

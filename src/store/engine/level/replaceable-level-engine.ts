@@ -189,10 +189,10 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   }
 
   async #resumeWhenPossible(failed: LevelEngine, closing: CancelSignal): Promise<void> {
-    while (failed === this.#current) {
+    for (let attempt = 0; failed === this.#current; attempt++) {
       await pause(this.#options.clock ?? systemClock, resumeIntervalMs, closing)
       if (closing.aborted) return
-      const resuming = this.#replacing.then(() => this.#resume(failed))
+      const resuming = this.#replacing.then(() => this.#resume(failed, attempt % 4 === 3))
       this.#replacing = resuming.catch((error: unknown) => {
         if (hasCode(error, 'disk-failed')) this.#failureListener(error)
       })
@@ -201,12 +201,12 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
   }
 
   /** Continues in a clone, because LevelDB cannot be trusted with writes after a failed one. */
-  async #resume(failed: LevelEngine): Promise<void> {
+  async #resume(failed: LevelEngine, withUnused: boolean): Promise<void> {
     if (failed !== this.#current) return
     const folder = this.#folders.next()
     let clone: LevelEngine | undefined
     try {
-      await failed.cloneTo(folder)
+      await failed.cloneTo(folder, withUnused)
       clone = await this.#openDurable(folder)
       invariant(clone.durablePosition >= failed.durablePosition, 'a clone has all durable rows')
     } catch (error) {
