@@ -160,13 +160,16 @@ export class Proposer {
 
   /**
    * On a full disk, commands that add no data are still accepted, because they are the way out. So
-   * are changes to topic metadata, which deleting a topic and changing its retention need.
+   * are topic metadata and a broker's own lease, which deleting and truncating topics need.
    */
   #storageErrorOf(command: Command): MetastoreError | undefined {
     const { engine, admitsGrowth } = this.#parts
     const { failure } = engine
     if (failure !== undefined && failure.code !== 'no-space') return failure
-    const bytes = command.header?.keepsTopics === true ? 0 : costOf(command)
+    const { header, leaseGrant } = command
+    const isExempt =
+      header?.keepsTopics === true || (header === internalHeader && leaseGrant !== undefined)
+    const bytes = isExempt ? 0 : costOf(command)
     if (bytes === 0) return undefined
     return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)
   }

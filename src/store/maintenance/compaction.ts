@@ -1,11 +1,15 @@
-import { abortable, writeCanceledError } from '../../base/cancel-signal.js'
-import type { Clock, Timer } from '../../base/clock.js'
-import { hasCode } from '../../base/errors.js'
+import { abortable, CancelSource, writeCanceledError } from '../../base/cancel-signal.js'
+import { type Clock, pause, type Timer } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
 import { Sweeper } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
+
+/** A sweep that finds the disk full is repeated at this interval, for a request a few times. */
+const sweepRetryMs = 1000
+const requestedSweepRetries = 3
 
 export interface CompactionParts extends StoreContext {
   /** Undefined if history is only compacted on request. */
@@ -20,6 +24,8 @@ export class Compactions {
   readonly #parts: CompactionParts
   readonly #sweeper: Sweeper
   readonly #stopAutomatic: () => void
+  readonly #closing = new CancelSource()
+  #sweepTimer: Timer | undefined
   #defragmenting: Promise<void> | undefined
 
   constructor(parts: CompactionParts) {
@@ -37,7 +43,7 @@ export class Compactions {
     const compaction = CompactionRequest.create(init)
     const response: CompactionResponse = await this.#parts.proposer.propose({ compaction }, options)
     if (compaction.physical) {
-      await abortable(this.#sweeper.sweep(), options?.signal, writeCanceledError)
+      await abortable(this.#sweep(requestedSweepRetries), options?.signal, writeCanceledError)
     }
     return response
   }
@@ -56,6 +62,8 @@ export class Compactions {
    */
   close(): Promise<void> {
     this.#stopAutomatic()
+    this.#closing.abort(undefined)
+    this.#sweepTimer?.cancel()
     return this.#sweeper.close()
   }
 
@@ -77,14 +85,36 @@ export class Compactions {
     }
   }
 
+  /** The sweep is what frees the disk, so it continues once the engine has resumed. */
+  async #sweep(retries: number): Promise<void> {
+    for (let left = retries; ; left--) {
+      try {
+        return await this.#sweeper.sweep()
+      } catch (error) {
+        if (left === 0 || !hasCode(error, 'no-space')) throw error
+        await pause(this.#parts.clock, sweepRetryMs, this.#closing)
+        if (this.#closing.aborted) throw new MetastoreError('server-stopped')
+      }
+    }
+  }
+
   async #sweepBehind(): Promise<void> {
     try {
       do await this.#sweeper.sweep()
       while (this.#sweeper.isPostponed)
     } catch (error) {
       if (hasCode(error, 'server-stopped')) return
+      if (hasCode(error, 'no-space')) return this.#sweepBehindLater()
       this.#parts.onBackgroundError('removing compacted revisions', error)
     }
+  }
+
+  #sweepBehindLater(): void {
+    if (this.#closing.aborted) return
+    this.#sweepTimer ??= this.#parts.clock.schedule(sweepRetryMs, () => {
+      this.#sweepTimer = undefined
+      void this.#sweepBehind()
+    })
   }
 }
 

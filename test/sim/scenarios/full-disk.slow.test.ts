@@ -93,6 +93,22 @@ test('a topic can be deleted after another program has filled the disk', async (
   expect(await put('key')).toBe(true)
 })
 
+test('a member restarts on a full disk, and its broker comes online', async () => {
+  const { cluster, append, ...topic } = await startCluster(['a'], ['a'])
+  await topic.create()
+  await append()
+  await cluster.stop('a')
+  const { disk } = cluster.machine('a')
+  disk.capacityBytes = disk.usedBytes
+  await cluster.start('a')
+  await cluster.clock.advance(2000)
+  const { brokers } = await cluster.complete(
+    cluster.topics('a').brokers.list({ linearizable: true }),
+  )
+  expect(brokers.map(({ isOnline }) => isOnline)).toEqual([true])
+  expect((await topic.delete()).failures).toEqual([])
+})
+
 test('deleting and compacting keys frees a full disk', async () => {
   const { cluster, put } = await startCluster(['a'], ['a'], ['--engine=memory'])
   expect(await fill(cluster, (count) => put(`key ${count}`))).toBeLessThan(capacityBytes)
