@@ -22,7 +22,7 @@ import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
 import type { TopicVerb } from './subcommands.js'
-import { TopicReader } from './topic-reader.js'
+import { isLost, TopicReader } from './topic-reader.js'
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
@@ -247,10 +247,13 @@ class TopicCommand {
     for (const { brokerId, file, reason } of lost) {
       this.#print(`  lost on ${nameOf(brokerId)}: ${file}: ${reason}`)
     }
-    const kept =
-      endOffset > firstOffset ? `offsets ${firstOffset} to ${endOffset - 1}` : 'no records'
-    this.#print(`  kept ${kept}; any other records are gone`)
-    this.#print(`  the next record gets offset ${endOffset}`)
+    const range = `offsets ${firstOffset} to ${endOffset - 1}`
+    this.#print(
+      endOffset > firstOffset
+        ? `  any surviving records are within ${range}; reads skip those that are gone`
+        : '  no records survive',
+    )
+    this.#print(`  the next record gets offset ${endOffset}, which a lost record may have had`)
   }
 
   /** Names the topic's brokers. Unlike ListBrokers, this needs only permission on the topic. */
@@ -286,7 +289,7 @@ class TopicCommand {
       const name = broker === undefined ? toHexId(each.brokerId) : nameOf(broker)
       this.#print(`    replica on ${name}: ${describeImpairment(each)}`)
     }
-    if (impaired.some(({ condition }) => condition === 'lost')) {
+    if (isLost(described)) {
       this.#print(
         `    to continue with the surviving records: ${acceptLossCommand(topic, partition)}`,
       )

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { TopicsService } from '../api/grpc/index.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
 import { clearInterval, setInterval } from '../base/timers.js'
 import type { RemoteStore } from '../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../wire/index.js'
@@ -44,15 +44,15 @@ export class TopicReader {
   /** Prints one partition after another. A lost partition does not hide the others. */
   async read(): Promise<void> {
     const { partition: only, process } = this.#options
-    const partitions = only === undefined ? onlineFirst(await this.#partitions()) : [only]
+    if (only !== undefined) return this.#readAll(only, 1)
+    const partitions = offlineLast(await this.#partitions())
     let lost = 0
-    for (const partition of partitions) {
+    for (const each of partitions) {
       try {
-        const cursor = this.#cursorOf(partition, partitions.length)
-        while (await this.#advance(cursor, 0));
+        await this.#readAll(each.partition, partitions.length)
       } catch (error) {
-        if (partitions.length === 1 || !hasCode(error, 'partition-data-lost')) throw error
-        printProblem(process.stderr, error.message)
+        if (partitions.length === 1 || !isLost(each)) throw error
+        printProblem(process.stderr, messageOf(error))
         lost++
       }
     }
@@ -101,6 +101,11 @@ export class TopicReader {
     signal.addEventListener('abort', () => clearInterval(timer))
   }
 
+  async #readAll(partition: number, total: number): Promise<void> {
+    const cursor = this.#cursorOf(partition, total)
+    while (await this.#advance(cursor, 0));
+  }
+
   #cursorOf(partition: number, total: number): Cursor {
     const offset = this.#options.from ?? 0
     return { partition, offset, mayBeShort: total > 1 && offset > 0 }
@@ -140,13 +145,12 @@ export class TopicReader {
   }
 }
 
-/** A partition without a leader ends the command, so it goes last. */
-function onlineFirst(partitions: readonly Partition[]): number[] {
-  return [...partitions]
-    .sort((one, other) => rankOf(one) - rankOf(other))
-    .map(({ partition }) => partition)
+export function isLost({ impaired }: Partition): boolean {
+  return impaired.some(({ condition }) => condition === 'lost')
 }
 
-function rankOf({ isOffline, impaired }: Partition): number {
-  return Number(isOffline && !impaired.some(({ condition }) => condition === 'lost'))
+/** A partition that is offline but not lost ends the command after a timeout. */
+function offlineLast(partitions: readonly Partition[]): Partition[] {
+  const rankOf = (partition: Partition) => Number(partition.isOffline && !isLost(partition))
+  return [...partitions].sort((one, other) => rankOf(one) - rankOf(other))
 }
