@@ -16,6 +16,7 @@ const restartDelayMs = 200
 export interface StorageSizes {
   readonly segmentBytes: number
   readonly maxSealedBytes: number
+  readonly recordFileBytes: number
 }
 
 /** A real member on a simulated machine. It fails the run if it misjudges its own replicas. */

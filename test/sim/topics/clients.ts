@@ -1,5 +1,6 @@
+import { type CancelSignal, CancelSource } from '../../../src/base/cancel-signal.js'
 import type { ErrorCode } from '../../../src/base/error-catalogue.js'
-import { hasCode, messageOf } from '../../../src/base/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors.js'
 import type { Topics } from '../../../src/topics/controller/index.js'
 import { AppendRequest, ReadRequest } from '../../../src/wire/index.js'
 import type { SimulatedBroker } from './broker.js'
@@ -7,6 +8,7 @@ import { type Ledger, recordOf } from './ledger.js'
 import { type TopicWorld, topicName } from './topic-world.js'
 
 const requestLimitMs = 2000
+const canceled = new MetastoreError('request-canceled')
 
 /** Errors that a fault on a minority may cause. Any other fails the run. */
 const transientErrors: readonly ErrorCode[] = [
@@ -77,7 +79,7 @@ export class PartitionClients {
   async #append(request: AppendRequest, first: Topics | undefined, isPipelined: boolean) {
     const errors = isPipelined ? (['sequence-out-of-order'] as const) : []
     for (let via = first; ; via = this.#anyMember()) {
-      const response = await this.#attempt(via?.append(request, {}), errors)
+      const response = await this.#attempt((signal) => via?.append(request, { signal }), errors)
       if (response !== undefined) {
         const { producerId, sequence, records } = request
         const append = `${this.#partition}/${producerId}/${sequence}`
@@ -98,7 +100,8 @@ export class PartitionClients {
       const offset = world.oneIn(2) ? endOffset : world.random.below(endOffset + 1)
       const range = { offset, earliest: true, maxRecords: 20 }
       const request = ReadRequest.create({ topic: topicName, partition: this.#partition, ...range })
-      const response = await this.#attempt(this.#anyMember()?.read(request, {}), [])
+      const via = this.#anyMember()
+      const response = await this.#attempt((signal) => via?.read(request, { signal }), [])
       if (response !== undefined) {
         const { records, nextOffset } = response
         world.count('reads')
@@ -109,13 +112,19 @@ export class PartitionClients {
     }
   }
 
-  async #attempt<T>(request: Promise<T> | undefined, alsoExpected: readonly ErrorCode[]) {
+  async #attempt<T>(
+    send: (signal: CancelSignal) => Promise<T> | undefined,
+    alsoExpected: readonly ErrorCode[],
+  ) {
+    const deadline = new CancelSource()
     try {
-      return await this.#world.within(requestLimitMs, request)
+      return await this.#world.within(requestLimitMs, send(deadline))
     } catch (error) {
       this.#lastError = messageOf(error)
       if (hasCode(error, ...transientErrors, ...alsoExpected)) return undefined
       throw new Error(`partition ${this.#partition}: unexpected error: ${messageOf(error)}`)
+    } finally {
+      deadline.abort(canceled)
     }
   }
 

@@ -1,12 +1,6 @@
 import type { DiskCopy } from '../simulated-disk.js'
 import type { SimulatedBroker } from './broker.js'
-import {
-  affects,
-  copyPartitionFiles,
-  corruptRecordFile,
-  type FileFault,
-  fileFaults,
-} from './file-faults.js'
+import { affects, copyPartitionFiles, corruptRecordFile, type FileFault } from './file-faults.js'
 import type { Placement, Replicas } from './replicas.js'
 import type { TopicWorld } from './topic-world.js'
 
@@ -21,9 +15,16 @@ export class Damage {
   readonly #world: TopicWorld
   readonly #brokers: readonly SimulatedBroker[]
   readonly #replicas: Replicas
+  readonly #faults: readonly FileFault[]
   readonly #copies = new Map<SimulatedBroker, DiskCopy>()
 
-  constructor(world: TopicWorld, brokers: readonly SimulatedBroker[], replicas: Replicas) {
+  constructor(
+    world: TopicWorld,
+    brokers: readonly SimulatedBroker[],
+    replicas: Replicas,
+    faults: readonly FileFault[],
+  ) {
+    this.#faults = faults
     this.#world = world
     this.#brokers = brokers
     this.#replicas = replicas
@@ -39,7 +40,9 @@ export class Damage {
     const world = this.#world
     const broker = world.pick(this.#brokers)
     const { machine } = broker
-    const fault = world.pick(fileFaults.filter(({ targets }) => targets(machine.disk).length > 0))
+    const possible = this.#faults.filter(({ targets }) => targets(machine.disk).length > 0)
+    if (possible.length === 0) return
+    const fault = world.pick(possible)
     if (fault.isRollback) return this.#rollBack(broker, fault, calm)
     const leader = world.oneIn(2) ? await this.#leaveBehind(broker) : undefined
     if (!(fault.isLive && world.oneIn(2))) broker.kill(world.pick(['process', 'power']))

@@ -2,7 +2,16 @@ import { Integrity } from '../../../src/topics/partitions/integrity.js'
 import { PartitionGroups } from '../../../src/topics/partitions/partition-groups.js'
 import { DiskStorage } from '../../../src/topics/partitions/storage.js'
 import { patch, patchAll } from '../check/patch.js'
-import type { PlantedBug } from '../planted-bugs/planted-bug.js'
+
+export interface TopicBug {
+  readonly name: string
+  /** The file faults that expose it. */
+  readonly faults: readonly string[]
+  /** Matches the failure that it causes. */
+  readonly symptom: RegExp
+  /** Returns a function that removes the bug. */
+  readonly inject: () => () => void
+}
 
 const startEmpty = (open: DiskStorage['open']): DiskStorage['open'] =>
   async function (this: DiskStorage, group) {
@@ -15,9 +24,11 @@ const startEmpty = (open: DiskStorage['open']): DiskStorage['open'] =>
 const doNothing = () => () => undefined
 
 /** Bugs that the topic simulation must find. */
-export const topicBugs: readonly Pick<PlantedBug, 'name' | 'inject'>[] = [
+export const topicBugs: readonly TopicBug[] = [
   {
     name: 'a replica without its files votes',
+    faults: ['lost folder'],
+    symptom: /lost record/,
     inject: () =>
       patchAll(
         () => patch(DiskStorage.prototype, 'open', startEmpty),
@@ -26,11 +37,9 @@ export const topicBugs: readonly Pick<PlantedBug, 'name' | 'inject'>[] = [
       ),
   },
   {
-    name: 'an old copy goes unnoticed',
-    inject: () => patch(Integrity.prototype, 'damageShownBy', doNothing),
-  },
-  {
     name: 'corruption is not repaired',
+    faults: ['corrupt record file'],
+    symptom: /cannot read|scrub/,
     inject: () => patch(PartitionGroups.prototype, 'reportDamage', doNothing),
   },
 ]

@@ -16,7 +16,7 @@ export async function runTopicSeeds(
   const totals = new Map<string, number>()
   let failed = 0
   for (const seed of seeds) {
-    const { failure, fingerprint, counts, lines } = await runTopicSeed(seed, trace)
+    const { failure, fingerprint, counts, lines } = await runTopicSeed(seed, { keepsLines: trace })
     const differs = twice && (await runTopicSeed(seed)).fingerprint !== fingerprint
     const reason = failure ?? (differs ? 'the same seed produced a different run' : undefined)
     for (const line of lines) print(line)

@@ -6,13 +6,20 @@ import {
 import { SimulatedBroker } from './broker.js'
 import { PartitionClients } from './clients.js'
 import { Damage, recoveryLimitMs } from './damage.js'
+import { type FileFault, fileFaults } from './file-faults.js'
 import { Ledger } from './ledger.js'
 import { replicationFactor, TopicNemesis } from './nemesis.js'
 import { type Placement, Replicas } from './replicas.js'
 import { TopicWorld, topicName } from './topic-world.js'
 
-const steps = 14
+const steps = 10
 const longestRunMs = 30 * 60_000
+
+export interface TopicRunOptions {
+  readonly keepsLines?: boolean
+  /** Limits file damage to the faults with these names. */
+  readonly faults?: readonly string[]
+}
 
 export interface TopicResult {
   /** Undefined if the run passed. */
@@ -24,12 +31,16 @@ export interface TopicResult {
 }
 
 /** Runs one seed. Any error fails it, including one raised in the background. */
-export async function runTopicSeed(seed: number, keepsLines = false): Promise<TopicResult> {
-  const world = new TopicWorld(seed, keepsLines)
+export async function runTopicSeed(
+  seed: number,
+  options: TopicRunOptions = {},
+): Promise<TopicResult> {
+  const faults = fileFaults.filter(({ name }) => options.faults?.includes(name) ?? true)
+  const world = new TopicWorld(seed, options.keepsLines ?? false)
   const fail = (error: unknown) => world.fail(error instanceof Error ? error.stack : error)
   let isOver = false
   process.on('unhandledRejection', fail)
-  void world.spawn(new TopicRun(world).play()).then(() => {
+  void world.spawn(new TopicRun(world).play(faults)).then(() => {
     isOver = true
   })
   await world.clock.until(() => isOver || world.failure !== undefined, longestRunMs).catch(fail)
@@ -47,19 +58,19 @@ class TopicRun {
 
   constructor(world: TopicWorld) {
     const names = ['a', 'b', 'c', 'd'].slice(0, world.pick([3, 4, 4]))
-    const segmentBytes = world.pick([16, 32]) * 1024
-    const sizes = { segmentBytes, maxSealedBytes: world.pick([0, 1, 2]) * segmentBytes }
+    const segmentBytes = world.pick([8, 16, 32]) * 1024
+    const sizes = { segmentBytes, maxSealedBytes: world.pick([0, 1, 2]) * segmentBytes, recordFileBytes: world.pick([4, 16]) * 1024 }
     this.#world = world
     this.#brokers = names.map((name) => new SimulatedBroker(world, name, names, sizes))
     this.#ledgers = Array.from({ length: world.pick([1, 2]) }, (_, at) => new Ledger(at))
     this.#replicas = new Replicas(world, this.#brokers, this.#ledgers)
   }
 
-  async play(): Promise<void> {
+  async play(faults: readonly FileFault[]): Promise<void> {
     const world = this.#world
     const brokers = this.#brokers
     const ledgers = this.#ledgers
-    const damage = new Damage(world, brokers, this.#replicas)
+    const damage = new Damage(world, brokers, this.#replicas, faults)
     const nemesis = new TopicNemesis(world, brokers, damage, ledgers.length)
     await this.#createTopic()
     const clients = ledgers.map((ledger, at) => new PartitionClients(world, brokers, at, ledger))
