@@ -59,7 +59,11 @@ class TopicRun {
   constructor(world: TopicWorld) {
     const names = ['a', 'b', 'c', 'd'].slice(0, world.pick([3, 4, 4]))
     const segmentBytes = world.pick([8, 16, 32]) * 1024
-    const sizes = { segmentBytes, maxSealedBytes: world.pick([0, 1, 2]) * segmentBytes, recordFileBytes: world.pick([4, 16]) * 1024 }
+    const sizes = {
+      segmentBytes,
+      maxSealedBytes: world.pick([0, 1, 2]) * segmentBytes,
+      recordFileBytes: world.pick([4, 16]) * 1024,
+    }
     this.#world = world
     this.#brokers = names.map((name) => new SimulatedBroker(world, name, names, sizes))
     this.#ledgers = Array.from({ length: world.pick([1, 2]) }, (_, at) => new Ledger(at))
