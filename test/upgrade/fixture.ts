@@ -40,8 +40,8 @@ function compress(contents: Buffer | string): Buffer {
 
 export function packFixture(release: string, engine: string, directory: string): void {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
-    // LevelDB's own log holds absolute paths.
-    .filter(({ name }) => !/^LOG(\.old)?$/.test(name))
+    // LevelDB's own log holds absolute paths, and the reserves hold no data.
+    .filter(({ name }) => !/^(LOG(\.old)?|reserve-\w+)$/.test(name))
     .map((entry) => {
       const path = join(entry.parentPath, entry.name)
       if (!entry.isFile()) return [relative(directory, path), null]
