@@ -121,9 +121,16 @@ test('members that are restored with and without records belong to different clu
   const urls = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2', c: 'http://127.0.0.1:3' }
   const restore = async (name: keyof typeof urls, order: (keyof typeof urls)[]) => {
     const [, printed] = await snapshotCommand(
-      ...['restore', folder.file, '--name', name, '--data-dir', `${folder.path}/${name}`],
-      ...['--initial-advertise-peer-urls', urls[name]],
-      ...['--initial-cluster', order.map((each) => `${each}=${urls[each]}`).join()],
+      'restore',
+      folder.file,
+      '--name',
+      name,
+      '--data-dir',
+      `${folder.path}/${name}`,
+      '--initial-advertise-peer-urls',
+      urls[name],
+      '--initial-cluster',
+      order.map((each) => `${each}=${urls[each]}`).join(),
     )
     const record = await readFile(`${folder.path}/${name}/${recordFileName}`, 'utf8')
     return { printed, clusterId: JSON.parse(record).clusterId }

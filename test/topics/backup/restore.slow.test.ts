@@ -17,9 +17,17 @@ async function restore(file: string, names: string, ...flags: string[]) {
   const dataOf = (name: string) => `${file}.${names}.${name}`
   for (const [name, url] of members) {
     const [code] = await snapshotCommand(
-      ...['restore', file, '--name', name, '--data-dir', dataOf(name), ...flags],
-      ...['--initial-advertise-peer-urls', url],
-      ...['--initial-cluster', members.map((member) => member.join('=')).join()],
+      'restore',
+      file,
+      '--name',
+      name,
+      '--data-dir',
+      dataOf(name),
+      ...flags,
+      '--initial-advertise-peer-urls',
+      url,
+      '--initial-cluster',
+      members.map((member) => member.join('=')).join(),
     )
     expect(code).toBe(0)
   }
