@@ -12,6 +12,8 @@ const scrubLimitMs = 20_000
 export class Damage {
   /** The member that has not yet recovered from the last damage. */
   victim: SimulatedBroker | undefined
+  /** For a minute after that, a member cannot tell a replica it never started from a lost one. */
+  wasInventoryDamaged = false
   readonly #world: TopicWorld
   readonly #brokers: readonly SimulatedBroker[]
   readonly #replicas: Replicas
@@ -156,5 +158,6 @@ export class Damage {
     inject(disk, path, this.#world, this.#copies.get(broker) ?? new Map())
     broker.mayBeDamaged = (groupId) => affects(path, groupId)
     this.victim = broker
+    this.wasInventoryDamaged ||= name.endsWith('inventory')
   }
 }

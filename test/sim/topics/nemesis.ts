@@ -112,6 +112,7 @@ export class TopicNemesis {
 
   /** A member that misses a creation or deletion must not take it for damage. */
   #toggleScratch({ topics }: SimulatedBroker): void {
+    if (!this.#hasScratch && this.#damage.wasInventoryDamaged) return
     const name = scratchTopic
     this.#hasScratch = !this.#hasScratch
     this.#world.count('topic changes', this.#hasScratch ? 'create' : 'delete')
