@@ -1,6 +1,12 @@
-import type { CancelSignal } from '../../base/cancel-signal.js'
+import { emptyBuffer } from '../../base/bytes.js'
+import {
+  abortable,
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+} from '../../base/cancel-signal.js'
 import type { Delivery } from '../../base/delivery.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { MetastoreError } from '../../base/errors.js'
 import type { CallOptions } from '../../store/index.js'
 import { ReadRequest, ReadResponse } from '../../wire/index.js'
 import { bytesOf, maxReadBytes } from './leader-reads.js'
@@ -14,6 +20,9 @@ const maxRoomBytes = 8 * mebibyte
 /** A long poll reserves no memory, so it returns only this much. More takes a second request. */
 const pollRoomBytes = 16 * 1024
 const maxWaitMs = 30_000
+/** How long a Read waits for memory. */
+const maxQueueMs = 10_000
+const busyMessage = 'too many topic reads are in progress on this member: try again later'
 /** A following reader re-resolves the leader at this interval. */
 const followWaitMs = 5_000
 
@@ -27,7 +36,7 @@ export type SendRead = (read: ReadRequest, roomBytes: number) => Promise<Buffer>
 
 /** Calls `attempt` for each presumed leader until one responds. `waitMs` extends the timeout. */
 export type AskLeader = (
-  attempt: (send: SendRead, signal: CancelSignal) => Promise<Buffer>,
+  attempt: (send: SendRead) => Promise<Buffer>,
   waitMs: number,
 ) => Promise<Buffer>
 
@@ -41,8 +50,6 @@ export class BudgetedReads {
   #offset: number
   /** Whether records are known to exist at the offset, so that a long poll would be wasted. */
   #isBehind = false
-  /** Whether the wait for memory has used some of the timeout, so that the leader is not to blame. */
-  #hasQueued = false
 
   constructor(memory: ReadMemory, askLeader: AskLeader, request: ReadRequest, delivery?: Delivery) {
     this.#memory = memory
@@ -53,55 +60,72 @@ export class BudgetedReads {
     this.#roomBytes = Math.max(Math.min(request.maxBytes, maxReadBytes), minRoomBytes)
   }
 
-  /** @throws MetastoreError `too-many-requests` if no memory becomes free before the timeout */
-  async read(): Promise<ReadResponse> {
-    const found = await this.#next(Math.min(Math.max(this.#request.waitMs, 0), maxWaitMs))
-    if (found !== undefined) return found
-    const message = 'too many topic reads are in progress on this member: try again later'
-    throw new MetastoreError('too-many-requests', message)
+  /** @throws MetastoreError `too-many-requests` if no memory becomes free in time */
+  read(signal: CancelSignal | undefined): Promise<ReadResponse> {
+    return this.#next(Math.min(Math.max(this.#request.waitMs, 0), maxWaitMs), signal, maxQueueMs)
   }
 
   /** Waits for memory for as long as it takes. Yields empty responses while idle. */
   async *follow(signal: CancelSignal | undefined): AsyncGenerator<ReadResponse, void> {
-    while (signal?.aborted !== true) {
-      const found = await this.#next(followWaitMs)
-      if (found !== undefined) yield found
-    }
+    while (signal?.aborted !== true) yield await this.#next(followWaitMs, signal)
   }
 
-  /** Returns undefined if the wait for memory timed out. */
-  async #next(waitMs: number): Promise<ReadResponse | undefined> {
+  async #next(waitMs: number, signal?: CancelSignal, queueMs?: number): Promise<ReadResponse> {
     if (waitMs > 0 && !this.#isBehind) {
       const roomBytes = this.#memory.isShort ? 1 : pollRoomBytes
       const polled = await this.#askLeader((send) => send(this.#readOf(waitMs), roomBytes), waitMs)
       const found = this.#accept(polled)
       if (found.records.length > 0 || !this.#isBehind) return found
     }
-    try {
-      const found = this.#accept(await this.#fetch())
-      if (found.records.length > 0 || !this.#isBehind) return found
-      this.#roomBytes = maxRoomBytes
-      return this.#accept(await this.#fetch())
-    } catch (error) {
-      if (this.#hasQueued && hasCode(error, 'partition-leaderless')) return undefined
-      throw error
+    const found = this.#accept(await this.#fetch(signal, queueMs))
+    if (found.records.length > 0 || !this.#isBehind) return found
+    this.#roomBytes = maxRoomBytes
+    return this.#accept(await this.#fetch(signal, queueMs))
+  }
+
+  /**
+   * Reserves only once a leader is known, so that the readers of a leaderless partition hold no
+   * memory. The leader's timeout restarts after a wait: otherwise the oldest waiters would be
+   * admitted just in time to fail, and an overloaded member would complete nothing.
+   */
+  async #fetch(signal: CancelSignal | undefined, queueMs: number | undefined): Promise<Buffer> {
+    let isReserved = false
+    let waiting: Promise<void> | undefined
+    const attempt = async (send: SendRead): Promise<Buffer> => {
+      waiting = isReserved ? undefined : this.#reserve(signal, queueMs)
+      if (waiting !== undefined) return emptyBuffer
+      isReserved = false
+      return send(this.#readOf(0), this.#roomBytes).catch((error: unknown) => this.#fail(error))
+    }
+    for (;;) {
+      const response = await this.#askLeader(attempt, 0).catch((error) => this.#fail(error))
+      if (waiting === undefined) return response
+      await waiting
+      isReserved = true
     }
   }
 
-  /** Reserves per attempt, so that the readers of a leaderless partition hold no memory. */
-  #fetch(): Promise<Buffer> {
-    this.#hasQueued = false
-    return this.#askLeader(async (send, signal) => {
-      const waiting = this.#reader.reserve(this.#roomBytes, signal)
-      if (waiting !== undefined) this.#hasQueued = true
-      await waiting
-      try {
-        return await send(this.#readOf(0), this.#roomBytes)
-      } catch (error) {
-        this.#reader.release()
-        throw error
-      }
-    }, 0)
+  /** Returns a promise only if it has to wait. */
+  #reserve(
+    signal: CancelSignal | undefined,
+    queueMs: number | undefined,
+  ): Promise<void> | undefined {
+    const source = new CancelSource()
+    const waiting = this.#reader.reserve(this.#roomBytes, source)
+    if (waiting === undefined) return undefined
+    const giveUp = () => source.abort(new MetastoreError('too-many-requests', busyMessage))
+    const timer = queueMs === undefined ? undefined : this.#memory.clock.schedule(queueMs, giveUp)
+    return abortable(waiting, signal, readCanceledError)
+      .catch((error: unknown) => {
+        source.abort(error)
+        return this.#fail(error)
+      })
+      .finally(() => timer?.cancel())
+  }
+
+  #fail(error: unknown): never {
+    this.#reader.release()
+    throw error
   }
 
   #readOf(waitMs: number): ReadRequest {

@@ -105,7 +105,7 @@ export class PartitionCalls {
    * `too-many-requests`
    */
   read(request: ReadRequest, options: ReadCallOptions): Promise<ReadResponse> {
-    return this.#readsOf(request, options).read()
+    return this.#readsOf(request, options).read(options.signal)
   }
 
   /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
@@ -119,7 +119,7 @@ export class PartitionCalls {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
         const send: SendRead = (read, roomBytes) =>
           this.#parts.broker.ask(leader, { read, groupId, roomBytes }, signal)
-        return attempt(send, signal)
+        return attempt(send)
       }
       return this.#askLeader(called, options, ask, waitMs)
     }

@@ -158,3 +158,15 @@ test('without memory, a read is rejected after its timeout and a follow keeps wa
   other.release()
   expect((await topic.clock.complete(first)).value?.records.map(String)).toEqual(['one'])
 })
+
+test('a read that is admitted at the last moment still has time to reach the leader', async () => {
+  const topic = await SimulatedTopic.withReplicas(1)
+  await topic.append('one')
+  const memory = watchMemory()
+  await topic.read(2n)
+  const other = memory().reader()
+  await other.reserve(128 * mebibyte, new CancelSource())
+  topic.clock.schedule(9_999.99, () => other.release())
+  expect(await topic.read(2n)).toEqual(['one'])
+  expect(memory().usedBytes).toBe(0)
+})
