@@ -1,6 +1,6 @@
 import { MetastoreError } from '../../base/errors.js'
 import { ByteReader, ByteWriter } from '../../consensus/wal/format.js'
-import type { BatchHeader } from './record-batch.js'
+import type { AppendOrigin, BatchHeader } from './record-batch.js'
 
 /** How many recent appends per producer can be retried. */
 const keptOffsets = 16
@@ -57,8 +57,7 @@ export class Producers {
     const next = known?.nextSequence ?? 0
     if (sequence > next) return outOfOrder(id, sequence, next)
     if (sequence < next) {
-      const before = known?.offsets.at(sequence - next)
-      return before ?? outOfOrder(id, sequence, next)
+      return this.offsetOf({ producerId: id, sequence }) ?? outOfOrder(id, sequence, next)
     }
     if (known === undefined && !this.#makeRoom(dateMs)) {
       const message = `too many producers: ${maxProducers} appended to this partition in the last minute`
@@ -68,6 +67,13 @@ export class Producers {
     this.#known.delete(id)
     this.#known.set(id, { id, nextSequence: next + 1, dateMs, offsets })
     return offset
+  }
+
+  /** Returns the base offset of an append that was applied and is still remembered. */
+  offsetOf({ producerId, sequence }: AppendOrigin): number | undefined {
+    const known = this.#known.get(producerId)
+    if (known === undefined || sequence >= known.nextSequence) return undefined
+    return known.offsets.at(sequence - known.nextSequence)
   }
 
   #makeRoom(dateMs: number): boolean {

@@ -2,7 +2,7 @@ import { emptyBuffer } from '../../base/bytes.js'
 import { MetastoreError } from '../../base/errors.js'
 import { ByteReader, ByteWriter } from '../../consensus/wal/format.js'
 import { Producers } from './producers.js'
-import { decodeRemoval, headerOf, type Removal } from './record-batch.js'
+import { type AppendOrigin, decodeRemoval, headerOf, type Removal } from './record-batch.js'
 import {
   BatchReader,
   endOffsetOf,
@@ -120,6 +120,11 @@ export class Records {
   /** Memory used by unflushed records. */
   get newBytes(): number {
     return this.#newBytes + this.#ignoredBytes
+  }
+
+  /** See {@link Producers.offsetOf}. */
+  offsetOf(origin: AppendOrigin): number | undefined {
+    return this.#producers.offsetOf(origin)
   }
 
   /**

@@ -218,7 +218,12 @@ export class Replica implements ReadyHost {
     const rejection =
       this.#rejectionOf(records.length, sizeBytes, options) ?? invalidSequence(origin)
     if (rejection !== undefined) return Promise.reject(rejection)
-    if (this.#raft.status().role === 'leader') this.#options.space.admitAppend(records, this)
+    if (this.#raft.status().role === 'leader') {
+      // A retry needs no space, and its producer must learn the outcome.
+      const committedAt = this.#options.records.offsetOf(origin)
+      if (committedAt !== undefined) return Promise.resolve(committedAt)
+      this.#options.space.admitAppend(records, this)
+    }
     const deadlineMs = this.#deadlineMs(options)
     return new Promise((resolve, reject) => {
       const { signal } = options
