@@ -7,6 +7,8 @@ import type { Records } from './records.js'
 import { type SurveyOptions, withTimeout } from './replica-reports.js'
 
 const prefix = Buffer.from('batches')
+/** Asks a damaged replica for what it can still read. Only a seed may use such batches. */
+const remainsPrefix = Buffer.from('remains')
 const requestBytes = prefix.length + 16
 const responseBytes = 1024 * 1024
 
@@ -15,6 +17,7 @@ interface BatchRequest {
   readonly offset: number
   /** Only a replica in the same history as this term has the same records. */
   readonly term: number
+  readonly ofRemains?: boolean | undefined
 }
 
 /** `blocked`: the member's own files are damaged at or before the offset. */
@@ -23,11 +26,11 @@ export type FetchFailure = 'silent' | 'blocked'
 /** Returns no batches if the member does not have them. */
 export async function fetchBatches(
   member: MemberId,
-  { offset, term }: BatchRequest,
+  { offset, term, ofRemains }: BatchRequest,
   options: SurveyOptions,
 ): Promise<RecordBatch[] | FetchFailure> {
   const writer = new ByteWriter()
-  writer.bytes(prefix)
+  writer.bytes(ofRemains ? remainsPrefix : prefix)
   writer.uint53(offset)
   writer.uint53(term)
   try {
@@ -49,11 +52,11 @@ export async function fetchBatches(
 /** @throws MetastoreError `partition-leaderless` if the member stops responding */
 export async function* allBatchesOf(
   member: MemberId,
-  term: number,
+  request: Omit<BatchRequest, 'offset'>,
   options: SurveyOptions,
 ): AsyncGenerator<RecordBatch> {
   for (let offset = 0; ; ) {
-    const batches = await fetchBatches(member, { offset, term }, options)
+    const batches = await fetchBatches(member, { ...request, offset }, options)
     if (typeof batches === 'string') throw new MetastoreError('partition-leaderless')
     const last = batches.at(-1)
     if (last === undefined) return
@@ -64,9 +67,11 @@ export async function* allBatchesOf(
 
 /** Returns undefined for any other request. */
 export function decodeBatchRequest(bytes: Buffer): BatchRequest | undefined {
-  if (bytes.length !== requestBytes || !bytes.subarray(0, prefix.length).equals(prefix)) return
+  const start = bytes.subarray(0, prefix.length)
+  const ofRemains = start.equals(remainsPrefix)
+  if (bytes.length !== requestBytes || !(ofRemains || start.equals(prefix))) return
   const reader = new ByteReader(bytes.subarray(prefix.length))
-  return { offset: reader.uint53(), term: reader.uint53() }
+  return { offset: reader.uint53(), term: reader.uint53(), ofRemains }
 }
 
 /**
@@ -86,9 +91,7 @@ export async function serveBatches(
     add(batch: RecordBatch): void {
       reader.isFull = writer.length > 0 && writer.length + batch.data.length > responseBytes
       if (reader.isFull) return
-      writer.uint53(batch.baseOffset)
-      writer.uint32(batch.data.length)
-      writer.bytes(batch.data)
+      putBatch(writer, batch)
       reader.nextOffset = endOffsetOf(batch)
     },
   }
@@ -96,4 +99,38 @@ export async function serveBatches(
     if (writer.length === 0 && !hasCode(error, 'offset-out-of-range')) throw error
   })
   return writer.view()
+}
+
+/** Serves a damaged replica's readable batches. Consecutive requests read its files only once. */
+export class RemainsServer {
+  readonly #open: () => AsyncIterator<RecordBatch>
+  #cursor: { offset: number; batches: AsyncIterator<RecordBatch>; next: RecordBatch } | undefined
+
+  constructor(open: () => AsyncIterator<RecordBatch>) {
+    this.#open = open
+  }
+
+  async serve(from: number): Promise<Buffer> {
+    const cursor = this.#cursor?.offset === from ? this.#cursor : undefined
+    this.#cursor = undefined
+    const batches = cursor?.batches ?? this.#open()
+    const writer = new ByteWriter()
+    let next: RecordBatch | undefined = cursor?.next ?? (await batches.next()).value
+    for (let offset = from; next !== undefined; next = (await batches.next()).value) {
+      if (next.baseOffset < offset) continue
+      if (writer.length > 0 && writer.length + next.data.length > responseBytes) {
+        this.#cursor = { offset, batches, next }
+        break
+      }
+      putBatch(writer, next)
+      offset = endOffsetOf(next)
+    }
+    return writer.view()
+  }
+}
+
+function putBatch(writer: ByteWriter, { baseOffset, data }: RecordBatch): void {
+  writer.uint53(baseOffset)
+  writer.uint32(data.length)
+  writer.bytes(data)
 }

@@ -104,6 +104,17 @@ export function planRestart(reports: Reports, replicas: readonly MemberId[]): Re
   return { seed, term, endOffset, intact: best && { id: best[0], term: best[1].term } }
 }
 
+/**
+ * The other damaged replicas whose records can fill the holes of a damaged seed. Both must be known
+ * to be in the latest history, which a replica without a log (term 0) is not.
+ */
+export function donorsFor(seed: MemberId, reports: Reports): MemberId[] {
+  const latest = historyOf(highestTerm(reports))
+  const current = [...reports].filter(([, { term }]) => term > 0 && historyOf(term) === latest)
+  if (!current.some(([id]) => id === seed)) return []
+  return current.filter(([id, { state }]) => id !== seed && state === 'damaged').map(([id]) => id)
+}
+
 /** The intact replicas of the latest history. */
 function intactAmong(reports: Reports): Reports {
   const intact = [...reports].filter(([, { state }]) => state === 'intact')

@@ -6,10 +6,12 @@ import type { FileSystem } from '../../base/file-system.js'
 import { toHexId } from '../../base/ids.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import { type MemberId, membersOf, noMember } from '../../consensus/raft/index.js'
-import { allBatchesOf, decodeBatchRequest } from './batch-requests.js'
+import { allBatchesOf, decodeBatchRequest, RemainsServer } from './batch-requests.js'
 import type { ReplicaDamage } from './damage.js'
 import {
+  donorsFor,
   findSources,
+  historyOf,
   isBeyondRepair,
   planRestart,
   type RebuildSources,
@@ -301,9 +303,12 @@ export class Rebuild {
     const replicas = [...new Set([...this.#replicas, memberId])]
     const { endOffset, intact } = planRestart(this.#withOwn(reports), replicas)
     const options = { transport, clock, timeoutMs: leaderlessMs, signal: this.#closing }
-    const batches = intact && allBatchesOf(intact.id, intact.term, options)
+    const batches = intact && allBatchesOf(intact.id, { term: intact.term }, options)
+    const remains = donorsFor(memberId, this.#withOwn(reports)).map((donor) => {
+      return allBatchesOf(donor, { term: this.#remains.term, ofRemains: true }, options)
+    })
     this.#hope()
-    const stored = await storage.salvage({ id, replicas }, { term, endOffset, batches })
+    const stored = await storage.salvage({ id, replicas }, { term, endOffset, batches, remains })
     return { stored: { ...stored, isNew: false } }
   }
 
@@ -339,6 +344,10 @@ export class Rebuild {
   #connect(): Transport {
     const transport = this.#options.connect()
     this.#transport = transport
+    const { groupId, storage } = this.#options
+    // After an accepted loss, files that were set aside may belong to the abandoned history.
+    const includesAside = historyOf(this.#remains.term) === 0
+    const remains = new RemainsServer(() => storage.readableBatches(groupId, includesAside))
     transport.start({
       // The replica set may have changed since this replica last knew it.
       receive: ({ from }) => {
@@ -348,7 +357,9 @@ export class Rebuild {
       connected: () => {},
       receiveSnapshot: () => Promise.reject(new MetastoreError('partition-not-found')),
       handleRequest: async (from, bytes) => {
-        if (decodeBatchRequest(bytes) !== undefined) return emptyBuffer
+        const wanted = decodeBatchRequest(bytes)
+        if (wanted?.ofRemains) return remains.serve(wanted.offset)
+        if (wanted !== undefined) return emptyBuffer
         const request = decodeReportRequest(bytes)
         if (request === undefined) throw new MetastoreError('partition-not-found')
         this.#meet([from])

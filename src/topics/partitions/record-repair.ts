@@ -30,20 +30,23 @@ export async function repairRecordFile(path: string, options: RepairOptions): Pr
   const end = later.reduce((one, other) => Math.min(one, other), options.endOffset)
   const handle = await fileSystem.open(path, 'read-write')
   try {
-    const isRepaired = await overwriteUnreadable(handle, first, end, options.fetch)
+    const size = await overwriteUnreadable(handle, first, end, options.fetch)
+    // Reads fail on stray bytes in a full file. The last file may be growing, and has a known size.
+    if (size !== undefined && end < options.endOffset) await handle.truncate(size)
     await handle.sync()
-    return isRepaired
+    return size !== undefined
   } finally {
     await handle.close()
   }
 }
 
+/** Returns the position after the last batch, or undefined if one is not available. */
 async function overwriteUnreadable(
   handle: FileHandle,
   first: number,
   end: number,
   fetch: RepairOptions['fetch'],
-): Promise<boolean> {
+): Promise<number | undefined> {
   const size = await handle.size()
   const reader = new BufferedFileReader(handle, size)
   const batchAt = async (position: number) => {
@@ -53,7 +56,8 @@ async function overwriteUnreadable(
     if (length === 0 || position + headerBytes + length > size) return undefined
     return readBatch(header, await reader.read(position + headerBytes, length), length)
   }
-  for (let offset = first, position = 0; offset < end; ) {
+  let position = 0
+  for (let offset = first; offset < end; ) {
     const batch = await batchAt(position)
     if (batch?.baseOffset === offset) {
       offset = endOffsetOf(batch)
@@ -66,9 +70,9 @@ async function overwriteUnreadable(
       writeBatch(writer, copy)
       offset = endOffsetOf(copy)
     }
-    if (writer.length === 0) return false
+    if (writer.length === 0) return undefined
     await handle.write(writer.view(), position)
     position += writer.length
   }
-  return true
+  return position
 }

@@ -16,6 +16,8 @@ export interface SalvageExtras {
   readonly endOffset: number
   /** The batches of an intact replica, in offset order. */
   readonly batches: AsyncIterator<RecordBatch> | undefined
+  /** The readable batches of other damaged replicas, each in offset order. */
+  readonly remains?: readonly AsyncIterator<RecordBatch>[] | undefined
 }
 
 /** What is left of a damaged replica. */
@@ -53,10 +55,7 @@ export async function salvageRecords(
   const { placed, unplaced } = replay(replayed, log)
   const copy = new Copy(new RecordFiles(fileSystem, folder), replayed.firstOffset)
   const names = (await namesIn(fileSystem, folder)).filter((name) => asideNumberOf(name) > 0)
-  const sources = [...new Set(names.map(asideNumberOf))].map((number) => {
-    const paths = names.filter((name) => asideNumberOf(name) === number)
-    return batchesOf(fileSystem, folder, paths)
-  })
+  const sources = [...copiesAmong(fileSystem, folder, names), ...(extras?.remains ?? [])]
   let knownEnd = replayed.endOffset
   for await (const batch of merged([extras?.batches ?? [].values(), ...sources, placed.values()])) {
     knownEnd = Math.max(knownEnd, endOffsetOf(batch))
@@ -67,6 +66,28 @@ export async function salvageRecords(
     knownEnd = endOffsetOf(batch)
   }
   return copy.finish(Math.max(knownEnd, extras?.endOffset ?? 0), replayed)
+}
+
+/** The batches that pass their checksum in a damaged replica's files, in offset order. */
+export async function* readableBatches(
+  fileSystem: FileSystem,
+  folder: string,
+  includesAside: boolean,
+): AsyncGenerator<RecordBatch> {
+  const names = (await namesIn(fileSystem, folder)).filter((name) => {
+    return name.includes('.records') && (includesAside || asideNumberOf(name) === 0)
+  })
+  for await (const batch of merged(copiesAmong(fileSystem, folder, names))) {
+    if (!isGap(batch.data)) yield batch
+  }
+}
+
+/** Files that were set aside together form one copy, as do the live files. */
+function copiesAmong(fileSystem: FileSystem, folder: string, names: readonly string[]) {
+  return [...new Set(names.map(asideNumberOf))].map((number) => {
+    const paths = names.filter((name) => asideNumberOf(name) === number)
+    return batchesOf(fileSystem, folder, paths)
+  })
 }
 
 /** The offset after the last record that {@link salvageRecords} would keep at a known offset. */

@@ -22,9 +22,15 @@ import type { ReplicaDamage } from './damage.js'
 import { Inventory } from './inventory.js'
 import { openLog } from './open-log.js'
 import { RecordFiles } from './record-files.js'
-import { MemoryRecordStore } from './record-store.js'
+import { MemoryRecordStore, type RecordBatch } from './record-store.js'
 import { Records } from './records.js'
-import { type Remains, remainsOf, type SalvageExtras, salvageRecords } from './salvage.js'
+import {
+  type Remains,
+  readableBatches,
+  remainsOf,
+  type SalvageExtras,
+  salvageRecords,
+} from './salvage.js'
 import { type Pace, startScrub } from './scrub.js'
 import {
   GroupLog,
@@ -116,6 +122,8 @@ export interface PartitionStorage {
   markRebuilt(id: bigint): Promise<void>
   /** Describes what {@link salvage} would start from. */
   remains(id: bigint): Promise<Remains>
+  /** The readable batches in a stopped replica's record files, in offset order. */
+  readableBatches(id: bigint, includesAside: boolean): AsyncIterator<RecordBatch>
   /**
    * Replaces a stopped, damaged replica with one that has all its readable records and
    * `group.replicas` as its voters. Clears the mark.
@@ -148,6 +156,8 @@ export class MemoryStorage implements PartitionStorage {
   async remains(): Promise<Remains> {
     return { term: 0, endOffset: 0, sizeBytes: 0 }
   }
+
+  async *readableBatches(): AsyncGenerator<RecordBatch> {}
 
   async salvage(group: FoundingGroup, extras?: SalvageExtras): Promise<StoredReplica> {
     const stored = await this.open(group)
@@ -302,6 +312,11 @@ export class DiskStorage implements PartitionStorage {
     return this.#inFolder(id, async (folder) => {
       return remainsOf(this.#fileSystem, folder, await this.#longestLogOf(id))
     })
+  }
+
+  /** Bypasses `#fileWork`, or members that salvage from each other could deadlock. */
+  readableBatches(id: bigint, includesAside: boolean): AsyncIterator<RecordBatch> {
+    return readableBatches(this.#fileSystem, this.#recordsOf(id), includesAside)
   }
 
   async salvage({ id, replicas }: FoundingGroup, extras?: SalvageExtras): Promise<StoredReplica> {

@@ -16,10 +16,10 @@ afterEach(async () => {
   expect(members.fatal).toEqual([])
 })
 
-async function create(count: number): Promise<void> {
+async function create(count: number, recordFileBytes?: number): Promise<void> {
   replicas = [1n, 2n, 3n, 4n, 5n].slice(0, count)
   appended = []
-  members = await PartitionMembers.start(replicas, smallLog)
+  members = await PartitionMembers.start(replicas, { ...smallLog, recordFileBytes })
   await members.create(group)
   await append(3)
 }
@@ -59,7 +59,7 @@ async function expectHealed(): Promise<void> {
   await append(1)
   for (const id of ids) {
     await clock.until(() => members.at(id).status(group)?.endOffset === appended.length, 5_000)
-    const { records } = await clock.complete(members.at(id).read(group, 0))
+    const { records } = await clock.complete(members.at(id).read(group, 0, { maxBytes: 2 ** 24 }))
     expect(textsOf(records)).toEqual(appended)
   }
 }
@@ -154,6 +154,22 @@ test.each([2, 3])('%i replicas damaged in different places repair each other', a
   await expectHealed()
 })
 
+test('a repair removes stray bytes after the last batch of a full file', async () => {
+  await create(3, 1024)
+  await append(80, 2000)
+  const [file = '', next] = members.disk(1n).filesUnder(`${root}/records`)
+  expect(next).toBeDefined()
+  const extend = async () => {
+    const handle = await members.disk(1n).open(file, 'read-write')
+    await handle.write(Buffer.alloc(100, 1), await handle.size())
+    await handle.close()
+  }
+  await members.clock.complete(extend())
+  const reading = members.clock.complete(members.at(1n).read(group, 0))
+  await expect(reading).rejects.toMatchObject({ code: 'leader-changed' })
+  await expectHealed()
+})
+
 test('a batch that is corrupt on every replica is the only one lost', async () => {
   await create(2)
   await append(40, 2000)
@@ -225,6 +241,22 @@ test('accepting a loss combines the records of damaged and lagging replicas', as
   for (const id of replicas) await restart(id)
   await members.clock.until(() => conditionOf(2n) === 'lost', 3_000)
   expect(await members.clock.complete(members.at(2n).acceptLoss(group))).toBe(true)
+  await expectHealed()
+})
+
+test('accepting a loss keeps records that only one damaged replica has', async () => {
+  await create(2, 1024)
+  await append(8, 300_000)
+  await members.clock.advance(1000)
+  for (const id of replicas) {
+    await members.kill(id)
+    const files = members.disk(id).filesUnder(`${root}/records`)
+    expect(files.length).toBeGreaterThan(2)
+    members.disk(id).erase(files[Number(id) - 1] ?? '')
+  }
+  for (const id of replicas) await restart(id)
+  await members.clock.until(() => conditionOf(1n) === 'lost', 3_000)
+  expect(await members.clock.complete(members.at(1n).acceptLoss(group))).toBe(true)
   await expectHealed()
 })
 
