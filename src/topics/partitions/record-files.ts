@@ -260,10 +260,12 @@ export class RecordFiles implements RecordStore {
   }
 
   async #listFiles(): Promise<number[]> {
-    if (this.#files === undefined) {
+    while (this.#files === undefined) {
+      const last = this.#last
       const isThere = await this.#fileSystem.exists(this.#directory)
       const names = isThere ? await this.#fileSystem.list(this.#directory) : []
-      this.#files = filesAmong(names).filter((file) => file <= this.#last)
+      // The listing may lack a file that an append has started meanwhile.
+      if (last === this.#last) this.#files ??= filesAmong(names).filter((file) => file <= last)
     }
     return this.#files
   }
