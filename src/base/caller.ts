@@ -15,6 +15,8 @@ export interface Caller {
   readonly bypassesAuth?: boolean | undefined
   /** Can also modify topic metadata; see `base/reserved-keys.ts`. */
   readonly keepsTopics?: boolean | undefined
+  /** Can write while the NOSPACE alarm is raised, once every member supports that. */
+  readonly bypassesQuota?: boolean | undefined
   /** Why the token is invalid. Thrown by any operation that requires a permission. */
   readonly tokenError?: MetastoreError | undefined
 }
@@ -25,6 +27,7 @@ export const anonymous: Caller = {
   refresh: undefined,
   bypassesAuth: undefined,
   keepsTopics: undefined,
+  bypassesQuota: undefined,
   tokenError: undefined,
 }
 
@@ -33,3 +36,9 @@ export const program: Caller = { ...anonymous, bypassesAuth: true }
 
 /** The internal caller that maintains topic metadata. */
 export const topicKeeper: Caller = { ...program, keepsTopics: true }
+
+/** Writes the metadata that reads and retention of existing topics depend on. */
+export const essentialTopicKeeper: Caller = { ...topicKeeper, bypassesQuota: true }
+
+/** Grants the lease that marks a broker as online. */
+export const brokerLeaseHolder: Caller = { ...program, bypassesQuota: true }

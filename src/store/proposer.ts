@@ -9,13 +9,14 @@ import {
   proposalIdBytes,
   type RaftNode,
 } from '../consensus/driver/index.js'
-import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
+import { AlarmType, type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
 import type { Engine } from './engine/index.js'
 import type { MemberVersions } from './membership/members.js'
 import {
   type AuthTable,
   type CommandResponse,
   costOf,
+  quotaBypassVersion,
   Rejection,
   userPrefixVersion,
 } from './mvcc/index.js'
@@ -84,11 +85,42 @@ export class Proposer {
     const { caller = program } = options
     if (caller.bypassesAuth === true) {
       const header = caller.keepsTopics === true ? topicKeeperHeader : internalHeader
-      return this.#propose(init, init.header ?? header, options)
+      return caller.bypassesQuota === true
+        ? this.#proposeEssential(init, init.header ?? header, options)
+        : this.#propose(init, init.header ?? header, options)
     }
     const { auth } = this.#parts.state.keyValues
     if (!auth.isEnabled) return this.#propose(init, undefined, options)
     return this.#proposeFor(caller, auth, init, options)
+  }
+
+  /**
+   * Bypassing the quota prevents rollback to versions before 0.2.1, so the flag is set only after
+   * the NOSPACE alarm has rejected the plain command. While a member runs an older version, that
+   * rejection stands.
+   */
+  async #proposeEssential<Response extends CommandResponse>(
+    init: Partial<Command>,
+    header: CommandHeader,
+    options: WriteOptions,
+  ): Promise<Response> {
+    try {
+      return await this.#propose<Response>(init, header, options)
+    } catch (error) {
+      // Only a Rejection proves that the command had no effect.
+      if (!(error instanceof Rejection && hasCode(error, 'no-space'))) throw error
+      if (!this.#parts.state.keyValues.alarms.has(AlarmType.NOSPACE)) {
+        return this.#proposeEssential(init, header, options)
+      }
+      const flagged = CommandHeader.create({
+        ...header,
+        bypassesQuota: true,
+        requiredVersion: quotaBypassVersion,
+      })
+      return this.#propose<Response>(init, flagged, options).catch((failure: unknown) => {
+        throw hasCode(failure, 'not-capable') ? error : failure
+      })
+    }
   }
 
   /**
@@ -168,7 +200,9 @@ export class Proposer {
     if (failure !== undefined && failure.code !== 'no-space') return failure
     const { header, leaseGrant } = command
     const isExempt =
-      header?.keepsTopics === true || (header === internalHeader && leaseGrant !== undefined)
+      header?.keepsTopics === true ||
+      header?.bypassesQuota === true ||
+      (header === internalHeader && leaseGrant !== undefined)
     const bytes = isExempt ? 0 : costOf(command)
     if (bytes === 0) return undefined
     return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)

@@ -23,6 +23,7 @@ export {
   firstVersion,
   kindOf,
   namedGrantsVersion,
+  quotaBypassVersion,
   type Release,
   thisRelease,
   userPrefixVersion,

@@ -27,6 +27,9 @@ export const namedGrantsVersion = '0.1.1'
 /** The first version that lets users write under `__metastore/` in a cluster without topics. */
 export const userPrefixVersion = '0.2.0'
 
+/** The first version that applies essential topic writes while the NOSPACE alarm is raised. */
+export const quotaBypassVersion = '0.2.1'
+
 /**
  * Register each new kind of command here with the version that introduces it. A command is proposed
  * only once every member runs at least that version.

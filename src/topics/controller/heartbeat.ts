@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../base/caller.js'
+import { brokerLeaseHolder, essentialTopicKeeper } from '../../base/caller.js'
 import { CancelSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
@@ -60,7 +60,10 @@ export class Heartbeat {
   async #comeOnline(): Promise<void> {
     const { store, memberId, metadata, leaseSeconds, capacity } = this.#options
     await this.#revoke()
-    const granted = await store.leaseGrant({ ttl: leaseSeconds }, { signal: this.#closing })
+    const granted = await store.leaseGrant(
+      { ttl: leaseSeconds },
+      { caller: brokerLeaseHolder, signal: this.#closing },
+    )
     this.#lease = granted.id
     const operations = [put(onlineKey(memberId), Buffer.of(), granted.id)]
     if (metadata.limits.get(memberId)?.maxReplicas !== capacity.limit) {
@@ -68,7 +71,7 @@ export class Heartbeat {
       operations.push(put(limitKey(memberId), limit))
     }
     await store.txn(txn([exists(brokerKey(memberId))], operations), {
-      caller: topicKeeper,
+      caller: essentialTopicKeeper,
       signal: this.#closing,
     })
     const isKnown = () => metadata.online.has(memberId) || !metadata.brokers.has(memberId)

@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../base/caller.js'
+import { essentialTopicKeeper } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
@@ -340,7 +340,7 @@ export class Reconciler {
     const isInDoubt = known !== undefined && known.term >= term
     const confirmed = isInDoubt ? groups.confirmLeadership(id, { signal }) : Promise.resolve()
     confirmed
-      .then(() => store.txn(request, { caller: topicKeeper, signal }))
+      .then(() => store.txn(request, { caller: essentialTopicKeeper, signal }))
       .finally(() => this.#recording.delete(id))
       .then(
         () => {

@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../base/caller.js'
+import { type Caller, topicKeeper } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { excerpt } from '../../base/quoting.js'
@@ -63,6 +63,7 @@ export class ReplicaLimits {
     topic: TopicMetadata,
     before: TopicMetadata | undefined,
     options: CallOptions,
+    writer: Caller = topicKeeper,
   ): Promise<number | undefined> {
     const { store, metadata } = this.#parts
     await metadata.until(() => metadata.revision >= topic.modRevision, options.signal)
@@ -76,7 +77,7 @@ export class ReplicaLimits {
     const { compare = [], success = [] } = putTopic(topic)
     const { succeeded, header } = await store.txn(
       { compare: [...compare, ...conditions], success: [...success, ...operations] },
-      { ...options, caller: topicKeeper },
+      { ...options, caller: writer },
     )
     if (succeeded) return header?.revision
     if (added.size > 0) await metadata.catchUpOnLimits(options)

@@ -1,4 +1,4 @@
-import { topicKeeper } from '../../base/caller.js'
+import { essentialTopicKeeper, topicKeeper } from '../../base/caller.js'
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { pause } from '../../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
@@ -165,7 +165,8 @@ export class TopicChanges {
       if (number === undefined) config.delete(name)
       else config.set(name, number)
     }
-    const modRevision = await this.#limits.write({ ...stored, config }, stored, options)
+    const altered = { ...stored, config }
+    const modRevision = await this.#limits.write(altered, stored, options, essentialTopicKeeper)
     if (modRevision === undefined) return this.alterConfig(request, options)
     const { header, topic } = await this.#parts.catalog.get(
       { name: stored.name, topicId: stored.id },

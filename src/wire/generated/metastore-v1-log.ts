@@ -32,6 +32,7 @@ export interface CommandHeader {
   keepsTopics: boolean
   expiredGrant: ExpiredGrant | undefined
   mayUseReservedPrefix: boolean
+  bypassesQuota: boolean
 }
 
 export const CommandHeader: MessageCodec<CommandHeader> = {
@@ -44,6 +45,7 @@ export const CommandHeader: MessageCodec<CommandHeader> = {
     keepsTopics: init.keepsTopics ?? false,
     expiredGrant: init.expiredGrant,
     mayUseReservedPrefix: init.mayUseReservedPrefix ?? false,
+    bypassesQuota: init.bypassesQuota ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -63,6 +65,7 @@ function readCommandHeader(reader: Reader): CommandHeader {
   let keepsTopics = false
   let expiredGrant: ExpiredGrant | undefined
   let mayUseReservedPrefix = false
+  let bypassesQuota = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -91,6 +94,9 @@ function readCommandHeader(reader: Reader): CommandHeader {
       case 56:
         mayUseReservedPrefix = reader.bool()
         break
+      case 64:
+        bypassesQuota = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -103,10 +109,12 @@ function readCommandHeader(reader: Reader): CommandHeader {
     keepsTopics,
     expiredGrant,
     mayUseReservedPrefix,
+    bypassesQuota,
   }
 }
 
 function writeCommandHeader(message: CommandHeader, writer: Writer): void {
+  if (message.bypassesQuota) writer.bool(64, message.bypassesQuota)
   if (message.mayUseReservedPrefix) writer.bool(56, message.mayUseReservedPrefix)
   if (message.expiredGrant !== undefined) {
     const mark = writer.mark()

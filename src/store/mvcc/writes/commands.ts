@@ -318,14 +318,15 @@ const mostAwaited = 0.1
 
 /**
  * Checks a command against alarms and the quota. CORRUPT blocks all changes, and NOSPACE blocks
- * growth. A command that would exceed the quota raises NOSPACE and is rejected.
+ * growth. A command that would exceed the quota raises NOSPACE and is rejected, unless its header
+ * has `bypassesQuota`.
  */
 export function rejectionOf(context: CommandContext, command: Command): Rejection | undefined {
   const { alarms, quota, stage } = context
   if (quota.bytes === 0 && alarms.all.length === 0) return undefined
   if (alarms.forbidChanges && changesData(command)) return new Rejection('cluster-corrupt')
   const cost = costOf(command)
-  if (cost === 0) return undefined
+  if (cost === 0 || command.header?.bypassesQuota === true) return undefined
   if (alarms.has(AlarmType.NOSPACE)) return new Rejection('no-space')
   if (cost < freeBytes(context)) return undefined
   const awaitedBytes = Math.max(1, Math.floor(Math.min(cost, quota.bytes * mostAwaited)))
