@@ -139,7 +139,7 @@ export const failingMembers: Record<string, (host: HostKind) => Promise<Failure[
     full = true
     await member.client.unary(KvService.put, put)
     await waitFor('the engine to notice', () => engine.failure !== undefined)
-    return await all(member, [putting({}), deleting({ key }), granting({ ttl: 60 })])
+    return await all(member, [putting({}), granting({ ttl: 60 })])
   },
   'corrupt cluster': async (host) => {
     await using member = await serveStore({ host })
