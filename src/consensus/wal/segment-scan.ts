@@ -1,4 +1,4 @@
-import { type FileSystem, readingFile, readWholeFile } from '../../base/file-system.js'
+import { type FileSystem, readingFile } from '../../base/file-system.js'
 import { BufferedFileReader } from './disk-io.js'
 import { frameBytes, frameHeaderBytes, framePayload, parseFrameHeader } from './format.js'
 import { LogCorruptError, readSegmentHeader } from './recovery.js'
@@ -36,8 +36,7 @@ export async function verifySegment(
 }
 
 /** Returns the payloads of all intact frames of a damaged segment. */
-export async function readIntactFrames(fileSystem: FileSystem, path: string): Promise<Buffer[]> {
-  const file = await readWholeFile(fileSystem, path)
+export function intactFramesIn(file: Buffer): Buffer[] {
   const payloads: Buffer[] = []
   if (file.length < headerUnitBytes) return payloads
   // The frame checksums confirm the salt, even if the header's own checksum fails.

@@ -10,6 +10,7 @@ import {
 import { asDiskError, creationFailed, makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import { ByteWriter } from '../../consensus/wal/format.js'
 import { DamageError, type ReplicaDamage, unreadableReason } from './damage.js'
+import { isMediaError, retryingRead } from './read-errors.js'
 import {
   endOffsetOf,
   type RecordBatch,
@@ -176,9 +177,9 @@ export class RecordFiles implements RecordStore {
 
   async #reading<T>(file: number, offset: number, read: (handle: FileHandle) => Promise<T>) {
     try {
-      return await readingFile(this.#fileSystem, this.#path(file), read)
+      return await retryingRead(() => readingFile(this.#fileSystem, this.#path(file), read))
     } catch (error) {
-      const reason = unreadableReason(error)
+      const reason = isMediaError(error) ? 'the file cannot be read (EIO)' : unreadableReason(error)
       throw reason === undefined ? error : this.#damaged(this.#path(file), offset, reason)
     }
   }

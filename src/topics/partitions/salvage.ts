@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { asBuffer } from '../../base/bytes.js'
-import { type FileSystem, readingFile, readWholeFile } from '../../base/file-system.js'
+import type { FileSystem } from '../../base/file-system.js'
 import type { Entry } from '../../consensus/raft/index.js'
+import { readDamagedFile, sizeOfDamagedFile } from './read-errors.js'
 import { countRecords, encodeGap, headerOf, isGap } from './record-batch.js'
 import { intactBatchesIn, RecordFiles } from './record-files.js'
 import { endOffsetOf, type RecordBatch } from './record-store.js'
@@ -116,7 +117,7 @@ export async function remainsOf(
   let sizeBytes = (log?.entries ?? []).reduce((sum, { data }) => sum + data.length, 0)
   for (const name of await namesIn(fileSystem, folder)) {
     if (!name.includes('.records')) continue
-    sizeBytes += await readingFile(fileSystem, join(folder, name), (handle) => handle.size())
+    sizeBytes += await sizeOfDamagedFile(fileSystem, join(folder, name))
   }
   const endOffset = Math.max(replayed.endOffset, await salvageableEnd(fileSystem, folder, log))
   return { term: log?.currentHardState.term ?? 0, endOffset, sizeBytes }
@@ -179,7 +180,7 @@ function* place(
 
 async function* batchesOf(fileSystem: FileSystem, folder: string, names: readonly string[]) {
   for (const name of names) {
-    const file = await readWholeFile(fileSystem, join(folder, name))
+    const file = await readDamagedFile(fileSystem, join(folder, name))
     yield* intactBatchesIn(file, Number.parseInt(name, 16))
   }
 }

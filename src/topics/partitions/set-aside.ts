@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { type FileSystem, readWholeFile, replaceFile } from '../../base/file-system.js'
+import { type FileSystem, replaceFile } from '../../base/file-system.js'
 import { type Entry, initialHardState } from '../../consensus/raft/index.js'
 import { makeDurableDirectory } from '../../consensus/wal/disk-io.js'
 import {
@@ -13,12 +13,13 @@ import {
   writeHardState,
 } from '../../consensus/wal/format.js'
 import { segmentNamePattern } from '../../consensus/wal/segment.js'
-import { readIntactFrames } from '../../consensus/wal/segment-scan.js'
+import { intactFramesIn } from '../../consensus/wal/segment-scan.js'
 import {
   type GroupCheckpoint,
   type RecoveredGroup,
   readSections,
 } from '../../consensus/wal/shared-log.js'
+import { readDamagedFile } from './read-errors.js'
 import { recordFilePattern } from './record-files.js'
 
 /** Files are set aside in place, as `<name>.<number>.aside`. One incident has one number. */
@@ -100,7 +101,7 @@ export async function readAsideLog(
   }
   for (const name of await namesIn(fileSystem, folder)) {
     if (asideNumberOf(name) !== number) continue
-    for (const payload of await readIntactFrames(fileSystem, join(folder, name))) {
+    for (const payload of intactFramesIn(await readDamagedFile(fileSystem, join(folder, name)))) {
       readSections(payload, { groupOf, remove: (id) => void groups.delete(id) })
     }
   }
@@ -156,7 +157,7 @@ export async function readRemains(
   folder: string,
 ): Promise<GroupLog | undefined> {
   if (!(await hasRemains(fileSystem, folder))) return undefined
-  const file = await readWholeFile(fileSystem, join(folder, remainsName))
+  const file = await readDamagedFile(fileSystem, join(folder, remainsName))
   if (file.length <= 4 || crc32(file.subarray(4)) !== file.readUInt32LE(0)) return undefined
   const reader = new ByteReader(file.subarray(4))
   const log = new GroupLog()

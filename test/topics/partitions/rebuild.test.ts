@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import type { DiskCopy } from '../../sim/simulated-disk.js'
+import { type DiskCopy, failed } from '../../sim/simulated-disk.js'
 import { PartitionMembers, recordsOf, textsOf } from './partition-members.js'
 
 const group = 7n
@@ -183,6 +183,18 @@ test('a batch that is corrupt on every replica is the only one lost', async () =
   const read = (offset: number) => members.clock.complete(members.at(1n).read(group, offset))
   expect(textsOf((await read(0)).records)).toEqual(appended.slice(0, 4))
   expect(textsOf((await read(4)).records).slice(0, 38)).toEqual(appended.slice(5, 43))
+})
+
+test('a replica whose record file fails with EIO is replaced', async () => {
+  await create(3)
+  await append(40, 2000)
+  const [file = ''] = members.disk(1n).filesUnder(`${root}/records`)
+  members.disk(1n).file(file).read = () => {
+    throw failed('EIO', file)
+  }
+  const reading = members.clock.complete(members.at(1n).read(group, 0))
+  await expect(reading).rejects.toMatchObject({ code: 'leader-changed' })
+  await expectHealed()
 })
 
 test('a replica whose record file disappears is replaced', async () => {
