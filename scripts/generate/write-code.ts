@@ -11,12 +11,14 @@ import {
 import { fitted, indented } from './text.js'
 
 /**
- * Scalar fields that were added to a released message. A literal in an older program lacks them, so they are written only
+ * Fields that were added to a released message. A literal in an older program lacks them, so they are written only
  * if truthy. Booleans and fields with presence need no entry.
  */
 const addedFields = new Set([
   'AddedMember.membershipId',
+  'BrokerRequest.roomBytes',
   'CommandHeader.requiredVersion',
+  'Partition.impaired',
   'PeerAcknowledgement.protocolVersion',
   'PeerClusterRequest.membershipId',
   'PublishMember.apiVersion',
@@ -46,11 +48,12 @@ function fieldLines(field: protobuf.Field, locations: TypeLocations): string[] {
   }
   if (field.repeated) {
     const element = `(${value}[index] as ${fieldKind(field).type})`
-    return [
+    const loop = [
       `for (let index = ${value}.length - 1; index >= 0; index--) {`,
       ...indented(valueLines(field, element, locations)),
       '}',
     ]
+    return isAdded(field) ? [`if (${value}) {`, ...indented(loop), '}'] : loop
   }
   const lines = valueLines(field, value, locations)
   const condition = writeCondition(field, value)
@@ -61,8 +64,12 @@ function fieldLines(field: protobuf.Field, locations: TypeLocations): string[] {
 
 function writeCondition(field: protobuf.Field, value: string): string {
   if (hasPresence(field)) return `${value} !== undefined`
-  if (addedFields.has(`${field.parent?.name}.${propertyName(field)}`)) return value
+  if (isAdded(field)) return value
   return fieldKind(field).isSet(value)
+}
+
+function isAdded(field: protobuf.Field): boolean {
+  return addedFields.has(`${field.parent?.name}.${propertyName(field)}`)
 }
 
 /** Generates an `if` statement, on one line if it fits, as the formatter would. */

@@ -694,7 +694,7 @@ function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
     writeImpairmentsRequest(message.impairments, writer)
     writer.message(162, mark)
   }
-  if (message.roomBytes !== 0) writer.uint32(128, message.roomBytes)
+  if (message.roomBytes) writer.uint32(128, message.roomBytes)
   if (message.exportRecords !== undefined) {
     const mark = writer.mark()
     ExportRecordsRequest.write(message.exportRecords, writer)

@@ -577,10 +577,12 @@ function readPartition(reader: Reader): Partition {
 }
 
 function writePartition(message: Partition, writer: Writer): void {
-  for (let index = message.impaired.length - 1; index >= 0; index--) {
-    const mark = writer.mark()
-    writeImpairedReplica(message.impaired[index] as ImpairedReplica, writer)
-    writer.message(66, mark)
+  if (message.impaired) {
+    for (let index = message.impaired.length - 1; index >= 0; index--) {
+      const mark = writer.mark()
+      writeImpairedReplica(message.impaired[index] as ImpairedReplica, writer)
+      writer.message(66, mark)
+    }
   }
   if (message.isUnderReplicated) writer.bool(56, message.isUnderReplicated)
   if (message.isOffline) writer.bool(48, message.isOffline)
