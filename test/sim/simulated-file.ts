@@ -64,7 +64,9 @@ export class SimulatedFile {
   truncate(length: number): void {
     this.cached.resize(length)
     this.stored.resize(Math.min(length, this.stored.length))
-    this.unsynced = []
+    this.unsynced = this.unsynced
+      .filter(({ position }) => position < length)
+      .map(({ position, bytes }) => ({ position, bytes: bytes.subarray(0, length - position) }))
   }
 
   sync(): void {
