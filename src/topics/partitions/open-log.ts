@@ -7,7 +7,7 @@ import {
 } from '../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from './damage.js'
 import type { Inventory } from './inventory.js'
-import { lastAsideNumber, namesIn, setLogAside } from './set-aside.js'
+import { lastAsideNumber, namesIn, readAsideLog, setLogAside } from './set-aside.js'
 
 /**
  * Opens the shared log in `options.directory`, and brings the inventory in line with it. A damaged
@@ -31,6 +31,8 @@ export async function openLog(
     const { settingAside } = inventory.state
     if (settingAside > 0) {
       await setLogAside(fileSystem, directory, settingAside)
+      const groups = await readAsideLog(fileSystem, directory, settingAside)
+      markUnlisted(inventory, groups.keys(), directory, settingAside)
       inventory.update({ settingAside: 0, log: undefined })
       await inventory.save()
     }
@@ -62,6 +64,17 @@ function markAll(inventory: Inventory, damage: ReplicaDamage, asideLog: number):
   }
   const isIncomplete = inventory.state.isIncomplete || !inventory.wasFound
   inventory.update({ settingAside: asideLog, isIncomplete })
+}
+
+/** An old copy of the inventory lacks the replicas that were created since. */
+function markUnlisted(
+  inventory: Inventory,
+  ids: Iterable<bigint>,
+  file: string,
+  asideLog: number,
+): void {
+  const damage = { file, reason: 'the log is damaged or does not match the inventory' }
+  for (const id of ids) if (!inventory.replicas.has(id)) inventory.set(id, { damage, asideLog })
 }
 
 /** The log is written first when a replica is created or removed, so it may be ahead. */

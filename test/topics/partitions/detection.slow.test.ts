@@ -131,6 +131,22 @@ test('the oldest segment may be reclaimed, but not lost', async () => {
   expect(await stored.restart()).toEqual({ file: oldest, reason: 'the segment is missing' })
 })
 
+test('a replica is damaged if its log is set aside by an old inventory that does not list it', async () => {
+  const stored = new StoredPartitions()
+  await stored.start(true)
+  await stored.stop()
+  const oldInventory = stored.disk.copy(inventoryPath)
+  stored.disk.erase(segment(1))
+  await stored.start(false)
+  await stored.open()
+  await stored.append(3)
+  await stored.stop()
+  stored.disk.restore(inventoryPath, oldInventory)
+  expect(await stored.restart()).toMatchObject({
+    reason: 'the log is damaged or does not match the inventory',
+  })
+})
+
 test('a power loss during creation, appends, retention or reclaiming is not damage', async () => {
   for (let seed = 1; seed <= 25; seed++) {
     const stored = new StoredPartitions(seed)
