@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { cases } from '../support/effort.js'
 import { runSeed } from './run/run-seed.js'
 
@@ -6,7 +6,7 @@ import { runSeed } from './run/run-seed.js'
 const firstSeed = 11
 const seeds = Math.max(4, cases(30))
 
-test(`clusters of one, three and five members keep their invariants over ${seeds} seeds of faults`, async () => {
+describe('clusters of one, three and five members under faults', () => {
   const seen = {
     answered: 0,
     elections: 0,
@@ -16,7 +16,9 @@ test(`clusters of one, three and five members keep their invariants over ${seeds
     leases: 0,
     denied: 0,
   }
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+
+  const all = Array.from({ length: seeds }, (_, at) => firstSeed + at)
+  test.each(all)('keep their invariants with seed %i', async (seed) => {
     // Repeat every fifth run to check determinism.
     const { failure, counts } = await runSeed(seed, { twice: seed % 5 === 1 })
     expect(failure, `npm run sim -- --seed ${seed}`).toBeUndefined()
@@ -27,16 +29,19 @@ test(`clusters of one, three and five members keep their invariants over ${seeds
     seen.watchEvents += counts.watchEvents
     seen.leases += counts.leasesExpired
     seen.denied += counts.denied
-  }
+  })
+
   // An idle cluster would satisfy every invariant trivially.
-  expect(seen.answered).toBeGreaterThan(seeds * 100)
-  expect(seen.elections).toBeGreaterThan(seeds)
-  expect(seen.lives).toBeGreaterThan(seeds * 3)
-  expect(seen.snapshots).toBeGreaterThan(3)
-  expect(seen.watchEvents).toBeGreaterThan(seeds * 20)
-  expect(seen.leases).toBeGreaterThan(seeds)
-  expect(seen.denied).toBeGreaterThan(seeds * 5)
-}, 120_000)
+  test('were busy in those runs', () => {
+    expect(seen.answered).toBeGreaterThan(seeds * 100)
+    expect(seen.elections).toBeGreaterThan(seeds)
+    expect(seen.lives).toBeGreaterThan(seeds * 3)
+    expect(seen.snapshots).toBeGreaterThan(3)
+    expect(seen.watchEvents).toBeGreaterThan(seeds * 20)
+    expect(seen.leases).toBeGreaterThan(seeds)
+    expect(seen.denied).toBeGreaterThan(seeds * 5)
+  })
+})
 
 test('a member that loses its disk is replaced under faults, backups are saved, and the corruption check raises no false alarm', async () => {
   const scenario = {
