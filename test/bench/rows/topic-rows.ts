@@ -44,7 +44,7 @@ const createRateStep: TopicStep = {
 
 const manyTopicsStep: TopicStep = {
   rows: [200, 2000].map((count) => ({
-    name: `create ${count.toLocaleString('en')} topics: CPU time of the leader per topic`,
+    name: `${count.toLocaleString('en')} topics: CPU time of the leader per creation`,
     unit: 'ms',
   })),
   async measure(members) {
