@@ -17,8 +17,38 @@ const globalFolders = (path: string) => ({
   PATH: `${userEnvironment().PATH}${delimiter}${join(path, 'global', 'bin')}`,
 })
 
+async function expectLocalInstall([command, ...args]: string[]): Promise<void> {
+  await using project = await emptyProject()
+  await project.run(command, ...args)
+  await expectServesOnEveryNode(project, join(project.path, 'node_modules', '.bin', 'metastore'))
+  expect(await project.run('npx', '--offline', 'metastore', '--version')).toContain('etcd Version')
+  project.add('programs')
+  expect(await project.run('node', 'embed.mjs')).toBe('ok\n')
+}
+
+async function expectGlobalInstall([command, ...args]: string[]): Promise<void> {
+  await using project = await emptyProject(globalFolders)
+  await project.run(command, ...args)
+  await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
+}
+
+const kinds = ['tarball', 'gitUrl'] as const
+
 // The commands are those of docs/install.md.
-describe.concurrent.each(['tarball', 'gitUrl'] as const)('from a %s', (kind) => {
+describe.concurrent('yarn 1', () => {
+  // Two yarn 1 processes corrupt each other's entries in the cache that they share.
+  const inTurn = { concurrent: false }
+
+  test.each(kinds)('installs the command and the library from a %s', inTurn, (kind) =>
+    expectLocalInstall(['node', yarn1, 'add', inject(kind)]),
+  )
+
+  test.each(kinds)('installs the command globally from a %s', inTurn, (kind) =>
+    expectGlobalInstall(['node', yarn1, 'global', 'add', inject(kind)]),
+  )
+})
+
+describe.concurrent.each(kinds)('from a %s', (kind) => {
   const source = inject(kind)
   const isGit = kind === 'gitUrl'
   const builds = ['classic-level', 'protobufjs', ...(isGit ? [`metastore-server@${source}`] : [])]
@@ -27,27 +57,12 @@ describe.concurrent.each(['tarball', 'gitUrl'] as const)('from a %s', (kind) => 
   test.each([
     ['npm', ['npm', 'install', source]],
     ['pnpm', [pnpm, 'add', ...allow, source]],
-    ['yarn 1', ['node', yarn1, 'add', source]],
-  ])('%s installs the command and the library', async (_, [command, ...args]) => {
-    await using project = await emptyProject()
-    await project.run(command, ...args)
-    await expectServesOnEveryNode(project, join(project.path, 'node_modules', '.bin', 'metastore'))
-    expect(await project.run('npx', '--offline', 'metastore', '--version')).toContain(
-      'etcd Version',
-    )
-    project.add('programs')
-    expect(await project.run('node', 'embed.mjs')).toBe('ok\n')
-  })
+  ])('%s installs the command and the library', (_, command) => expectLocalInstall(command))
 
   test.each([
     ['npm', ['npm', 'install', '--global', ...(isGit ? ['--install-links'] : []), source]],
     ['pnpm', [pnpm, 'add', '--global', ...allow, source]],
-    ['yarn 1', ['node', yarn1, 'global', 'add', source]],
-  ])('%s installs the command globally', async (_, [command, ...args]) => {
-    await using project = await emptyProject(globalFolders)
-    await project.run(command, ...args)
-    await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
-  })
+  ])('%s installs the command globally', (_, command) => expectGlobalInstall(command))
 })
 
 test("yarn 4 runs the command and the library with Plug'n'Play", async () => {
