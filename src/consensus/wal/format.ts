@@ -137,7 +137,7 @@ const endMarkBytes = 4
 const alignment = 8
 
 /** {@link frameMark} as bytes on disk. */
-const frameMarkBytes: Buffer = Buffer.from([0x4d, 0x53, 0x57, 0x4c])
+export const frameMarkBytes: Buffer = Buffer.from([0x4d, 0x53, 0x57, 0x4c])
 
 interface FrameHeader {
   readonly position: number

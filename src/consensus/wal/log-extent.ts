@@ -1,6 +1,5 @@
-import { join } from 'node:path'
 import { LogCorruptError, type ReplayedSegments } from './recovery.js'
-import type { Segment } from './segment.js'
+import { type Segment, segmentPath } from './segment.js'
 
 /** The durable part of a shared log. Stored outside the log, it shows whether any is missing. */
 export interface LogExtent {
@@ -55,6 +54,5 @@ export function requireExtent(
 }
 
 function missing(directory: string, sequence: number): LogCorruptError {
-  const path = join(directory, `${sequence.toString(16).padStart(16, '0')}.log`)
-  return new LogCorruptError(path, 0, 'the segment is missing')
+  return new LogCorruptError(segmentPath(directory, sequence), 0, 'the segment is missing')
 }

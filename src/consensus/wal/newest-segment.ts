@@ -15,7 +15,7 @@ const namePattern = /^newest-segment-[0-9a-f]{16}$/
 export class NewestSegment {
   readonly #fileSystem: FileSystem
   readonly #logDirectory: string
-  /** The sequence number in the file's name, or 0 if there is no file. */
+  /** The sequence number in the file name, or 0 if the file is missing. */
   #recorded: number
   #attempted = 0
 

@@ -1,12 +1,17 @@
 import { type FileSystem, readingFile } from '../../base/file-system.js'
 import { BufferedFileReader } from './disk-io.js'
-import { frameBytes, frameHeaderBytes, framePayload, parseFrameHeader } from './format.js'
+import {
+  frameBytes,
+  frameHeaderBytes,
+  frameMarkBytes,
+  framePayload,
+  parseFrameHeader,
+} from './format.js'
 import { LogCorruptError, readSegmentHeader } from './recovery.js'
 import { headerUnitBytes, type Segment } from './segment.js'
 
 /** The salt's position in a segment header. */
 const saltPosition = 52
-const frameMark = Buffer.from('MSWL', 'latin1')
 
 /**
  * Verifies a segment's header and its frames up to `end`. Calls `onRead` with each frame's size,
@@ -41,13 +46,13 @@ export function intactFramesIn(file: Buffer): Buffer[] {
   if (file.length < headerUnitBytes) return payloads
   // The frame checksums confirm the salt, even if the header's own checksum fails.
   const salt = file.readUInt32LE(saltPosition)
-  for (let at = file.indexOf(frameMark); at >= 0; ) {
+  for (let at = file.indexOf(frameMarkBytes); at >= 0; ) {
     const header = parseFrameHeader(file.subarray(at, at + frameHeaderBytes), salt)
     const end = at + frameBytes(header?.payloadBytes ?? 0)
     const payload =
       header?.position === at ? framePayload(file.subarray(at, end), header, salt) : undefined
     if (payload !== undefined) payloads.push(payload)
-    at = file.indexOf(frameMark, payload === undefined ? at + 1 : end)
+    at = file.indexOf(frameMarkBytes, payload === undefined ? at + 1 : end)
   }
   return payloads
 }
