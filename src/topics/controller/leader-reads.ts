@@ -20,10 +20,7 @@ export async function readAsLeader(
   signal: CancelSignal,
 ): Promise<ReadResponse> {
   const { waitMs, maxRecords, maxBytes, earliest } = read
-  // A leader with a full disk cannot confirm leadership. It serves reads until a new leader is
-  // recorded.
-  if (groups.status(groupId)?.isRetired !== true)
-    await groups.confirmLeadership(groupId, { signal })
+  if (needsConfirmation(groups, groupId)) await groups.confirmLeadership(groupId, { signal })
   const { firstOffset = 0, endOffset = 0 } = groups.status(groupId) ?? {}
   const offset = earliest ? Math.max(read.offset, firstOffset) : read.offset
   // A long poll has reserved no memory, so it must not load stored records.
@@ -37,6 +34,14 @@ export async function readAsLeader(
   const found = await groups.read(groupId, offset, limits, { signal, waitMs })
   const fits = roomBytes === 0 || bytesOf(found.records) <= roomBytes
   return fits ? found : { ...found, records: [], nextOffset: offset }
+}
+
+/**
+ * A leader with a full disk cannot confirm leadership. It serves reads until a new leader is
+ * recorded.
+ */
+export function needsConfirmation(groups: PartitionGroups, groupId: bigint): boolean {
+  return groups.status(groupId)?.isRetired !== true
 }
 
 export function bytesOf(records: readonly Buffer[]): number {

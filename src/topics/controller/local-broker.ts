@@ -20,7 +20,7 @@ import type { BrokerContext } from './context.js'
 import { HealthMonitor } from './health-monitor.js'
 import { Heartbeat } from './heartbeat.js'
 import { acceptLocalLoss, impairmentOf } from './impairments.js'
-import { readAsLeader } from './leader-reads.js'
+import { needsConfirmation, readAsLeader } from './leader-reads.js'
 import { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'
 import { Reconciler } from './reconciler.js'
@@ -134,8 +134,7 @@ export class LocalBroker {
   ): Promise<Buffer> {
     const { groups } = this
     // As for a read, a backup has every append that was acknowledged before it.
-    if (groups.status(groupId)?.isRetired !== true)
-      await groups.confirmLeadership(groupId, { signal })
+    if (needsConfirmation(groups, groupId)) await groups.confirmLeadership(groupId, { signal })
     const page = await groups.exportRecords(groupId, request)
     return ExportRecordsResponse.encode(ExportRecordsResponse.create(page))
   }
