@@ -1,3 +1,4 @@
+import { acceptLossCommand } from '../../base/accept-loss-command.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata.js'
 import { partitionOf, topicIdOf } from './metadata-schema.js'
@@ -15,7 +16,7 @@ export function logConditions(
     else if (condition === 'rebuilding')
       logger.warn('rebuilding a damaged partition replica', fields)
     else {
-      const hint = `start the other replicas, or run: metastore topic accept-loss ${fields.topic} --partition ${fields.partition}`
+      const hint = `start the other replicas, or run: ${acceptLossCommand(fields.topic, fields.partition)}`
       logger.error('too few intact replicas remain to rebuild a partition', { ...fields, hint })
     }
   })
