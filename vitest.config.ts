@@ -8,6 +8,7 @@ export default defineConfig({
     exclude: [
       'test/compat/**',
       'test/browser/**',
+      'test/kubernetes/**',
       'test/package/**',
       'test/upgrade/clusters/**',
       'node_modules/**',
