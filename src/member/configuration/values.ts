@@ -2,23 +2,13 @@ import { getCiphers } from 'node:tls'
 import * as v from 'valibot'
 import { excerpt } from '../../base/quoting.js'
 import type { CompactionRetention } from '../../store/index.js'
+import { parseGoDuration, parseGoInteger } from './go-syntax.js'
 
 /**
  * Parses a setting's text into its value. Error messages are predicates, such as "must be true or
  * false".
  */
 export type ValueSchema<T> = v.GenericSchema<string, T>
-
-const millisecondsPerUnit: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  μs: 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-}
 
 /** Returns the parsed value, or the first error. */
 export function readValue<T>(
@@ -53,27 +43,34 @@ export function readWith<T extends object>(read: (text: string) => T | string): 
   )
 }
 
-/** A decimal integer from `smallest` to `largest`, inclusive. */
-export function integer(smallest: number, largest: number): ValueSchema<number> {
-  const problem = `must be an integer from ${smallest} to ${largest}`
+/** Go rejects a number such as 089, which is accepted as decimal. */
+function integerOf(text: string): number {
+  return Number(parseGoInteger(text) ?? (/^-?[0-9]{1,19}$/.test(text) ? text : Number.NaN))
+}
+
+/** A number from `smallest` to `largest`, inclusive. `parse` returns NaN for invalid text. */
+function numberIn(
+  parse: (text: string) => number,
+  [smallest, largest]: readonly [number, number],
+  problem: string,
+): ValueSchema<number> {
   return v.pipe(
     v.string(),
-    v.regex(/^[0-9]{1,16}$/, problem),
-    v.transform(Number),
-    v.minValue(smallest, problem),
-    v.maxValue(largest, problem),
+    v.transform(parse),
+    v.check((value) => value >= smallest && value <= largest, problem),
   )
+}
+
+/** An integer in Go syntax, from `smallest` to `largest`, inclusive. */
+export function integer(smallest: number, largest: number): ValueSchema<number> {
+  const problem = `must be an integer from ${smallest} to ${largest}`
+  return numberIn(integerOf, [smallest, largest], problem)
 }
 
 /** As in etcd, a negative value disables the quota. */
 export function quotaBytes(): ValueSchema<number> {
   const problem = `must be an integer no greater than ${Number.MAX_SAFE_INTEGER}`
-  return v.pipe(
-    v.string(),
-    v.regex(/^-?[0-9]{1,19}$/, problem),
-    v.transform((text) => Math.max(0, Number(text))),
-    v.maxValue(Number.MAX_SAFE_INTEGER, problem),
-  )
+  return numberIn((text) => Math.max(0, integerOf(text)), [0, Number.MAX_SAFE_INTEGER], problem)
 }
 
 export function oneOf<const Word extends string>(words: readonly Word[]): ValueSchema<Word> {
@@ -109,20 +106,8 @@ export function duration(): ValueSchema<number> {
 
 /** A duration in Go syntax, converted to milliseconds. `problem` is the error message. */
 export function durationOrZero(problem: string): ValueSchema<number> {
-  return v.pipe(
-    v.string(),
-    v.regex(/^([0-9]+(\.[0-9]+)?(ns|us|\u00b5s|\u03bcs|ms|s|m|h))+$/, problem),
-    v.transform(toMilliseconds),
-    v.maxValue(Number.MAX_SAFE_INTEGER, problem),
-  )
-}
-
-function toMilliseconds(text: string): number {
-  let total = 0
-  for (const [, amount, unit] of text.matchAll(/([0-9.]+)([a-z\u00b5\u03bc]+)/g)) {
-    total += Number(amount) * (millisecondsPerUnit[unit ?? ''] ?? Number.NaN)
-  }
-  return total
+  const parse = (text: string) => parseGoDuration(text) ?? Number.NaN
+  return numberIn(parse, [0, Number.MAX_SAFE_INTEGER], problem)
 }
 
 const periodProblem = 'must be a duration, such as 30m or 8h, or a whole number of hours'
@@ -133,6 +118,9 @@ export function retention(
 ): ValueSchema<CompactionRetention | undefined> {
   if (mode === 'revision') {
     return v.pipe(
+      v.string(),
+      // etcd reads this number as decimal, even with leading zeros.
+      v.transform((text) => text.replace(/^0+(?=[0-9])/, '')),
       integer(0, Number.MAX_SAFE_INTEGER),
       v.transform((revisions) =>
         revisions === 0 ? undefined : { mode: 'revision' as const, revisions },
@@ -262,7 +250,7 @@ export interface JwtConfiguration {
 }
 
 const defaultTtl = '5m'
-const optionNames = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const
+export const jwtOptionNames = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const
 
 /** Reads `simple`, or `jwt` and its options: `jwt,sign-method=RS256,priv-key=jwt.key`. */
 export function authToken(): ValueSchema<AuthTokenConfiguration> {
@@ -274,9 +262,9 @@ export function authToken(): ValueSchema<AuthTokenConfiguration> {
     const given = new Map<string, string>()
     for (const part of parts) {
       const [name = '', value = '', ...rest] = part.split('=')
-      const isKnown = optionNames.some((option) => option === name)
+      const isKnown = jwtOptionNames.some((option) => option === name)
       if (!isKnown || value === '' || rest.length > 0) {
-        return `must have options of the form name=value, where name is one of ${optionNames.join(', ')}`
+        return `must have options of the form name=value, where name is one of ${jwtOptionNames.join(', ')}`
       }
       if (given.has(name)) return `must not repeat ${name}`
       given.set(name, value)
