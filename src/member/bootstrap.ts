@@ -122,22 +122,32 @@ export class Bootstrap {
         `${this.#options?.dataDirectory}: was just initialized by another member`,
       )
     }
-    // A cluster that was restored with records does not have the ID that its initial members imply.
-    const clusterId = clusterIdOf(this.identity.founders.map(({ id }) => id))
-    if (
-      this.#configured.source !== undefined &&
-      !isSameMember({ ...this.identity, clusterId }, this.#configured.identity)
-    ) {
-      logger.warn(
-        '--initial-cluster has no effect: the data directory already records the initial members',
-      )
-    }
+    this.#warnOfIgnoredFlags(logger)
     if (directory?.hasFragileLock) {
       logger.warn(
         'the data directory is protected only by a POSIX record lock; do not copy or reopen it from this process',
       )
     }
     return directory
+  }
+
+  #warnOfIgnoredFlags(logger: Logger): void {
+    const { source, identity: configured } = this.#configured
+    const { founders, memberId } = this.identity
+    // The ID of a member that joined later is not derived from its configuration.
+    if (source === undefined || founders.every(({ id }) => id !== memberId)) return
+    // A cluster that was restored with records does not have the ID that its initial members imply.
+    const clusterId = clusterIdOf(founders.map(({ id }) => id))
+    if (memberId !== configured.memberId) {
+      logger.warn(
+        `${source} member ${toHexId(configured.memberId)}, but have no effect: ` +
+          `the data directory belongs to member ${toHexId(memberId)}`,
+      )
+    } else if (clusterId !== configured.clusterId) {
+      logger.warn(
+        '--initial-cluster has no effect: the data directory already records the initial members',
+      )
+    }
   }
 
   #error(code: 'data-lost' | 'data-directory-unusable', problem: string): MetastoreError {

@@ -44,6 +44,8 @@ const namesInNewDirectory: readonly string[] = [
   tlsFolderName,
   'lost+found',
 ]
+/** Names that a log directory inside the data directory cannot have. */
+const reservedNames = [...namesInNewDirectory, 'level', recordFileName, discardedName]
 
 /**
  * A member's data directory, locked by one process at a time. It contains `member.json` (identity
@@ -174,9 +176,15 @@ function directorySpecs({
   if (walDirectory === undefined) {
     return [{ ...data, holds: 'everything', folders: [...logFolders, ...levelFolders] }]
   }
-  if (contains(dataDirectory, walDirectory) || contains(walDirectory, dataDirectory)) {
+  if (contains(walDirectory, dataDirectory)) {
+    throw directoryError(`log directory ${walDirectory}: must not be or contain the data directory`)
+  }
+  const logEntry = contains(dataDirectory, walDirectory)
+    ? relative(dataDirectory, walDirectory).split(sep)[0]
+    : undefined
+  if (logEntry !== undefined && reservedNames.includes(logEntry)) {
     throw directoryError(
-      `log directory ${walDirectory}: must not contain or be inside the data directory`,
+      `log directory ${walDirectory}: the data directory uses "${logEntry}"; choose another name`,
     )
   }
   return [
@@ -188,7 +196,7 @@ function directorySpecs({
       holds: 'log',
       folders: logFolders,
     },
-    { ...data, holds: 'data', folders: levelFolders },
+    { ...data, holds: 'data', folders: levelFolders, logEntry },
   ]
 }
 
@@ -231,6 +239,8 @@ interface DirectorySpec {
   readonly configured: ConfiguredIdentity
   readonly holds: DirectoryContent
   readonly folders: readonly string[]
+  /** The entry that is or contains the log directory, if that is inside this one. */
+  readonly logEntry?: string | undefined
 }
 
 interface OpenedDirectory {
@@ -297,12 +307,12 @@ async function lockRecord(spec: DirectorySpec, lock: DiskLock): Promise<void> {
 }
 
 /** Removes the marker file last. */
-async function removeDiscarded({ disk, path }: DirectorySpec): Promise<void> {
+async function removeDiscarded({ disk, path, logEntry }: DirectorySpec): Promise<void> {
   const files = disk.fileSystem
   const names = await files.list(path)
   if (!names.includes(discardedName)) return
   const discarded = names.filter((name) => {
-    return name !== discardedName && !namesInNewDirectory.includes(name)
+    return name !== discardedName && name !== logEntry && !namesInNewDirectory.includes(name)
   })
   for (const name of discarded) await files.remove(join(path, name))
   await files.syncDirectory(path)
@@ -322,7 +332,7 @@ async function requireNoForeignFiles(
   entries: readonly string[],
 ): Promise<void> {
   for (const entry of entries) {
-    if (namesInNewDirectory.includes(entry)) continue
+    if (namesInNewDirectory.includes(entry) || entry === spec.logEntry) continue
     const isFolder = spec.folders.includes(entry)
     if (!isFolder || (await spec.disk.fileSystem.list(join(spec.path, entry))).length > 0) {
       throw unusable(
@@ -410,7 +420,7 @@ export interface MemberIdentity {
 export interface ConfiguredIdentity {
   readonly identity: MemberIdentity
   /**
-   * The flags that determine the identity, phrased for an error message. Undefined if none was set.
+   * The flags that determine the identity, phrased for a warning. Undefined if none was set.
    */
   readonly source: string | undefined
 }
@@ -476,14 +486,7 @@ function readRecord(
   if (record.engine !== identity.engine) {
     return `was created with engine "${record.engine}", not "${identity.engine}" (--engine)`
   }
-  const found = identityOf(record)
-  // The initial members are fixed once data exists, so the cluster ID may differ from the
-  // configured one. The ID of a member that joined later is not derived from its configuration.
-  const hasJoined = found.founders.every(({ id }) => id !== found.memberId)
-  if (configured.source === undefined || hasJoined || found.memberId === identity.memberId) {
-    return found
-  }
-  return `belongs to ${describe(found)}; ${configured.source} ${describe(identity)}`
+  return identityOf(record)
 }
 
 /** Whether both are the same member of the same cluster. */
@@ -513,10 +516,6 @@ function contentProblem(found: DirectoryContent, wanted: DirectoryContent): stri
   return found === 'data'
     ? 'was created with a separate log directory; specify it with --wal-dir'
     : 'contains its own write-ahead log; --wal-dir cannot be added later'
-}
-
-function describe({ memberId, clusterId }: MemberIdentity): string {
-  return `member ${toHexId(memberId)} of cluster ${toHexId(clusterId)}`
 }
 
 function parseJson(text: string): unknown {

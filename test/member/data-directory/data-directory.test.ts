@@ -37,8 +37,6 @@ afterEach(async () => {
 interface Choice {
   readonly walDirectory?: string
   readonly identity?: Partial<MemberIdentity>
-  /** Whether {@link identity} is only a default. */
-  readonly byDefault?: boolean
   readonly unprivileged?: boolean
 }
 
@@ -49,7 +47,7 @@ async function open(choice: Choice = {}): Promise<DataDirectory> {
     walDirectory: choice.walDirectory,
     configured: {
       identity: { ...identity, ...choice.identity },
-      source: choice.byDefault ? undefined : 'the flags make',
+      source: 'the flags make',
     },
   })
   opened.push(directory)
@@ -113,9 +111,9 @@ describe("a member's data directory", () => {
     const others = [...founders, { id: 3n, name: 'two', peerUrls: ['http://two:1'] }]
     const whole = { ...identity, founders: others }
     await make({ identity: whole })
-    const byDefault = await open({ identity: { memberId: 9n, clusterId: 8n }, byDefault: true })
-    expect(byDefault.identity).toEqual(whole)
-    await byDefault.close()
+    const asAnother = await open({ identity: { memberId: 9n, clusterId: 8n } })
+    expect(asAnother.identity).toEqual(whole)
+    await asAnother.close()
     const saidWithoutTheOthers = await open({ identity: { clusterId: 7n } })
     expect(saidWithoutTheOthers.identity).toEqual(whole)
   })
@@ -182,8 +180,11 @@ describe('a separate log directory', () => {
     expect(await rejection({ walDirectory: other })).toBe(
       `log directory ${other}: does not contain this member's write-ahead log`,
     )
-    expect(await rejection({ walDirectory: join(path, 'wal') })).toBe(
-      `log directory ${join(path, 'wal')}: must not contain or be inside the data directory`,
+    expect(await rejection({ walDirectory: root })).toBe(
+      `log directory ${root}: must not be or contain the data directory`,
+    )
+    expect(await rejection({ walDirectory: join(path, 'level') })).toBe(
+      `log directory ${join(path, 'level')}: the data directory uses "level"; choose another name`,
     )
     path = walPath
     expect(await rejection()).toBe(
@@ -194,6 +195,19 @@ describe('a separate log directory', () => {
     expect(await rejection({ walDirectory: walPath })).toBe(
       `data directory ${other}: contains its own write-ahead log; --wal-dir cannot be added later`,
     )
+  })
+
+  test.each(['wal', 'member/wal', 'log'])('can be %s inside the data directory', async (name) => {
+    const walDirectory = join(path, name)
+    await make({ walDirectory })
+    await writeFile(join(walDirectory, 'log', 'something'), 'x')
+    const again = await open({ walDirectory })
+    expect(await readdir(join(again.storage.directory, 'log'))).toEqual(['something'])
+    await again.close()
+    const configured = { identity, source: undefined }
+    await DataDirectory.discard({ disk: systemDisk, dataDirectory: path, walDirectory, configured })
+    await make({ walDirectory })
+    expect(await readdir(join(walDirectory, 'log'))).toEqual([])
   })
 
   test('is locked too', async () => {
@@ -232,20 +246,12 @@ describe('rejects in one line and leaves unchanged', () => {
     )
   })
 
-  test('data of another member', async () => {
-    await make()
-    expect(await rejection({ identity: { memberId: 3n } })).toBe(
-      `data directory ${path}: belongs to member 0000000000000002 of cluster 0000000000000001; ` +
-        'the flags make member 0000000000000003 of cluster 0000000000000001',
-    )
-  })
-
   test('the log of another member', async () => {
     await make({ walDirectory: walPath })
     await rm(path, { recursive: true })
     const other = join(root, 'other')
     await make({ walDirectory: other, identity: { memberId: 3n } })
-    expect(await rejection({ walDirectory: walPath, byDefault: true })).toBe(
+    expect(await rejection({ walDirectory: walPath })).toBe(
       `data directory ${path}: belongs to a different member than the log directory`,
     )
   })
