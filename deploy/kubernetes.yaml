@@ -1,0 +1,154 @@
+# A three-member cluster without TLS, in any namespace. Set `image` first. See docs/deploy.md.
+#   kubectl apply -f deploy/kubernetes.yaml
+
+# For clients: routes to ready members only.
+apiVersion: v1
+kind: Service
+metadata:
+  name: metastore
+spec:
+  selector:
+    app.kubernetes.io/name: metastore
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+---
+# Gives each member a stable host name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: metastore-members
+spec:
+  clusterIP: None
+  # Members must find each other before any of them can be ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: metastore
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+    - { name: peer, port: 2380, targetPort: peer }
+    - { name: metrics, port: 2381, targetPort: metrics }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: metastore
+spec:
+  serviceName: metastore-members
+  # Must match --initial-cluster. Changing it does not change the membership.
+  replicas: 3
+  # The first member cannot become ready without a second.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: metastore
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: metastore
+    spec:
+      automountServiceAccountToken: false
+      # A service named etcd would otherwise set ETCD_* variables.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: metastore
+      containers:
+        - name: metastore
+          # No image is published: build deploy/Dockerfile and push it to your registry.
+          image: registry.example.com/metastore
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: DOMAIN
+              value: metastore-members.$(POD_NAMESPACE).svc
+          args:
+            - --name=$(POD_NAME)
+            - --data-dir=/data/metastore
+            - --listen-client-urls=http://0.0.0.0:2379
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --advertise-client-urls=http://$(POD_NAME).$(DOMAIN):2379
+            - --initial-advertise-peer-urls=http://$(POD_NAME).$(DOMAIN):2380
+            - --initial-cluster=metastore-0=http://metastore-0.$(DOMAIN):2380,metastore-1=http://metastore-1.$(DOMAIN):2380,metastore-2=http://metastore-2.$(DOMAIN):2380
+            - --auto-compaction-retention=24h
+            # A member whose volume is lost rejoins. A pod never starts before its volume is mounted, so a short wait is enough.
+            - --auto-replace=true
+            - --auto-replace-after=5s
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          # Only readiness depends on a quorum: restarting a member does not bring one back.
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          resources:
+            requests: { cpu: 250m, memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 8Gi }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: metastore
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: metastore
+---
+# Anyone who reaches the peer port can pose as a member, so only members may.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: metastore
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: metastore
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: 2379 }, { port: 2381 }]
+    - ports: [{ port: 2380 }]
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: metastore
