@@ -4,7 +4,14 @@ export interface Address {
   readonly port: number
 }
 
-/** Formats an address, for example `127.0.0.1:2379` or `[::1]:2379`. */
+/** Idle time after which the kernel starts probing a TCP connection. The same as in etcd. */
+export const tcpKeepaliveMs = 30_000
+
+/**
+ * Formats an address, for example `127.0.0.1:2379` or `[::1]:2379`. An IPv4 client of a dual-stack
+ * listener appears with its IPv4 address.
+ */
 export function endpointOf({ host, port }: Address): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`
+  const name = host.replace(/^::ffff:(?=\d+\.)/, '')
+  return `${name.includes(':') ? `[${name}]` : name}:${port}`
 }

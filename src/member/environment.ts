@@ -82,7 +82,7 @@ export interface EngineOptions {
 /** The network, above the level of sockets. */
 export interface MemberNetwork {
   /** @throws MetastoreError `address-unusable` unless all addresses can be bound */
-  checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void>
+  checkAddresses(configuration: MemberConfiguration): Promise<void>
   /**
    * Loads or generates certificates. Called only if TLS is configured.
    * @throws MetastoreError `configuration-invalid`
@@ -124,10 +124,10 @@ export interface PeerConnections
     'transport' | 'setPeers' | 'isConnected' | 'isLate' | 'isIncompatible' | 'close'
   > {
   /**
-   * Accepts connections at one more address, and returns the bound port.
+   * Accepts connections at one more address, and returns the bound port (0 for a Unix socket).
    * @throws MetastoreError `address-unusable`
    */
-  listen(url: Pick<HostUrl, 'host' | 'port' | 'isSecure'>): Promise<number>
+  listen(url: Pick<HostUrl, 'host' | 'port' | 'isSecure'> | SocketUrl): Promise<number>
 }
 
 export interface ClientListenerOptions extends ListenerOptions {

@@ -22,10 +22,7 @@ export interface OpenedData extends MemberStoreOptions {
 export async function openData(startup: Startup, discardsData: boolean): Promise<OpenedData> {
   const { configuration, environment, cleanup, fatalErrors } = startup
   const { clock, disk, network, logger, signal, tuning } = environment
-  await network.checkAddresses([
-    ...configuration.listenClientUrls,
-    ...(configuration.listenPeerUrls ?? []),
-  ])
+  await network.checkAddresses(configuration)
   signal?.throwIfAborted()
   const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
   // Recovery and locking may need the reserves of an earlier run.

@@ -9,6 +9,11 @@ import type {
   TlsProtocol,
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
+import {
+  type ListenerConfiguration,
+  listenerConfiguration,
+  sharedAddressProblem,
+} from './listeners.js'
 import type { Setting } from './setting.js'
 import {
   type GrpcServerKind,
@@ -21,24 +26,24 @@ import {
   settingNames,
   settings,
 } from './settings.js'
-import { type HostUrl, type InitialMember, parseInitialMembers, type SocketUrl } from './urls.js'
+import { type InitialMember, type ListenUrl, parseInitialMembers } from './urls.js'
 import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
 
 /** A member's validated configuration. */
-export interface Configuration {
+export interface Configuration extends ListenerConfiguration {
   readonly name: string
   readonly engine: 'memory' | 'level'
   /** Absolute path. */
   readonly dataDirectory: string
   /** Absolute path. Undefined if the log is in the data directory. */
   readonly walDirectory: string | undefined
-  readonly listenClientUrls: readonly (HostUrl | SocketUrl)[]
+  readonly listenClientUrls: readonly ListenUrl[]
   /** Defaults to the listen URLs, with wildcard hosts replaced by a routable address. */
   readonly advertiseClientUrls: readonly string[] | undefined
   /** Undefined if client TLS is not configured. */
   readonly clientTls: TlsConfiguration | undefined
   /** Undefined for the default, which depends on whether there are other members. */
-  readonly listenPeerUrls: readonly HostUrl[] | undefined
+  readonly listenPeerUrls: readonly ListenUrl[] | undefined
   /** Used for incoming and outgoing https peer connections. */
   readonly peerTls: TlsConfiguration | undefined
   readonly initialAdvertisePeerUrls: readonly string[]
@@ -98,7 +103,7 @@ export interface Configuration {
   /** 0 derives the limit from the heap size. */
   readonly maxPartitionReplicas: number
   /** Additional URLs that serve only metrics and health. */
-  readonly listenMetricsUrls: readonly HostUrl[]
+  readonly listenMetricsUrls: readonly ListenUrl[]
   /** Whether to record request latency. */
   readonly timesCalls: boolean
   /** Unary requests that take longer are logged. */
@@ -203,6 +208,7 @@ export function resolveConfiguration(
     maxClientConnections: values['max-client-connections'],
     maxPartitionReplicas: values['max-partition-replicas'],
     ...webSettings,
+    ...listenerConfiguration(values),
     slowCallMs: values['warning-unary-request-duration'],
     slowApplyMs: values['warning-apply-duration'],
     grpcServer: values['grpc-server'],
@@ -242,6 +248,9 @@ function webConfiguration(checks: Checks, clientTls: TlsConfiguration | undefine
   const { values } = checks
   const listenMetricsUrls = values['listen-metrics-urls'] ?? []
   const secureUrl = listenMetricsUrls.find(({ isSecure }) => isSecure)
+  checks.compare('listen-client-http-urls', ['listen-client-urls'], () =>
+    sharedAddressProblem(values),
+  )
   checks.compare('listen-metrics-urls', ['cert-file'], () =>
     secureUrl !== undefined && clientTls === undefined
       ? `${secureUrl.text} requires --cert-file and --key-file`
@@ -464,7 +473,7 @@ function tlsConfiguration(
  * Includes both `localhost` and 127.0.0.1, because Go resolves one to the other and clients may use
  * either.
  */
-function hostsOf(urls: readonly (HostUrl | SocketUrl)[]): readonly string[] {
+function hostsOf(urls: readonly ListenUrl[]): readonly string[] {
   const hosts = urls.flatMap((url) => ('host' in url ? url.host : []))
   return [...new Set(['localhost', '127.0.0.1', ...hosts])]
 }
@@ -472,8 +481,9 @@ function hostsOf(urls: readonly (HostUrl | SocketUrl)[]): readonly string[] {
 /** Reports the first conflict between TLS settings. */
 function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof settingsOf]): void {
   const { values } = checks
-  const urls = (values[names.urls] ?? []).filter((url) => 'port' in url)
-  const plainUrl = urls.find(({ isSecure }) => !isSecure)
+  const httpUrls = names.urls === 'listen-client-urls' ? values['listen-client-http-urls'] : []
+  const urls = [...(values[names.urls] ?? []), ...(httpUrls ?? [])]
+  const plainUrl = urls.find((url) => 'port' in url && !url.isSecure)
   const secureUrl = urls.find(({ isSecure }) => isSecure)
   const isGiven = (name: SettingName | undefined) =>
     name !== undefined && values[name] !== undefined && values[name] !== false

@@ -24,4 +24,4 @@ export {
   readConfiguration,
   type ServerSetup,
 } from './sources.js'
-export type { HostUrl, InitialMember, SocketUrl } from './urls.js'
+export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './urls.js'

@@ -1,14 +1,8 @@
 import * as v from 'valibot'
+import { listenerSettings } from './listener-settings.js'
 import { securitySettings } from './security-settings.js'
 import { type Setting, SettingGroup } from './setting.js'
-import {
-  advertisedUrls,
-  clientListenUrls,
-  clientUrls,
-  type HostUrl,
-  listenUrls,
-  type SocketUrl,
-} from './urls.js'
+import { advertisedUrls, type ListenUrl, listenUrls } from './urls.js'
 import {
   anyText,
   commaList,
@@ -60,19 +54,19 @@ export const settings = {
     defaultText: 'level',
     schema: oneOf(['memory', 'level']),
   }),
-  'listen-client-urls': member.setting<readonly (HostUrl | SocketUrl)[]>({
+  'listen-client-urls': member.setting<readonly ListenUrl[]>({
     placeholder: '<urls>',
     description:
       'Comma-separated URLs to listen on for clients; port 0 picks a free port, and unix:///path listens on a Unix socket',
     defaultText: 'http://localhost:2379',
-    schema: clientListenUrls(),
+    schema: listenUrls(),
   }),
-  'advertise-client-urls': member.setting<readonly (HostUrl | SocketUrl)[] | undefined>({
+  'advertise-client-urls': member.setting<readonly ListenUrl[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated client URLs to advertise to the cluster and its clients',
     defaultText: '',
     defaultNote: "the listen URLs, with 0.0.0.0 replaced by this machine's address",
-    schema: emptyOr(clientUrls()),
+    schema: emptyOr(advertisedUrls()),
   }),
   'heartbeat-interval': member.setting<number>({
     placeholder: '<milliseconds>',
@@ -94,7 +88,7 @@ export const settings = {
     schema: duration(),
     fileNumberUnit: 'ns',
   }),
-  'listen-peer-urls': cluster.setting<readonly HostUrl[] | undefined>({
+  'listen-peer-urls': cluster.setting<readonly ListenUrl[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated URLs to listen on for peers',
     defaultText: '',
@@ -102,7 +96,7 @@ export const settings = {
       'http://localhost:2380; a single-member cluster listens only once a member is added',
     schema: emptyOr(listenUrls()),
   }),
-  'initial-advertise-peer-urls': cluster.setting<readonly HostUrl[]>({
+  'initial-advertise-peer-urls': cluster.setting<readonly ListenUrl[]>({
     placeholder: '<urls>',
     description:
       "Comma-separated peer URLs to advertise to the cluster; an initial member's ID is derived from them",
@@ -283,8 +277,9 @@ export const settings = {
     defaultText: '0',
     schema: integer(0, 4_294_967_295),
   }),
+  ...listenerSettings,
   ...securitySettings,
-  'listen-metrics-urls': serving.setting<readonly HostUrl[] | undefined>({
+  'listen-metrics-urls': serving.setting<readonly ListenUrl[] | undefined>({
     placeholder: '<urls>',
     description: 'Comma-separated additional URLs that serve only the metrics and health endpoints',
     defaultText: '',

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { quote } from '../../base/quoting.js'
+import { parseSocketUrl, type SocketUrl } from '../../base/socket-url.js'
 import { readWith, type ValueSchema } from './values.js'
 
 /** One `http://host:port` or `https://host:port`. */
@@ -14,41 +15,26 @@ export interface HostUrl {
   readonly isSecure: boolean
 }
 
-/** A Unix socket: `unix://name` (relative to the working directory) or `unix:///path`. */
-export interface SocketUrl {
-  readonly text: string
-  readonly path: string
-}
+export type { SocketUrl }
+
+/** A TCP or Unix socket URL. */
+export type ListenUrl = HostUrl | SocketUrl
 
 type Check<Url> = (url: Url) => string | undefined
 
-/** Like {@link listenUrls}, but also accepts Unix sockets. */
-export function clientListenUrls(): ValueSchema<readonly (HostUrl | SocketUrl)[]> {
-  return readWith((text) =>
-    parseEach(text, parseAnyUrl, (url) => ('path' in url ? undefined : bindable(url))),
-  )
-}
-
-/** URLs to listen on: an IP address or `localhost`, and a port; 0 lets the system choose one. */
-export function listenUrls(): ValueSchema<readonly HostUrl[]> {
+/** URLs to listen on: a Unix socket, or an IP address or `localhost` with a port (0 for any). */
+export function listenUrls(): ValueSchema<readonly ListenUrl[]> {
   return readWith((text) => parseUrls(text, bindable))
 }
 
-/** The URLs that are advertised to clients. */
-export function clientUrls(): ValueSchema<readonly (HostUrl | SocketUrl)[]> {
-  return readWith((text) =>
-    parseEach(text, parseAnyUrl, (url) => ('path' in url ? undefined : hasHost(url))),
-  )
-}
-
-/** The URLs that are advertised to other members. */
-export function advertisedUrls(): ValueSchema<readonly HostUrl[]> {
+/** The URLs that are advertised to clients or other members. */
+export function advertisedUrls(): ValueSchema<readonly ListenUrl[]> {
   return readWith((text) => parseUrls(text, hasHost))
 }
 
 /** Parses and deduplicates comma-separated URLs. Returns an error message if one is invalid. */
-function parseUrls(text: string, check: Check<HostUrl>): readonly HostUrl[] | string {
-  return parseEach(text, parseHostUrl, check)
+function parseUrls(text: string, check: Check<HostUrl>): readonly ListenUrl[] | string {
+  return parseEach(text, parseAnyUrl, (url) => ('path' in url ? undefined : check(url)))
 }
 
 function parseEach<Url extends { readonly text: string }>(
@@ -77,20 +63,12 @@ function hasHost(url: HostUrl): string | undefined {
   return url.host === '' ? 'must have a host in every URL' : undefined
 }
 
-function parseHostUrl(text: string): HostUrl | string {
-  return /^unix:/i.test(text)
-    ? 'Unix sockets are supported only for client URLs; use http'
-    : parseUrl(text)
-}
-
-function parseAnyUrl(text: string): HostUrl | SocketUrl | string {
-  const path = /^unix:(?:\/\/(.+)|(\/[^/].*))$/i.exec(text)
-  return path === null ? parseUrl(text) : { text, path: path[1] ?? path[2] ?? '' }
+function parseAnyUrl(text: string): ListenUrl | string {
+  return parseSocketUrl(text) ?? parseUrl(text)
 }
 
 function parseUrl(text: string): HostUrl | string {
   const scheme = /^([a-z]+):/i.exec(text)?.[1]?.toLowerCase()
-  if (scheme === 'unixs') return 'unixs is not supported; use unix'
   const parts = /^https?:\/\/(?:\[([0-9a-f:.%]+)\]|([^\s:/?#@[\]]*)):([0-9]{1,5})$/i.exec(text)
   const port = Number(parts?.[3])
   if (parts === null || port > 65_535) {

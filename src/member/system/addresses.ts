@@ -1,8 +1,11 @@
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
 import { endpointOf } from '../../base/address.js'
+import { invariant } from '../../base/errors.js'
+import type { Host } from '../../net/rpc/host.js'
 import { Listeners } from '../../net/rpc/listeners.js'
-import type { HostUrl, SocketUrl } from '../configuration/index.js'
+import type { HostUrl, ListenUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'
+import type { ListenerOptions } from '../environment.js'
 
 /**
  * Addresses reserved for documentation (RFC 5737, RFC 3849), which are routed like any internet
@@ -15,17 +18,66 @@ export function addressOf(url: Pick<HostUrl, 'host'>): string {
   return url.host === 'localhost' ? '127.0.0.1' : url.host
 }
 
+/** A URL to listen on, which need not have been written by the user. */
+type BindableUrl = Pick<HostUrl, 'host' | 'port' | 'isSecure'> | SocketUrl
+
+/** The client and peer URLs, which must be free before any data is modified. */
+function requiredUrls(configuration: MemberConfiguration): readonly ListenUrl[] {
+  const { listenClientUrls, listenClientHttpUrls, listenPeerUrls = [] } = configuration
+  return [...listenClientUrls, ...listenClientHttpUrls, ...listenPeerUrls]
+}
+
+/**
+ * The address to bind. As in Go, 0.0.0.0 covers IPv6 too, unless another URL needs the same port on
+ * an IPv6 address.
+ */
+function boundAddressOf(
+  url: Pick<HostUrl, 'host' | 'port'>,
+  configuration: MemberConfiguration,
+): string {
+  if (url.host !== '0.0.0.0') return addressOf(url)
+  const isShared = [...requiredUrls(configuration), ...configuration.listenMetricsUrls].some(
+    (other) =>
+      'port' in other && other.port === url.port && url.port !== 0 && other.host.includes(':'),
+  )
+  return isShared ? url.host : '::'
+}
+
+/**
+ * Makes `host` listen on `url`. Returns the bound port (0 for a Unix socket) and the URL with it.
+ * @throws MetastoreError `address-unusable`
+ */
+export async function bindUrl(
+  host: Host,
+  url: BindableUrl,
+  { configuration, tls }: Pick<ListenerOptions, 'configuration' | 'tls'>,
+): Promise<{ readonly text: string; readonly port: number }> {
+  invariant(!url.isSecure || tls !== undefined, 'https and unixs URLs have a certificate')
+  const security = url.isSecure ? tls : undefined
+  if ('path' in url) {
+    await host.bindSocket(url.path, security)
+    return { text: url.text, port: 0 }
+  }
+  const port = await host.bind(boundAddressOf(url, configuration), url.port, security)
+  const endpoint = endpointOf({ host: addressOf(url), port })
+  return { text: `${url.isSecure ? 'https' : 'http'}://${endpoint}`, port }
+}
+
 /**
  * Checks that all listen addresses can be bound, so that a port conflict fails startup before any
  * data is modified.
  * @throws MetastoreError `address-unusable`
  */
-export async function checkAddresses(urls: readonly (HostUrl | SocketUrl)[]): Promise<void> {
-  const listeners = new Listeners({ accept: (socket) => socket.destroy(), onError: () => {} })
+export async function checkAddresses(configuration: MemberConfiguration): Promise<void> {
+  const listeners = new Listeners({
+    accept: (socket) => socket.destroy(),
+    onError: () => {},
+    reusesPorts: configuration.reusesPorts,
+  })
   try {
-    for (const url of urls) {
+    for (const url of requiredUrls(configuration)) {
       if ('path' in url) await listeners.listenOnSocket(url.path)
-      else await listeners.listen(addressOf(url), url.port)
+      else await listeners.listen(boundAddressOf(url, configuration), url.port)
     }
   } finally {
     await listeners.close()

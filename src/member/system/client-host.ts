@@ -1,17 +1,17 @@
 import { callCosts, errorMapping, loadTracing, memberServices } from '../../api/grpc/index.js'
 import { type SiteOptions, WebServer } from '../../api/http/index.js'
-import { endpointOf } from '../../base/address.js'
 import { systemClock } from '../../base/clock.js'
-import { invariant } from '../../base/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logger.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
-import type { TlsServerOptions } from '../../net/tls/index.js'
-import type { HostUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'
+import { canReusePorts } from '../../net/rpc/listeners.js'
+import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
 import type { ClientListener, ClientListenerOptions } from '../environment.js'
 import { versions } from '../process-statuses.js'
-import { addressOf, reachableUrl } from './addresses.js'
+import { bindUrl, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
+
+type Served = Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>
 
 /** Maximum message size: the largest request plus overhead. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
@@ -23,9 +23,15 @@ export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): numbe
  * @throws MetastoreError `address-unusable`
  */
 export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
-  const { configuration, store, topics, statuses, tls } = options
+  const { configuration, store, topics, statuses } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
-  const { electionTimeoutMs, listenClientUrls, listenMetricsUrls } = configuration
+  const { electionTimeoutMs, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } =
+    configuration
+  if (configuration.reusesPorts && !canReusePorts()) {
+    logger.warn(
+      'ignoring --socket-reuse-port: it requires Linux or FreeBSD, and Node.js 22.12 or later',
+    )
+  }
   const { routes, interceptors = [] } = memberServices({
     store,
     topics,
@@ -47,24 +53,15 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   }
   const site = siteOf({ ...options, logger })
   const hosts: Host[] = []
-  let calls: CallStarter | undefined
-  const serve = async (
-    pages: SiteOptions['pages'],
-    served: Pick<HostOptions, 'routes' | 'interceptors'>,
-    urls: readonly (HostUrl | SocketUrl)[],
-  ): Promise<string[]> => {
-    // Every listener reports the request metrics of the client listener.
-    const web = (own: CallStarter) => {
-      calls ??= own
-      return new WebServer({ ...site, pages }, calls)
-    }
-    const { admit } = limitConnections(pages === 'all' ? 'client' : 'metrics', options)
-    const host = await makeHost(configuration, logger, { ...served, web, admit })
+  const open = async (served: Served, urls: readonly ListenUrl[]) => {
+    const host = await makeHost(configuration, logger, served)
     hosts.push(host)
     const bound: string[] = []
-    for (const url of urls) bound.push(await bind(host, url, tls))
-    return bound
+    for (const url of urls) bound.push((await bindUrl(host, url, options)).text)
+    return { host, bound }
   }
+  const webServer = (pages: SiteOptions['pages'], calls: CallStarter) =>
+    new WebServer({ ...site, pages }, calls)
   const close = async (graceMs: number) => {
     await Promise.all(hosts.map((host) => host.close({ graceMs })))
   }
@@ -72,11 +69,28 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     await Promise.all(hosts.map((host) => host.destroy()))
   }
   try {
-    const urls = await serve('all', services, listenClientUrls)
+    const { admit } = limitConnections('client', options)
+    const isSplit = listenClientHttpUrls.length > 0
+    const web = isSplit ? undefined : (calls: CallStarter) => webServer('all', calls)
+    const { host, bound: urls } = await open({ ...services, web, admit }, listenClientUrls)
+    // The other listeners run the calls of the client listener and report its request metrics.
+    const openWeb = async (
+      pages: SiteOptions['pages'],
+      admit: Served['admit'],
+      urls: readonly ListenUrl[],
+    ) => {
+      const web = () => webServer(pages, host.callStarter)
+      return (await open({ routes: [], web, admit }, urls)).bound
+    }
+    if (isSplit) {
+      logger.info('listening for HTTP clients', {
+        urls: await openWeb('all', admit, listenClientHttpUrls),
+      })
+    }
     const metricsUrls =
       listenMetricsUrls.length === 0
         ? []
-        : await serve('monitoring', { routes: [] }, listenMetricsUrls)
+        : await openWeb('monitoring', limitConnections('metrics', options).admit, listenMetricsUrls)
     const { advertiseClientUrls } = configuration
     const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
     return { urls, advertisedUrls, metricsUrls, close, destroy }
@@ -106,27 +120,11 @@ function siteOf({
   }
 }
 
-/** Returns the URL with the bound port. */
-async function bind(
-  host: Host,
-  url: HostUrl | SocketUrl,
-  tls: TlsServerOptions | undefined,
-): Promise<string> {
-  if ('path' in url) {
-    await host.bindSocket(url.path)
-    return url.text
-  }
-  invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
-  const address = addressOf(url)
-  const port = await host.bind(address, url.port, url.isSecure ? tls : undefined)
-  return `${url.isSecure ? 'https' : 'http'}://${endpointOf({ host: address, port })}`
-}
-
 /** grpc-js is imported lazily because loading it takes about 60 ms of CPU time. */
 async function makeHost(
   configuration: MemberConfiguration,
   logger: Logger,
-  served: Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>,
+  served: Served,
 ): Promise<Host> {
   const { grpcServer, maxConcurrentStreams, timesCalls } = configuration
   const options = {
@@ -135,6 +133,9 @@ async function makeHost(
     maxReceiveBytes: maxMessageBytes(configuration),
     maxConcurrentStreams,
     timesCalls,
+    keepaliveIntervalMs: configuration.keepaliveIntervalMs,
+    keepaliveTimeoutMs: configuration.keepaliveTimeoutMs,
+    reusesPorts: configuration.reusesPorts,
     onInternalError: (error: unknown) =>
       logger.error('closed a client connection after an internal error', { error }),
   }
@@ -145,5 +146,10 @@ async function makeHost(
   const warnings = new RateLimitedLogger(logger, systemClock)
   const onWrongProtocol = (client: string, reason: string) =>
     warnings.warn(`rejected a connection: ${reason}`, { client })
-  return new Http2Host({ ...options, clock: systemClock, onWrongProtocol })
+  return new Http2Host({
+    ...options,
+    clock: systemClock,
+    onWrongProtocol,
+    minPingIntervalMs: configuration.minPingIntervalMs,
+  })
 }

@@ -1,6 +1,5 @@
 import { errorMapping } from '../../api/grpc/index.js'
 import { systemClock } from '../../base/clock.js'
-import { invariant } from '../../base/errors.js'
 import {
   describeCluster,
   PeerNetwork,
@@ -8,7 +7,7 @@ import {
 } from '../../consensus/peers/index.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { ListenerOptions, MemberNetwork, PeerConnections } from '../environment.js'
-import { addressOf, checkAddresses } from './addresses.js'
+import { addressOf, bindUrl, checkAddresses } from './addresses.js'
 import { listenForClients } from './client-host.js'
 import { limitConnections } from './connection-limits.js'
 import { openTls } from './tls.js'
@@ -26,12 +25,13 @@ export const systemNetwork: MemberNetwork = {
 }
 
 function openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections {
-  const { tls, logger } = listener
+  const { configuration, logger } = listener
   const network = new PeerNetwork(options)
   const connections = limitConnections('peer', listener)
   const host = new Http2Host({
     routes: network.routes(),
     admit: connections.admit,
+    reusesPorts: configuration.reusesPorts,
     // Only a caller that has identified itself as a member can keep a stream open.
     interceptors: [connections.protectStreams],
     errorToStatus: errorMapping(logger),
@@ -48,9 +48,9 @@ function openPeers(options: PeerNetworkOptions, listener: ListenerOptions): Peer
     isLate: (id) => network.isLate(id),
     isIncompatible: (id) => network.isIncompatible(id),
     async listen(url) {
-      invariant(!url.isSecure || tls !== undefined, 'https URLs have a certificate')
-      const port = await host.bind(addressOf(url), url.port, url.isSecure ? tls : undefined)
-      logger.info('listening for peers', { host: addressOf(url), port })
+      const { port } = await bindUrl(host, url, listener)
+      const place = 'path' in url ? { path: url.path } : { host: addressOf(url), port }
+      logger.info('listening for peers', place)
       return port
     },
     async close() {

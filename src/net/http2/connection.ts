@@ -3,6 +3,7 @@ import { FrameHandler } from './frame-handler.js'
 import { FrameDecoder, FrameParser } from './frame-parser.js'
 import { type FlushScheduler, FrameWriter, WriteBuffer } from './frame-writer.js'
 import type { RequestHeaders } from './headers.js'
+import { Keepalive, type KeepaliveTicks, PingPolicy } from './keepalive.js'
 import {
   ConnectionError,
   encodeSettings,
@@ -17,6 +18,8 @@ export interface ConnectionOptions {
   readonly settings: OwnSettings
   /** Shared by all connections of a server. */
   readonly flushScheduler: FlushScheduler
+  /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
+  readonly minPingIntervalMs?: number | undefined
   /** Monotonic time in milliseconds. */
   readonly nowMs: () => number
   /**
@@ -53,6 +56,7 @@ export class Http2Connection {
   readonly #decoder: FrameDecoder
   readonly #parser: FrameParser
   readonly #keepalive = new Keepalive()
+  readonly #pingPolicy: PingPolicy
   readonly #stallDetector = new StallDetector()
   #goAwayReceived = false
   /** In `closing`, we have finished sending and are waiting for the client to close. */
@@ -63,6 +67,7 @@ export class Http2Connection {
     const peerSettings = new PeerSettings()
     this.#socket = socket
     this.#options = options
+    this.#pingPolicy = new PingPolicy(options.minPingIntervalMs ?? 0)
     const writeBuffer = new WriteBuffer(socket, options.flushScheduler, () => this.#onDrain())
     const writer = new FrameWriter(writeBuffer)
     const streams = new Streams({
@@ -83,6 +88,7 @@ export class Http2Connection {
       peerSettings,
       maxHeaderListBytes: settings.maxHeaderListBytes,
       onStream: options.onStream,
+      onPing: () => this.#onPing(),
       onGoAway: () => this.#onGoAway(),
       isDraining: () => this.#state !== 'open',
     })
@@ -101,24 +107,44 @@ export class Http2Connection {
   }
 
   /**
-   * Call periodically to close dead connections.
-   * - After `keepaliveTicks` without a frame, the client is pinged and has one tick to respond.
-   * - A client that stalls on its preface, on closing or on reading is disconnected, whatever it
-   * sends.
+   * Call periodically. Disconnects a client that stalls on its preface, on closing or on reading,
+   * whatever it sends.
    */
-  tick(keepaliveTicks: number): void {
-    const isBehind = this.#writeBuffer.isCongested || this.#streams.hasBacklog
-    if (this.#state === 'closing' || !this.#decoder.prefaceReceived || isBehind) {
-      const { unsentBytes, sentBytes } = this.#writeBuffer
-      const maxTicks = isBehind || unsentBytes > 0 ? maxStalledTicks : 1
-      const ticks = this.#stallDetector.tick(sentBytes, isBehind ? minProgressBytes : 1)
-      if (ticks > maxTicks) this.#socket.destroy()
+  checkProgress(): void {
+    if (!this.#isWaitingForClient) {
+      this.#stallDetector.reset()
       return
     }
-    this.#stallDetector.reset()
-    const action = this.#keepalive.tick(keepaliveTicks)
+    const isBehind = this.#isBehind
+    const { unsentBytes, sentBytes } = this.#writeBuffer
+    const maxTicks = isBehind || unsentBytes > 0 ? maxStalledTicks : 1
+    const ticks = this.#stallDetector.tick(sentBytes, isBehind ? minProgressBytes : 1)
+    if (ticks > maxTicks) this.#socket.destroy()
+  }
+
+  /** Call periodically. Pings an idle client, and disconnects it if it does not respond. */
+  checkKeepalive(ticks: KeepaliveTicks): void {
+    if (this.#isWaitingForClient) return
+    const action = this.#keepalive.tick(ticks)
     if (action === 'close') this.#socket.destroy()
     if (action === 'ping') this.#writer.ping(pingPayload, false)
+  }
+
+  get #isBehind(): boolean {
+    return this.#writeBuffer.isCongested || this.#streams.hasBacklog
+  }
+
+  /** Whether a ping could not be exchanged now. */
+  get #isWaitingForClient(): boolean {
+    return this.#state === 'closing' || !this.#decoder.prefaceReceived || this.#isBehind
+  }
+
+  #onPing(): void {
+    const hasStreams = this.#streams.table.size > 0
+    if (this.#pingPolicy.allows(this.#options.nowMs(), hasStreams, this.#writer.takeHasResponded()))
+      return
+    // gRPC clients recognize this text and ping less often afterwards.
+    throw new ConnectionError(errorCodes.enhanceYourCalm, 'too_many_pings')
   }
 
   #listen(): void {
@@ -198,26 +224,6 @@ export class Http2Connection {
     } catch (thrown) {
       this.#fail(thrown)
     }
-  }
-}
-
-/** Decides when to ping an idle client and when the ping has timed out. */
-class Keepalive {
-  #idleTicks = 0
-  #isPingSent = false
-
-  /** Any incoming data shows that the client is alive. */
-  onReceived(): void {
-    this.#idleTicks = 0
-    this.#isPingSent = false
-  }
-
-  tick(maxIdleTicks: number): 'wait' | 'ping' | 'close' {
-    if (this.#isPingSent) return 'close'
-    this.#idleTicks++
-    if (this.#idleTicks <= maxIdleTicks) return 'wait'
-    this.#isPingSent = true
-    return 'ping'
   }
 }
 

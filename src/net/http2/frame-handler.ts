@@ -18,6 +18,8 @@ export interface FrameHandlerOptions {
   readonly peerSettings: PeerSettings
   readonly maxHeaderListBytes: number
   readonly onStream: (stream: ServerStream, headers: RequestHeaders) => void
+  /** Called after a ping has been acknowledged. May throw a ConnectionError. */
+  readonly onPing: () => void
   /** The client will open no more streams. */
   readonly onGoAway: () => void
   /** Whether we have sent GOAWAY. */
@@ -116,6 +118,7 @@ export class FrameHandler implements FrameListener {
 
   ping(payload: Buffer): void {
     this.#options.writer.ping(payload, true)
+    this.#options.onPing()
   }
 
   goAway(): void {

@@ -9,13 +9,22 @@ const maxReasonBytes = 256
 /** Writes frames into a connection's write buffer. */
 export class FrameWriter {
   readonly #buffer: WriteBuffer
+  #hasResponded = false
 
   constructor(buffer: WriteBuffer) {
     this.#buffer = buffer
   }
 
+  /** Whether a HEADERS or DATA frame was written since the last call. */
+  takeHasResponded(): boolean {
+    const hasResponded = this.#hasResponded
+    this.#hasResponded = false
+    return hasResponded
+  }
+
   /** Writes one DATA frame containing `prefix` followed by `body`. */
   data(streamId: number, prefix: Buffer, body: Buffer): void {
+    this.#hasResponded = true
     const out = this.#buffer
     const at = out.reserve(frameHeaderBytes + prefix.length)
     writeHeader(out.buffer, at, prefix.length + body.length, frameTypes.data, 0, streamId)
@@ -25,6 +34,7 @@ export class FrameWriter {
 
   /** Writes a header block as a HEADERS frame, plus CONTINUATION frames if needed. */
   headers(streamId: number, block: Buffer, endStream: boolean, maxFrameBytes: number): void {
+    this.#hasResponded = true
     const endFlag = endStream ? flags.endStream : 0
     if (block.length <= maxFrameBytes) {
       this.#frame(frameTypes.headers, endFlag | flags.endHeaders, streamId, block)

@@ -18,6 +18,9 @@ import type { CallStatus, Peer } from './call-context.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 
+/** Node fires a longer timer immediately. */
+const maxTimerMs = 2 ** 31 - 1
+
 /** The placeholder returned to grpc-js for each call. It never starts. */
 const neverStarts: Responder = { start: ignore }
 
@@ -34,8 +37,8 @@ export class GrpcJsHost extends BaseHost {
     this.#server = new Server({
       'grpc.max_receive_message_length': options.maxReceiveBytes,
       'grpc.max_concurrent_streams': options.maxConcurrentStreams,
-      'grpc.keepalive_time_ms': options.keepaliveIntervalMs ?? 7_200_000,
-      'grpc.keepalive_timeout_ms': options.keepaliveTimeoutMs ?? 20_000,
+      'grpc.keepalive_time_ms': Math.min(options.keepaliveIntervalMs ?? 7_200_000, maxTimerMs),
+      'grpc.keepalive_timeout_ms': Math.min(options.keepaliveTimeoutMs ?? 20_000, maxTimerMs),
       'grpc.enable_channelz': 0,
       interceptors: [this.#intercept],
     })

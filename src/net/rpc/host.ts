@@ -36,9 +36,11 @@ export interface HostOptions {
   /** Per connection. */
   readonly maxConcurrentStreams: number
   /** Idle time after which the host pings a client. Default: two hours. */
-  readonly keepaliveIntervalMs?: number
+  readonly keepaliveIntervalMs?: number | undefined
   /** Time to wait for a ping reply before closing the connection. Default: 20 s. */
-  readonly keepaliveTimeoutMs?: number
+  readonly keepaliveTimeoutMs?: number | undefined
+  /** Whether to set SO_REUSEPORT where it is available. Default: false. */
+  readonly reusesPorts?: boolean
   /** Whether to record call latency. Default: false. */
   readonly timesCalls?: boolean
   /**
@@ -86,6 +88,8 @@ export interface CloseOptions {
 export interface Host {
   /** Number of calls whose handlers are running. */
   readonly runningCalls: number
+  /** Runs this host's handlers for requests that arrive elsewhere. */
+  readonly callStarter: CallStarter
   /**
    * Listens on an additional address and returns the port. Port 0 picks a free one. With `tls`,
    * clients must use TLS.
@@ -96,7 +100,7 @@ export interface Host {
    * Listens on a Unix socket too. {@link close} removes its file.
    * @throws MetastoreError `address-unusable`, `server-stopped` after {@link close}
    */
-  bindSocket(path: string): Promise<void>
+  bindSocket(path: string, tls?: TlsServerOptions): Promise<void>
   /**
    * Serves a connection that was accepted elsewhere and has not been read from. A TLS connection
    * that did not negotiate `h2` is closed, unless the host has a web handler.
@@ -116,6 +120,7 @@ const statusGraceMs = 100
 
 /** Logic shared by all hosts: listeners, routes, running calls and the shutdown sequence. */
 export abstract class BaseHost implements Host {
+  readonly callStarter: CallStarter
   protected readonly routes: RouteTable
   protected readonly calls: RunningCalls
   /** Handles non-gRPC requests, if enabled. */
@@ -132,17 +137,19 @@ export abstract class BaseHost implements Host {
     this.#listeners = new Listeners({
       accept: (socket) => this.accept(socket),
       admit: options.admit,
+      reusesPorts: options.reusesPorts,
       onError: this.onInternalError,
     })
     this.routes = new RouteTable(options)
     this.calls = new RunningCalls(options.errorToStatus, () => this.#checkIdle())
-    this.web = options.web?.({
+    this.callStarter = {
       add: (path, transport) => {
         const route = this.routes.get(path)
         return route && this.calls.add(route, transport)
       },
       methods: () => this.routes.all(),
-    })
+    }
+    this.web = options.web?.(this.callStarter)
   }
 
   get runningCalls(): number {
@@ -151,16 +158,12 @@ export abstract class BaseHost implements Host {
 
   bind(host: string, port: number, tls?: TlsServerOptions): Promise<number> {
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    if (tls === undefined) return this.#listeners.listen(host, port)
-    const options = { ...tls, alsoHttp1: this.web !== undefined }
-    const server = new TlsServer(options, (socket) => this.accept(socket))
-    this.#tlsServers.push(server)
-    return this.#listeners.listen(host, port, (socket) => server.accept(socket))
+    return this.#listeners.listen(host, port, this.#acceptor(tls))
   }
 
-  bindSocket(path: string): Promise<void> {
+  bindSocket(path: string, tls?: TlsServerOptions): Promise<void> {
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    return this.#listeners.listenOnSocket(path)
+    return this.#listeners.listenOnSocket(path, this.#acceptor(tls))
   }
 
   accept(socket: Socket): void {
@@ -201,6 +204,15 @@ export abstract class BaseHost implements Host {
   protected abstract drain(): void
   /** Releases remaining resources. Called after all connections have been destroyed. */
   protected abstract release(): void
+
+  /** Returns the connection handler for one listener. */
+  #acceptor(tls: TlsServerOptions | undefined): (socket: Socket) => void {
+    if (tls === undefined) return (socket) => this.accept(socket)
+    const options = { ...tls, alsoHttp1: this.web !== undefined }
+    const server = new TlsServer(options, (socket) => this.accept(socket))
+    this.#tlsServers.push(server)
+    return (socket) => server.accept(socket)
+  }
 
   async #close(graceMs: number): Promise<void> {
     const listenersClosed = this.#listeners.close()

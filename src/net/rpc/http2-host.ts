@@ -1,9 +1,10 @@
 import type { Socket } from 'node:net'
-import type { Clock } from '../../base/clock.js'
+import type { Clock, Timer } from '../../base/clock.js'
 import {
   FlushScheduler,
   Http2Connection,
   type Http2Stream,
+  keepaliveSchedule,
   type RequestHeaders,
 } from '../http2/index.js'
 import { SocketPeer } from './call-context.js'
@@ -19,6 +20,8 @@ import {
 
 export interface Http2HostOptions extends HostOptions {
   readonly clock: Clock
+  /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
+  readonly minPingIntervalMs?: number
   /** Called when a client is disconnected for not using HTTP/2. */
   readonly onWrongProtocol?: ((client: string, reason: string) => void) | undefined
   /** Receives internal errors that close a connection. */
@@ -28,6 +31,9 @@ export interface Http2HostOptions extends HostOptions {
 /** Maximum header size per request. grpc-go allows 16 MiB by default. */
 const maxHeaderListBytes = 64 * 1024
 
+/** How often connections are checked for stalled clients. */
+const progressTickMs = 20_000
+
 const minWindowBytes = 64 * 1024
 
 /** A host built on the built-in HTTP/2 server. */
@@ -36,19 +42,18 @@ export class Http2Host extends BaseHost {
   readonly #connections = new Set<Http2Connection>()
   readonly #flushScheduler = new FlushScheduler()
   readonly #callSettings: Http2CallSettings
-  /** The tick length in which connections measure idle time. */
-  readonly #keepaliveTickMs: number
-  readonly #keepaliveTicks: number
-  #stopTicking: () => void
+  readonly #stopTicking: readonly (() => void)[]
 
   constructor(options: Http2HostOptions) {
     super(options)
     this.#options = options
     this.#callSettings = { ...options, prefixBuffer: Buffer.alloc(messagePrefixBytes) }
     const { keepaliveIntervalMs = 7_200_000, keepaliveTimeoutMs = 20_000 } = options
-    this.#keepaliveTickMs = keepaliveTimeoutMs
-    this.#keepaliveTicks = Math.ceil(keepaliveIntervalMs / keepaliveTimeoutMs)
-    this.#stopTicking = this.#scheduleTick()
+    const keepalive = keepaliveSchedule(keepaliveIntervalMs, keepaliveTimeoutMs)
+    this.#stopTicking = [
+      this.#repeat(progressTickMs, (connection) => connection.checkProgress()),
+      this.#repeat(keepalive.tickMs, (connection) => connection.checkKeepalive(keepalive)),
+    ]
   }
 
   protected override serve(socket: Socket): void {
@@ -63,6 +68,7 @@ export class Http2Host extends BaseHost {
         maxHeaderListBytes,
       },
       flushScheduler: this.#flushScheduler,
+      minPingIntervalMs: this.#options.minPingIntervalMs,
       nowMs: () => clock.nowMs(),
       onStream: this.#callStarter(peer),
       onClose: (closed) => this.#connections.delete(closed),
@@ -78,7 +84,7 @@ export class Http2Host extends BaseHost {
   }
 
   protected override release(): void {
-    this.#stopTicking()
+    for (const stop of this.#stopTicking) stop()
   }
 
   /** Returns the function that starts a call for each request on one connection. */
@@ -102,11 +108,14 @@ export class Http2Host extends BaseHost {
     }
   }
 
-  #scheduleTick(): () => void {
-    const timer = this.#options.clock.schedule(this.#keepaliveTickMs, () => {
-      for (const connection of this.#connections) connection.tick(this.#keepaliveTicks)
-      this.#stopTicking = this.#scheduleTick()
-    })
+  /** Checks every connection periodically. Returns the function that stops it. */
+  #repeat(intervalMs: number, check: (connection: Http2Connection) => void): () => void {
+    const schedule = (): Timer =>
+      this.#options.clock.schedule(intervalMs, () => {
+        for (const connection of this.#connections) check(connection)
+        timer = schedule()
+      })
+    let timer = schedule()
     return () => timer.cancel()
   }
 }

@@ -1,6 +1,6 @@
 import { lstat, unlink } from 'node:fs/promises'
 import { connect, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
-import { endpointOf } from '../../base/address.js'
+import { endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import { MetastoreError, messageOf } from '../../base/errors.js'
 
 /** Returns why `path` cannot be a socket on this platform, or undefined if it can. */
@@ -16,7 +16,29 @@ export function socketPathProblem(path: string, platform: NodeJS.Platform): stri
   return `socket path exceeds ${maxBytes} bytes`
 }
 
+/** Whether this runtime can set SO_REUSEPORT. Node.js added it in 22.12 and 23.1. */
+export function canReusePorts(
+  platform = process.platform,
+  version = process.versions.node,
+): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12)
+  return hasOption && (platform === 'linux' || platform === 'freebsd')
+}
+
+/** How a system without IPv6 rejects `::`. */
+const noIpv6Codes = [
+  'EAFNOSUPPORT',
+  'EPROTONOSUPPORT',
+  'EADDRNOTAVAIL',
+  'ENOPROTOOPT',
+  'ENOTSUP',
+  'EINVAL',
+]
+
 export interface ListenerOptions {
+  /** Whether to set SO_REUSEPORT, if {@link canReusePorts}. Default: false. */
+  readonly reusesPorts?: boolean | undefined
   /** Receives each new connection. */
   readonly accept: (socket: Socket) => void
   /** Called before `accept`. If it returns false, the connection is closed. */
@@ -36,15 +58,22 @@ export class Listeners {
 
   /**
    * Returns the bound port, which the operating system chooses if `port` is 0. `accept` overrides
-   * the default connection handler.
+   * the default connection handler. The host `::` covers IPv4 too, or only IPv4 on a system without
+   * IPv6.
    * @throws MetastoreError `address-unusable`
    */
   async listen(host: string, port: number, accept = this.#options.accept): Promise<number> {
-    const server = await this.#listen({ host, port }, accept).catch(
-      (error: NodeJS.ErrnoException) => {
+    const reusePort = this.#options.reusesPorts === true && canReusePorts()
+    const listenOn = (host: string) =>
+      this.#listen({ host, port, ...(reusePort && { reusePort }) }, accept)
+    const server = await listenOn(host)
+      .catch((error: NodeJS.ErrnoException) => {
+        if (host === '::' && noIpv6Codes.includes(error.code ?? '')) return listenOn('0.0.0.0')
+        throw error
+      })
+      .catch((error: NodeJS.ErrnoException) => {
         throw unusable(endpointOf({ host, port }), error)
-      },
-    )
+      })
     const address = server.address()
     return typeof address === 'object' && address !== null ? address.port : port
   }
@@ -54,12 +83,12 @@ export class Listeners {
    * by a killed process. {@link close} removes the file.
    * @throws MetastoreError `address-unusable`
    */
-  async listenOnSocket(path: string): Promise<void> {
+  async listenOnSocket(path: string, accept = this.#options.accept): Promise<void> {
     try {
       const problem = socketPathProblem(path, process.platform)
       if (problem !== undefined) throw new Error(problem)
       if (await isAbandonedSocket(path)) await unlink(path)
-      await this.#listen({ path }, this.#options.accept)
+      await this.#listen({ path }, accept)
     } catch (error) {
       throw unusable(path, error as NodeJS.ErrnoException)
     }
@@ -98,7 +127,7 @@ export class Listeners {
     socket.on('error', () => {})
     try {
       if (admit?.(socket) === false) socket.destroy()
-      else accept(socket)
+      else accept(socket.setKeepAlive(true, tcpKeepaliveMs))
     } catch (error) {
       socket.destroy()
       onError(error)

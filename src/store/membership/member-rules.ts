@@ -1,6 +1,7 @@
 import { MetastoreError } from '../../base/errors.js'
 import { clusterIdOf, toHexId } from '../../base/ids.js'
 import { excerpt, quote } from '../../base/quoting.js'
+import { parseSocketUrl } from '../../base/socket-url.js'
 import type { MemberInfo } from './members.js'
 
 /** The leader's view of the cluster, used to validate a membership change. */
@@ -200,12 +201,14 @@ const peerUrlFormat = /^https?:\/\/(?:\[[0-9a-f:.]+\]|[^\s/:?#@[\]]+):\d{1,5}$/i
 
 /**
  * Validates and sorts the peer URLs of a new member.
- * @throws MetastoreError `member-urls-invalid` if the list is empty, or a URL has no port or has a
- * path
+ * @throws MetastoreError `member-urls-invalid` if the list is empty, or an HTTP URL has no port or
+ * has a path
  */
 export function checkedPeerUrls(urls: readonly string[]): string[] {
   const trimmed = urls.map((url) => url.trim())
-  const valid = trimmed.every((url) => peerUrlFormat.test(url) && URL.canParse(url))
+  const valid = trimmed.every(
+    (url) => (peerUrlFormat.test(url) && URL.canParse(url)) || parseSocketUrl(url) !== undefined,
+  )
   if (trimmed.length === 0 || !valid) throw new MetastoreError('member-urls-invalid')
   return trimmed.sort()
 }

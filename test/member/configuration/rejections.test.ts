@@ -89,12 +89,12 @@ describe('reports the problem and its origin in one line', () => {
     ],
     [
       '--listen-client-urls unixs://x:1',
-      '--listen-client-urls: unixs is not supported; use unix, not "unixs://x:1"',
+      '--listen-client-urls: unixs://x:1 requires --cert-file and --key-file',
     ],
     ['--listen-client-urls unix://', `--listen-client-urls: ${urlForm}, not "unix://"`],
     [
-      '--listen-peer-urls unix:///x',
-      '--listen-peer-urls: Unix sockets are supported only for client URLs; use http, not "unix:///x"',
+      '--listen-client-http-urls http://localhost:2379',
+      '--listen-client-http-urls: http://localhost:2379 is also in --listen-client-urls; use a different port',
     ],
     [
       '--initial-advertise-peer-urls http://:1',

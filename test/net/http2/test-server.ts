@@ -21,6 +21,7 @@ export interface TestServerOptions {
   readonly maxConcurrentStreams?: number
   readonly initialWindowBytes?: number
   readonly maxHeaderListBytes?: number
+  readonly minPingIntervalMs?: number
   readonly overTls?: boolean
   /** Called for each request. By default, the server echoes the complete request body. */
   readonly onRequest?: (request: Request) => void
@@ -129,7 +130,10 @@ export class TestServer implements AsyncDisposable {
   /** Advances all connections by `count` keepalive ticks. */
   tick(count: number, keepaliveTicks = 1000): void {
     for (let round = 0; round < count; round++) {
-      for (const connection of this.connections) connection.tick(keepaliveTicks)
+      for (const connection of this.connections) {
+        connection.checkProgress()
+        connection.checkKeepalive({ idleTicks: keepaliveTicks, replyTicks: 1 })
+      }
     }
   }
 
@@ -147,6 +151,7 @@ export class TestServer implements AsyncDisposable {
     const connection = new Http2Connection(socket, {
       settings: { maxConcurrentStreams, initialWindowBytes, maxHeaderListBytes },
       flushScheduler,
+      minPingIntervalMs: options.minPingIntervalMs,
       nowMs: () => this.nowMs,
       onStream: (stream, head) => {
         const request = new Request(stream, head)
