@@ -2,7 +2,12 @@ import type { ConnectionOptions } from 'node:tls'
 import type { MemberStatuses } from '../api/grpc/index.js'
 import type { Logger } from '../base/logger.js'
 import type { Transport } from '../consensus/driver/index.js'
-import { isPeerUrl, type PeerNetworkOptions, type PeerUrls } from '../consensus/peers/index.js'
+import {
+  isPeerUrl,
+  type PeerNetworkOptions,
+  type PeerUrls,
+  peerTimeouts,
+} from '../consensus/peers/index.js'
 import { connectionOptions, type TlsServerOptions } from '../net/tls/index.js'
 import { type ReplicatedStore, requireFreeName } from '../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../wire/index.js'
@@ -38,12 +43,13 @@ export class PeerHost {
   private constructor(options: PeerHostOptions) {
     const { configuration, environment, hasData, tls, work } = options
     const logger = environment.logger.with({ caller: 'member/peer-host.ts' })
+    const timeouts = peerTimeouts(configuration.electionTimeoutMs)
     this.#options = options
     this.#logger = logger
     this.#members = new KnownMembers(options)
     const network = environment.network.openPeers(networkOptions(options, this.#members, logger), {
       configuration,
-      tls: tls.peers,
+      tls: tls.peers && { ...tls.peers, handshakeTimeoutMs: timeouts.handshakeTimeoutMs },
       work,
       logger,
     })
@@ -55,6 +61,7 @@ export class PeerHost {
       isIncompatible: (id) => network.isIncompatible(id),
       hasData,
       clock: environment.clock,
+      timeoutMs: timeouts.requestTimeoutMs,
     })
   }
 
@@ -138,6 +145,7 @@ function networkOptions(
 ): PeerNetworkOptions {
   const { configuration, environment, identity, work } = options
   const tls = options.tls.peers
+  const { connectTimeoutMs, pingIntervalMs } = peerTimeouts(configuration.electionTimeoutMs)
   return {
     memberId: identity.memberId,
     clusterId: identity.clusterId,
@@ -160,6 +168,8 @@ function networkOptions(
     onRemoved: options.onRemoved,
     describeCluster: (request) => members.describe(request),
     limits: {
+      connectTimeoutMs,
+      pingIntervalMs,
       maxMessageBytes: Math.max(
         smallestMessageLimitBytes,
         configuration.maxRequestBytes + messageOverheadBytes,

@@ -4,6 +4,8 @@ import type { Clock } from '../../base/clock.js'
 import type { Logger } from '../../base/logger.js'
 import type { Random } from '../../base/random.js'
 import { queueMicrotask } from '../../base/timers.js'
+import { NameResolver, type NameSources } from '../../net/dns/index.js'
+import type { DialOptions } from '../../net/rpc/client-connection.js'
 import type { PeerCluster, PeerClusterRequest } from '../../wire/index.js'
 import type { MemberId } from '../raft/index.js'
 
@@ -26,6 +28,8 @@ export interface PeerNetworkOptions {
   readonly logger: Logger
   /** Returns the TLS options for each new connection. Defaults to Node's defaults. */
   readonly tls?: (() => ConnectionOptions) | undefined
+  /** Defaults to the system's. */
+  readonly nameSources?: NameSources | undefined
   readonly limits?: Partial<PeerLimits>
   /** This member's peer URLs, advertised to peers that may not know it yet. Defaults to none. */
   readonly ownUrls?: () => readonly string[]
@@ -74,7 +78,7 @@ export interface PeerLimits {
   readonly dataWindowBytes: number
   /** Maximum outstanding requests per group and peer. Default 1,000. */
   readonly maxPendingRequests: number
-  /** How long a peer may take to accept a connection. Default 1,000. */
+  /** How long a peer may take to accept a connection, before backoff. Default 2,000. */
   readonly connectTimeoutMs: number
   /** Initial reconnect delay, doubled after each failure. Default 50. */
   readonly minReconnectDelayMs: number
@@ -91,7 +95,7 @@ const defaultPeerLimits: PeerLimits = {
   maxBatchBytes: 256 * 1024,
   dataWindowBytes: 1024 * 1024,
   maxPendingRequests: 1000,
-  connectTimeoutMs: 1000,
+  connectTimeoutMs: 2000,
   minReconnectDelayMs: 50,
   maxReconnectDelayMs: 2000,
   pingIntervalMs: 2000,
@@ -100,7 +104,8 @@ const defaultPeerLimits: PeerLimits = {
 /** The options with all defaults filled in. */
 export interface PeerSettings
   extends PeerLimits,
-    Required<Omit<PeerNetworkOptions, 'peers' | 'limits' | 'tls'>> {
+    Required<Omit<PeerNetworkOptions, 'peers' | 'limits' | 'tls' | 'nameSources'>> {
+  readonly resolver: NameResolver
   readonly tls: () => ConnectionOptions
 }
 
@@ -110,8 +115,17 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
   const { onSent = () => {}, onReceived = () => {}, onRemoved = () => {} } = options
   const { ownUrls = () => [], isRemoved = () => false, isUntrusted = () => false } = options
   const { describeCluster = () => Promise.resolve(undefined) } = options
-  const base = { memberId, clusterId, clock, random, logger, tls, defer }
+  const resolver = new NameResolver(clock, options.nameSources)
+  const base = { memberId, clusterId, clock, random, logger, tls, defer, resolver }
   const listeners = { onRoundTrip, onSendFailed, onSent, onReceived }
   const membership = { ownUrls, isRemoved, isUntrusted, onRemoved, describeCluster }
   return { ...defaultPeerLimits, ...limits, ...base, ...listeners, ...membership }
+}
+
+/** The time per address does not back off, so that a longer attempt reaches more addresses. */
+export function dialOptions(resolver: NameResolver, connectTimeoutMs: number): DialOptions {
+  return {
+    lookup: resolver.lookup,
+    autoSelectFamilyAttemptTimeout: Math.ceil(connectTimeoutMs / 2),
+  }
 }

@@ -120,6 +120,7 @@ export class PeerNetwork {
     for (const group of [...this.#groups.values()]) await group.close()
     for (const peer of this.#peers.values()) peer.close()
     this.#handlers.close()
+    this.#settings.resolver.close()
   }
 
   readonly #onConnected = (peer: Peer): void => {

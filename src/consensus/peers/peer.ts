@@ -17,7 +17,8 @@ import { incompatiblePeer, probeRelease } from './compatibility.js'
 import { PeerService } from './generated/services.js'
 import { callMetadata } from './handshake.js'
 import { MessageStream, maxEncodedBytes, splitMessage } from './message-stream.js'
-import type { PeerAddress, PeerSettings } from './options.js'
+import { dialOptions, type PeerAddress, type PeerSettings } from './options.js'
+import { backedOffMs } from './timeouts.js'
 
 const unreachable = 'cannot reach peer'
 
@@ -46,6 +47,10 @@ export class Peer {
   /** The connect timeout or the reconnect delay. */
   #timer: Timer | undefined
   #failedAttempts = 0
+  /** Attempts that timed out since the last connection. */
+  #timeouts = 0
+  /** From when {@link reconnectNow} may restart the current attempt. */
+  #restartableAtMs = 0
   #connectedAtMs = 0
   #attemptListeners: (() => void)[] = []
 
@@ -104,11 +109,18 @@ export class Peer {
     else listener()
   }
 
-  /** Skips the reconnect delay, because the peer is known to be up. */
+  /**
+   * Skips the reconnect delay, because the peer is known to be up. Also restarts a stalled attempt,
+   * whose packets may have been dropped or sent to the peer's previous address.
+   */
   reconnectNow(): void {
-    if (this.#state !== 'waiting') return
-    this.#timer?.cancel()
+    const isStalled =
+      this.#state === 'connecting' && this.#settings.clock.nowMs() >= this.#restartableAtMs
+    if (this.#state !== 'waiting' && !isStalled) return
+    this.#disconnect()
     this.#connect()
+    // Only once, or two distant peers could keep interrupting each other.
+    if (isStalled) this.#restartableAtMs = Number.POSITIVE_INFINITY
   }
 
   /** Keeps the current connection only if its address is among the new ones. */
@@ -164,7 +176,9 @@ export class Peer {
     }
     this.#state = 'connecting'
     this.#address = address
-    this.#timer = clock.schedule(connectTimeoutMs, () => {
+    this.#restartableAtMs = clock.nowMs() + connectTimeoutMs / 2
+    this.#timer = clock.schedule(backedOffMs(connectTimeoutMs, this.#timeouts), () => {
+      this.#timeouts++
       this.#failed('connection timed out')
       this.isLate = true
     })
@@ -176,10 +190,11 @@ export class Peer {
   }
 
   #open(address: PeerAddress): void {
-    const { clock, pingIntervalMs, maxMessageBytes } = this.#settings
+    const { clock, pingIntervalMs, maxMessageBytes, resolver, connectTimeoutMs } = this.#settings
     this.#connection = new ClientConnection({
       ...address,
       tls: address.isSecure ? this.#settings.tls() : undefined,
+      dial: dialOptions(resolver, connectTimeoutMs),
       clock,
       pingIntervalMs,
       onPong: (durationMs) => this.#settings.onRoundTrip(this.id, durationMs),
@@ -214,6 +229,7 @@ export class Peer {
 
   #connected(): void {
     this.#timer?.cancel()
+    this.#timeouts = 0
     this.isIncompatible = false
     this.#state = 'connected'
     this.#connectedAtMs = this.#settings.clock.nowMs()

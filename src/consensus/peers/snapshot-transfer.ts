@@ -1,4 +1,5 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
+import type { Timer } from '../../base/clock.js'
 import { crc32c } from '../../base/crc32c.js'
 import { MetastoreError } from '../../base/errors.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
@@ -11,8 +12,9 @@ import { type PeerSnapshotHeader, PeerSnapshotPiece, PeerSnapshotStatus } from '
 import type { MemberId } from '../raft/index.js'
 import { PeerService } from './generated/services.js'
 import { callMetadata } from './handshake.js'
-import type { PeerAddress, PeerSettings } from './options.js'
+import { dialOptions, type PeerAddress, type PeerSettings } from './options.js'
 import { errorOf } from './peer.js'
+import { backedOffMs, maxTimeoutDoublings } from './timeouts.js'
 
 const maxPieceBytes = 256 * 1024
 
@@ -22,6 +24,7 @@ const maxPieceBytes = 256 * 1024
  */
 export class OutgoingSnapshot implements ClientCallListener {
   readonly #connection: ClientConnection
+  readonly #connectTimer: Timer
   readonly #call: ClientCall | undefined
   readonly #signal: CancelSignal
   readonly #onProgress: (() => void) | undefined
@@ -43,16 +46,21 @@ export class OutgoingSnapshot implements ClientCallListener {
     signal: CancelSignal,
     onProgress?: () => void,
   ) {
-    const { clock, pingIntervalMs, maxMessageBytes } = settings
+    const { clock, pingIntervalMs, maxMessageBytes, resolver, connectTimeoutMs } = settings
     this.#connection = new ClientConnection({
       ...address,
       tls: address.isSecure ? settings.tls() : undefined,
+      dial: dialOptions(resolver, connectTimeoutMs),
       clock,
       pingIntervalMs,
       maxReceiveBytes: maxMessageBytes,
+      onConnected: () => this.#connectTimer.cancel(),
       onLost: (reason) => this.#lost(reason),
       onInternalError: (error) => this.#fail(error),
     })
+    this.#connectTimer = clock.schedule(backedOffMs(connectTimeoutMs, maxTimeoutDoublings), () =>
+      this.#lost('connection timed out'),
+    )
     const { path } = PeerService.sendSnapshot
     this.#call = this.#connection.call(path, callMetadata(settings, to), this)
     if (this.#call === undefined) this.#lost('connection closed before the transfer started')
@@ -82,6 +90,7 @@ export class OutgoingSnapshot implements ClientCallListener {
       this.#throwUnlessInstalled()
     } finally {
       this.#ended = true
+      this.#connectTimer.cancel()
       this.#signal.removeEventListener('abort', this)
       this.#connection.destroy()
     }

@@ -8,7 +8,7 @@ import {
   constants,
   type IncomingHttpHeaders,
 } from 'node:http2'
-import { connect as connectSocket, type Socket } from 'node:net'
+import { connect as connectSocket, type LookupFunction, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { type Address, endpointOf } from '../../base/address.js'
 import type { Clock, Timer } from '../../base/clock.js'
@@ -19,9 +19,17 @@ import { connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './http2-call.js'
 
+/** How to reach a host name, where Node's defaults do not fit. */
+export interface DialOptions {
+  readonly lookup: LookupFunction
+  /** How long each of several addresses has to accept the connection. Node allows 250 ms. */
+  readonly autoSelectFamilyAttemptTimeout: number
+}
+
 export interface ClientConnectionOptions extends Address {
   /** TLS options, or undefined for plaintext. */
   readonly tls?: ConnectionOptions | undefined
+  readonly dial?: DialOptions | undefined
   readonly clock: Clock
   /**
    * Ping interval. The server is considered dead after two to three intervals without a reply.
@@ -74,10 +82,12 @@ export class ClientConnection {
 
   /** Starts connecting. Calls can be made immediately. */
   constructor(options: ClientConnectionOptions) {
-    const { host, port, tls } = options
+    const { host, port, tls, dial } = options
     this.#options = options
     this.#socket =
-      tls === undefined ? connectSocket({ host, port, noDelay: true }) : connectTls(options, tls)
+      tls === undefined
+        ? connectSocket({ host, port, noDelay: true, ...dial })
+        : connectTls(options, { ...tls, ...dial })
     // The session handles socket errors, but creating it may throw.
     this.#socket.on('error', () => {})
     this.#lastError = tls === undefined ? wasClosed : wasClosedAfterHandshake
@@ -90,7 +100,7 @@ export class ClientConnection {
     )
     this.#contain(this.#session)
     this.#session.on('error', (error) => {
-      this.#lastError = describeTlsFailure(error) ?? messageOf(error)
+      this.#lastError = describeTlsFailure(error) ?? reasonOf(error)
     })
     this.#session.once('remoteSettings', () => {
       this.#lastError = wasClosed
@@ -243,7 +253,7 @@ export class ClientCall {
     stream.on('end', () => this.#end())
     stream.on('close', () => this.#end())
     stream.on('error', (error) => {
-      this.#streamError ??= messageOf(error)
+      this.#streamError ??= reasonOf(error)
     })
   }
 
@@ -347,6 +357,12 @@ export class ClientCall {
  */
 function afterEvents(close: () => void): void {
   setImmediate(close)
+}
+
+/** When all addresses of a name fail, Node reports an AggregateError without a message. */
+function reasonOf(error: Error): string {
+  const { errors } = (error.cause ?? error) as Partial<AggregateError>
+  return Array.isArray(errors) ? errors.map(messageOf).join('; ') : messageOf(error)
 }
 
 /** Allocates the prefix for a message of `length` bytes, followed by `extraBytes` of space. */

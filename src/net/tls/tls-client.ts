@@ -8,7 +8,7 @@ import { type CertificateCheck, problemOf } from './certificate-check.js'
 import { guardPeerCertificate } from './certificate-fields.js'
 import type { Credentials } from './credentials.js'
 
-/** Connects to an HTTP/2 server over TLS. Its certificate must be valid for the host. */
+/** Connects to an HTTP/2 server over TLS. Its certificate must be valid for the host, or for `options.servername`. */
 export function connectTls({ host, port }: Address, options: ConnectionOptions): TLSSocket {
   const socket = connect({
     ...options,
@@ -16,7 +16,7 @@ export function connectTls({ host, port }: Address, options: ConnectionOptions):
     port,
     ALPNProtocols: ['h2'],
     // SNI does not allow IP addresses (RFC 6066).
-    ...(isIP(host) === 0 && { servername: host }),
+    ...(isIP(host) === 0 && options.servername === undefined && { servername: host }),
   })
   guardPeerCertificate(socket)
   // Node inspects the server's certificate in a listener, and throws on some malformed ones.
