@@ -1,3 +1,4 @@
+# Deprecated: use deploy/Dockerfile, in which variables can override the data directory and client URLs.
 # Image for a single member. Build and run it from the repository root:
 #   docker build -f scripts/Dockerfile -t metastore .
 #   docker run -p 2379:2379 -v metastore:/data metastore

@@ -1,0 +1,93 @@
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { kubernetesObjects } from '../cluster/deploy/containers.js'
+import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
+import { ApiServer } from './api-server.js'
+import { ConfigMaps } from './config-maps.js'
+import { KubeadmCluster } from './kubeadm-cluster.js'
+
+let folder: TemporaryFolder
+let cluster: KubeadmCluster
+let server: ApiServer
+let maps: ConfigMaps
+
+beforeAll(async () => {
+  folder = await temporaryFolder('kubernetes')
+  cluster = await KubeadmCluster.start(folder.path)
+  server = await ApiServer.start(folder.path, cluster)
+  maps = new ConfigMaps(server)
+  await maps.create(20)
+})
+
+afterAll(async () => {
+  await server?.[Symbol.asyncDispose]()
+  await cluster?.[Symbol.asyncDispose]()
+  await folder?.remove()
+})
+
+/** Expects that every write acknowledged around `fault` is stored, and that one watch sees each once. */
+async function expectNoLoss(fault: () => Promise<void>): Promise<void> {
+  const before = await maps.list()
+  const watch = await maps.watch(before.version)
+  const first = maps.acknowledged.length
+  await maps.createDuring(fault)
+  await maps.create(20)
+
+  const { objects } = await maps.list()
+  expect(objects.slice(0, before.objects.length)).toEqual(before.objects)
+  const added = objects.slice(before.objects.length)
+  expect(added).toEqual(expect.arrayContaining(maps.acknowledged.slice(first)))
+  await waitFor('the watch catches up', () => !watch.isOpen || watch.events.length >= added.length)
+  expect(watch).toEqual({ events: added, isOpen: true })
+}
+
+test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Standard', async () => {
+  const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
+  const namespace = await server.send('/api/v1/namespaces', { metadata: { name: 'apps', labels } })
+  expect(namespace.status).toBe(201)
+  for (const object of kubernetesObjects()) {
+    const group = object.apiVersion === 'v1' ? 'api' : 'apis'
+    const resource = `${object.kind.toLowerCase().replace(/y$/, 'ie')}s`
+    const path = `/${group}/${object.apiVersion}/namespaces/apps/${resource}?fieldValidation=Strict`
+    const { status, warning, body } = await server.send(path, object)
+    expect({ status, warning }, body).toEqual({ status: 201, warning: undefined })
+  }
+})
+
+test('objects and watches survive the death of the leader', () =>
+  expectNoLoss(async () => {
+    const leader = await cluster.leader()
+    await cluster.stop(leader, 'SIGKILL')
+    await maps.create(20)
+    await cluster.start(leader)
+  }))
+
+test('objects and watches survive a rolling restart', () =>
+  expectNoLoss(async () => {
+    for (const member of cluster.members) {
+      expect(await cluster.stop(member, 'SIGTERM')).toBe(0)
+      await maps.create(10)
+      await cluster.start(member)
+    }
+  }))
+
+test('a running API server returns to the state of a restored snapshot', async () => {
+  const file = join(folder.path, 'backup.db')
+  const saved = await maps.list()
+  expect(saved.objects).toEqual(expect.arrayContaining(maps.acknowledged))
+  await cluster.save(file)
+  await maps.create(5)
+  const outdated = await maps.watch((await maps.list()).version)
+
+  await cluster.restore(file)
+
+  // Only the end of its watch tells a controller to list again and forget the newer objects.
+  await waitFor('the outdated watch ends', () => !outdated.isOpen, 90_000)
+  await server.ready()
+  for (const query of ['', 'resourceVersion=0']) {
+    const list = async () => (await maps.list(query)).objects
+    await expect.poll(list, { timeout: 60_000 }).toEqual(saved.objects)
+  }
+  await expectNoLoss(() => maps.create(10))
+})

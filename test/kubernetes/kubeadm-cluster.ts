@@ -1,0 +1,142 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
+import { Authority, writeIdentity } from '../support/certificates.js'
+import { type CertificateFiles, entryPoint } from '../support/member-process.js'
+import { StartedProcess } from '../support/started-process.js'
+import { waitFor } from '../support/wait-for.js'
+
+const newFlags = ['--feature-gates=InitialCorruptCheck=true', '--watch-progress-notify-interval=5s']
+
+export interface KubeadmMember {
+  readonly name: string
+  readonly clientUrl: string
+  readonly peerUrl: string
+  readonly metricsUrl: string
+}
+
+/** Three members with the flags of kubeadm's etcd pod, and mutual TLS for clients and peers. */
+export class KubeadmCluster implements AsyncDisposable {
+  readonly members: readonly KubeadmMember[]
+  readonly caFile: string
+  readonly client: CertificateFiles
+  readonly #folder: string
+  readonly #authority = new Authority('etcd-ca')
+  readonly #running = new Map<KubeadmMember, StartedProcess>()
+
+  private constructor(folder: string, ports: readonly number[]) {
+    this.#folder = folder
+    this.caFile = writeIdentity(folder, 'etcd-ca', this.#authority.identity).cert
+    this.client = this.#issue('kube-apiserver-etcd-client')
+    this.members = [0, 1, 2].map((index) => ({
+      name: `control-plane-${index}`,
+      clientUrl: `https://127.0.0.1:${ports[3 * index]}`,
+      peerUrl: `https://127.0.0.1:${ports[3 * index + 1]}`,
+      metricsUrl: `http://127.0.0.1:${ports[3 * index + 2]}`,
+    }))
+  }
+
+  static async start(folder: string): Promise<KubeadmCluster> {
+    const cluster = new KubeadmCluster(folder, await freePorts(9))
+    await Promise.all(cluster.members.map((member) => cluster.start(member)))
+    return cluster
+  }
+
+  get endpoints(): string {
+    return this.members.map(({ clientUrl }) => clientUrl).join(',')
+  }
+
+  /** Starts a member and waits until it passes kubeadm's probes. */
+  async start(member: KubeadmMember): Promise<void> {
+    const server = this.#issue(`${member.name}-server`)
+    const peer = this.#issue(`${member.name}-peer`)
+    const started = await StartedProcess.start({
+      command: process.execPath,
+      args: [
+        entryPoint,
+        ...this.#identityFlags(member),
+        `--advertise-client-urls=${member.clientUrl}`,
+        `--listen-client-urls=${member.clientUrl}`,
+        `--listen-metrics-urls=${member.metricsUrl}`,
+        `--listen-peer-urls=${member.peerUrl}`,
+        `--cert-file=${server.cert}`,
+        `--key-file=${server.key}`,
+        '--client-cert-auth=true',
+        `--trusted-ca-file=${this.caFile}`,
+        `--peer-cert-file=${peer.cert}`,
+        `--peer-key-file=${peer.key}`,
+        '--peer-client-cert-auth=true',
+        `--peer-trusted-ca-file=${this.caFile}`,
+        '--snapshot-count=10000',
+        ...newFlags,
+      ],
+      readyText: 'ready to serve client requests',
+    })
+    this.#running.set(member, started)
+    for (const url of [`${member.metricsUrl}/livez`, `${member.metricsUrl}/readyz`]) {
+      await waitFor(url, async () => (await fetch(url)).ok)
+    }
+  }
+
+  /** Returns the exit code. */
+  async stop(member: KubeadmMember, signal: NodeJS.Signals): Promise<number | null | undefined> {
+    const end = await this.#running.get(member)?.stop(signal)
+    this.#running.delete(member)
+    return end?.code
+  }
+
+  async leader(): Promise<KubeadmMember> {
+    let leader: KubeadmMember | undefined
+    await waitFor('a leader', async () => {
+      for (const member of this.#running.keys()) {
+        const metrics = await (await fetch(`${member.metricsUrl}/metrics`)).text()
+        if (/^etcd_server_is_leader 1$/m.test(metrics)) leader = member
+      }
+      return leader !== undefined
+    })
+    return leader as KubeadmMember
+  }
+
+  save(file: string): Promise<void> {
+    const { cert, key } = this.client
+    const tls = [`--cacert=${this.caFile}`, `--cert=${cert}`, `--key=${key}`]
+    return snapshot('save', file, `--endpoints=${this.endpoints}`, ...tls)
+  }
+
+  /** Kills all members, deletes their data, and starts them from a snapshot. */
+  async restore(file: string): Promise<void> {
+    await this[Symbol.asyncDispose]()
+    await Promise.all(
+      this.members.map((member) => {
+        rmSync(join(this.#folder, member.name), { recursive: true })
+        return snapshot('restore', file, ...this.#identityFlags(member))
+      }),
+    )
+    await Promise.all(this.members.map((member) => this.start(member)))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.members.map((member) => this.stop(member, 'SIGKILL')))
+  }
+
+  #identityFlags({ name, peerUrl }: KubeadmMember): string[] {
+    return [
+      `--name=${name}`,
+      `--data-dir=${join(this.#folder, name)}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=${this.members.map((member) => `${member.name}=${member.peerUrl}`)}`,
+    ]
+  }
+
+  #issue(commonName: string): CertificateFiles {
+    return writeIdentity(this.#folder, commonName, this.#authority.issue({ commonName }))
+  }
+}
+
+async function snapshot(...args: string[]): Promise<void> {
+  const { code, output } = await StartedProcess.run({
+    command: process.execPath,
+    args: [entryPoint, 'snapshot', ...args],
+  })
+  if (code !== 0) throw new Error(`snapshot ${args[0]} failed:\n${output}`)
+}
