@@ -201,6 +201,7 @@ function connect(
     onReadError: (error) => onBackgroundError('reading history for a watch', error),
   })
   state.onEvents((batch) => hub.publish(batch))
+  state.onCompaction(({ revision }) => hub.compacting(revision))
   state.onRestored(() => hub.restored())
   state.onAlarms((alarms) => {
     options.onAlarms?.(alarms, state.keyValues.alarms.concerningAll.length > 0)

@@ -62,7 +62,7 @@ export class ReplicatedState implements StateMachine {
   #publish: (outcome: ApplyOutcome) => void = () => {}
   #restored: () => void = () => {}
   #compacted: () => void = () => {}
-  #compactionListener: (compaction: Compaction, index: number) => void = () => {}
+  readonly #compactionListeners: ((compaction: Compaction, index: number) => void)[] = []
   #compactedRevision: number
   #alarmListener: (alarms: readonly AlarmMember[]) => void = () => {}
   #membersListener: () => void = () => {}
@@ -155,9 +155,9 @@ export class ReplicatedState implements StateMachine {
     listener()
   }
 
-  /** Sets the listener that receives each compaction and its log index when it becomes visible. */
+  /** Adds a listener that receives each compaction and its log index when it becomes visible. */
   onCompaction(listener: (compaction: Compaction, index: number) => void): void {
-    this.#compactionListener = listener
+    this.#compactionListeners.push(listener)
   }
 
   /**
@@ -269,7 +269,9 @@ export class ReplicatedState implements StateMachine {
     for (const { entry, outcome } of applied) {
       if (outcome === undefined) continue
       const { response, compaction } = outcome
-      if (compaction !== undefined) this.#compactionListener(compaction, entry.index)
+      if (compaction !== undefined) {
+        for (const listener of this.#compactionListeners) listener(compaction, entry.index)
+      }
       if (response instanceof MetastoreError) {
         entry.reject(response)
         continue

@@ -79,6 +79,7 @@ export class EventBatch {
       if (watcher.state === 'ended') return undefined
       if (stream.paused) return firstRevision
       watcher.isIdle = false
+      watcher.reportedRevision = firstRevision
       budget.spend(sizeBytes)
       for (const fragment of fragments) stream.send(new SharedWatchResponse(fragment, id))
     }

@@ -22,6 +22,8 @@ const defaultResponseBytes = 4 * 1024 * 1024 - 1024
 
 /** Larger revisions are delivered from history, which yields to the event loop. */
 const maxEventsAtOnce = 10_000
+/** Streams notified of a compaction between yields to the event loop. */
+const streamsPerTurn = 256
 
 interface PublishedEvents extends RevisionEvents {
   /** Available without building the events. */
@@ -64,6 +66,7 @@ export class WatchHub {
   readonly #host: StreamHost
   readonly #headerOf: (revision: number) => ResponseHeader
   #publishedRevision: number
+  #compactedRevision = 0
   #watchers = 0
   #closed = false
   readonly #options: WatchHubOptions
@@ -148,6 +151,24 @@ export class WatchHub {
     this.#publishedRevision = revision
     this.#unsynced.revisionsSkipped()
     this.#synced.revisionsSkipped(nextRevision, revision)
+    this.compacting(this.#options.history.compactedRevision)
+  }
+
+  /**
+   * Call when a compaction is applied, after publishing the revisions before it. An idle watch's
+   * client would resume from a compacted revision, so it is told the current one.
+   */
+  compacting(revision: number): void {
+    this.#compactedRevision = Math.max(this.#compactedRevision, revision)
+    void this.#notifyOfCompaction()
+  }
+
+  async #notifyOfCompaction(): Promise<void> {
+    let count = 0
+    for (const stream of [...this.#streams]) {
+      stream.compacting(this.#compactedRevision)
+      if (++count % streamsPerTurn === 0) await this.#options.nextTurn()
+    }
   }
 
   /**

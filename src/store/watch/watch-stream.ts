@@ -9,6 +9,8 @@ import { eventFilter, Watcher, type WatcherStream, type WatchKeys } from './watc
 const emptyRangeReason = 'mvcc: watcher range is empty'
 const duplicateIdReason = 'mvcc: duplicate watch ID provided on the WatchStream'
 const zeroByte = '\0'
+/** Delay before checking again on watchers that were still receiving events at a compaction. */
+const compactionRetryMs = 100
 
 /** Receives the responses of a watch stream. */
 export interface WatchSink {
@@ -66,6 +68,9 @@ export class HubStream implements WatchStream, WatcherStream {
   #isPaused = false
   #isClosed = false
   #progressTimer: Timer | undefined
+  /** The revision of a compaction that some watchers have yet to be notified past. */
+  #compactedRevision: number | undefined
+  #compactionTimer: Timer | undefined
   readonly #host: StreamHost
   readonly #sink: WatchSink
   readonly #access: WatchAccess
@@ -128,15 +133,28 @@ export class HubStream implements WatchStream, WatcherStream {
     this.send(progressResponse(this.#currentHeader(), noWatchId))
   }
 
+  /**
+   * Sends progress to the watches that want it and could not resume after a compaction at
+   * `revision`. Those with undelivered events, or a slow client, get it later.
+   */
+  compacting(revision: number): void {
+    // The periodic timer runs whenever a watch wants notifications.
+    if (this.#progressTimer === undefined) return
+    this.#compactedRevision = revision
+    this.#notifyPastCompaction()
+  }
+
   drained(): void {
     this.#isPaused = false
     this.#host.drained(this)
+    if (this.#compactionTimer === undefined) this.#notifyPastCompaction()
   }
 
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#progressTimer?.cancel()
+    this.#compactionTimer?.cancel()
     for (const watcher of this.#watchers.values()) this.#host.unregister(watcher)
     this.#watchers.clear()
     this.#host.closed(this)
@@ -227,9 +245,37 @@ export class HubStream implements WatchStream, WatcherStream {
       isWanted = true
       const isDue = watcher.isIdle && this.canSendProgress(watcher) && !this.#isPaused
       watcher.isIdle = true
-      if (isDue) this.send(progressResponse(header, watcher.id))
+      if (isDue) this.#sendProgress(watcher, header)
     }
     return isWanted
+  }
+
+  #notifyPastCompaction(): void {
+    const revision = this.#compactedRevision
+    if (revision === undefined) return
+    const header = this.#currentHeader()
+    let isDone = true
+    for (const watcher of this.#watchers.values()) {
+      // `drained` continues from here.
+      if (this.#isPaused) return
+      const { progressNotify, reportedRevision, state } = watcher
+      if (!progressNotify || reportedRevision >= revision || state === 'ended') continue
+      if (this.canSendProgress(watcher)) this.#sendProgress(watcher, header)
+      else isDone = false
+    }
+    if (isDone || this.#isClosed) {
+      this.#compactedRevision = undefined
+      return
+    }
+    this.#compactionTimer ??= this.#host.clock.schedule(compactionRetryMs, () => {
+      this.#compactionTimer = undefined
+      this.#notifyPastCompaction()
+    })
+  }
+
+  #sendProgress(watcher: Watcher, header: ResponseHeader): void {
+    watcher.reportedRevision = header.revision
+    this.send(progressResponse(header, watcher.id))
   }
 }
 

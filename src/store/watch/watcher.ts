@@ -44,11 +44,13 @@ export class Watcher {
   nextRevision: number
   /** No events were sent since the last periodic progress notification was due. */
   isIdle = true
+  /** The client knows that it has all events up to at least this revision, and would resume after it. */
+  reportedRevision: number
 
   constructor(
     readonly stream: WatcherStream,
     readonly id: bigint,
-    options: Omit<Watcher, 'stream' | 'id' | 'state' | 'isIdle'>,
+    options: Omit<Watcher, 'stream' | 'id' | 'state' | 'isIdle' | 'reportedRevision'>,
   ) {
     this.keys = options.keys
     this.interval = options.interval
@@ -57,6 +59,7 @@ export class Watcher {
     this.progressNotify = options.progressNotify
     this.startRevision = options.startRevision
     this.nextRevision = options.nextRevision
+    this.reportedRevision = options.nextRevision - 1
   }
 }
 
