@@ -221,8 +221,8 @@ export class ReplicatedStore implements Store {
   watch(sink: WatchSink, { caller = program }: CallOptions = {}): WatchStream {
     const { hub, state } = this.#parts
     if (caller.bypassesAuth === true) return hub.open(sink)
-    // The stream may outlive the caller's token, so the token is checked for every new watch. A
-    // running watch only requires that its user can still read the keys.
+    // The user's password may change while the stream is open, so every new watch revalidates the
+    // caller. A running watch only requires that its user can still read the keys.
     return hub.open(sink, (keys, watch) => {
       const current =
         watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)

@@ -1,7 +1,7 @@
 import { MetastoreError, messageOf } from '../../base/errors.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../../net/rpc/method.js'
-import type { CallOptions, Store } from '../../store/store.js'
+import type { Store } from '../../store/store.js'
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../wire/index.js'
 import { callOptions, PacedSink, storeRoute } from './call-options.js'
 import { LeaseService } from './generated/services.js'
@@ -45,7 +45,6 @@ async function keepAlive(
 class Renewals {
   readonly #store: Store
   readonly #context: CallContext
-  readonly #options: CallOptions
   readonly #sink: PacedSink<LeaseKeepAliveResponse>
   #inFlight = 0
   #wake: () => void = () => {}
@@ -53,7 +52,6 @@ class Renewals {
   constructor(store: Store, sink: ResponseSink<LeaseKeepAliveResponse>, context: CallContext) {
     this.#store = store
     this.#context = context
-    this.#options = callOptions(context)
     this.#sink = new PacedSink(sink, context.signal)
   }
 
@@ -80,7 +78,10 @@ class Renewals {
   /** The first failure aborts the stream, which also wakes the request loop. */
   async #renew(request: LeaseKeepAliveRequest): Promise<void> {
     try {
-      this.#sink.send(await this.#store.leaseKeepAlive(request, this.#options))
+      // The user's password may have changed since the stream opened.
+      const { caller } = this.#context
+      const options = { ...callOptions(this.#context), caller: caller.refresh?.() ?? caller }
+      this.#sink.send(await this.#store.leaseKeepAlive(request, options))
     } catch (error) {
       const known = error instanceof MetastoreError
       const reason = known ? error : new MetastoreError('invariant-violated', messageOf(error))

@@ -40,15 +40,17 @@ export function allowedCallers(path: string): (typeof allowedTo)[string] | undef
 
 /** Identifies the caller. A client may use its token on any member as soon as it has logged in on one. */
 export function identity({ auth }: Store): Interceptor {
-  const identify = (context: CallContext): void => {
-    context.caller = auth.identify(() => credentialsOf(context))
+  const identify = (context: CallContext, isStream: boolean): void => {
+    const credentials = () => credentialsOf(context)
+    context.caller = isStream ? auth.identifyStream(credentials) : auth.identify(credentials)
   }
-  return () => ({
+  return ({ kind }) => ({
     onCall(context) {
-      identify(context)
+      const isStream = kind !== 'unary'
+      identify(context, isStream)
       return auth
         .catchUp(context.caller, () => tokenOf(context), context)
-        ?.then(() => identify(context))
+        ?.then(() => identify(context, isStream))
     },
   })
 }

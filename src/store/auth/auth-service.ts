@@ -17,6 +17,7 @@ import type { StoreContext } from '../context.js'
 import type { AuthListener, AuthTable, RequiredPermission } from '../mvcc/index.js'
 import type { Auth, CallOptions, Credentials } from '../store.js'
 import type { JsonWebTokens } from './json-web-tokens.js'
+import { Logins } from './logins.js'
 import type { Passwords } from './passwords.js'
 import { logIndexOf, randomTokenPrefix, SimpleTokens } from './simple-tokens.js'
 
@@ -40,6 +41,7 @@ const noPasswordHash = '$2b$10$abcdefghijklmnopqrstuu5Jhq3cXnYOxuQOZ8RPyQ0pZ5E1Z
 export class AuthService implements Auth, AuthListener {
   readonly #parts: AuthServiceParts
   readonly #tokens: SimpleTokens
+  readonly #logins = new Logins()
 
   constructor(parts: AuthServiceParts) {
     this.#parts = parts
@@ -53,6 +55,24 @@ export class AuthService implements Auth, AuthListener {
     if (token !== undefined) return this.#callerWith(token)
     if (!commonName) return anonymous
     return { ...anonymous, user: commonName, refresh: () => this.identify(credentials) }
+  }
+
+  identifyStream(credentials: () => Credentials): Caller {
+    const caller = this.identify(credentials)
+    const { user, authRevision = this.#table.revision } = caller
+    if (user === undefined || authRevision < this.#table.revision) return caller
+    const { token } = credentials()
+    const login = token === undefined ? undefined : this.#logins.of(user, this.#table)
+    if (token === undefined || login === undefined) return caller
+    const refresh = (): Caller => {
+      if (!this.#logins.isValid(user, login)) return this.#callerWith(token)
+      // As in etcd, activity on a stream resets the idle timeout of a simple token.
+      this.#tokens.use(token)
+      return loggedIn
+    }
+    const loggedIn: Caller = { ...anonymous, user, refresh }
+    // A token from a later auth revision keeps it, so that this member catches up first.
+    return authRevision > this.#table.revision ? { ...caller, refresh } : loggedIn
   }
 
   catchUp(
@@ -186,10 +206,12 @@ export class AuthService implements Auth, AuthListener {
 
   userChanged(name: string): void {
     this.#tokens.deleteOf(name)
+    this.#logins.revoke(name)
   }
 
   allChanged(): void {
     this.#tokens.clear()
+    this.#logins.revokeChanged(this.#table)
   }
 
   permissionsChanged(): void {

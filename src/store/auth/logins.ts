@@ -1,0 +1,40 @@
+import type { AuthTable } from '../mvcc/index.js'
+
+/** Proof that a user was authenticated, which open streams keep after their token expires. */
+export interface Login {
+  readonly passwordHash: Buffer
+}
+
+/** The logins behind open streams. All streams of a user share one, so none needs releasing. */
+export class Logins {
+  readonly #logins = new Map<string, Login>()
+
+  /** Call only while the user's token is valid. Returns undefined if the user does not exist. */
+  of(name: string, table: AuthTable): Login | undefined {
+    const user = table.user(name)
+    if (user === undefined) return undefined
+    const login = this.#logins.get(name) ?? { passwordHash: user.password }
+    this.#logins.set(name, login)
+    return login
+  }
+
+  isValid(name: string, login: Login): boolean {
+    return this.#logins.get(name) === login
+  }
+
+  /** Permanent, even if the user is re-created or gets its old password back. */
+  revoke(name: string): void {
+    this.#logins.delete(name)
+  }
+
+  /**
+   * Call when changes may have been skipped, as by a snapshot. Hashes are salted, so they also
+   * reveal a re-created user, unless it has no password.
+   */
+  revokeChanged(table: AuthTable): void {
+    for (const [name, { passwordHash }] of this.#logins) {
+      const isSame = passwordHash.length > 0 && table.user(name)?.password.equals(passwordHash)
+      if (!isSame) this.#logins.delete(name)
+    }
+  }
+}
