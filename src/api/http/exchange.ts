@@ -1,3 +1,5 @@
+import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { emptyBuffer } from '../../base/bytes.js'
 import { containErrors } from '../../base/contain-errors.js'
@@ -20,6 +22,14 @@ export interface ExchangeListener {
   onLost(): void
 }
 
+/** A request to switch its connection to WebSocket. */
+export interface Handshake {
+  readonly request: IncomingMessage
+  readonly socket: Socket
+  /** Bytes that were read past the request. */
+  readonly head: Buffer
+}
+
 const noListener: ExchangeListener = { onSent() {}, onLost() {} }
 
 /** A request and its response, independent of the HTTP version. */
@@ -29,6 +39,8 @@ export abstract class Exchange {
   onInternalError: (error: unknown) => void = () => {}
   /** Headers added to every response on this exchange. */
   readonly extraFields: Record<string, string> = {}
+  /** Set if the client asks for a WebSocket. Sending a response declines it. */
+  handshake: Handshake | undefined
   abstract readonly method: string
   /** Path and query, such as `/health?serializable=true`. */
   abstract readonly target: string

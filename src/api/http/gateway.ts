@@ -1,9 +1,11 @@
 import type { DescMethod, JsonValue } from '@bufbuild/protobuf'
 import { messageOf } from '../../base/errors.js'
-import { abridge, maxQuotedBytes } from '../../base/quoting.js'
+import { abridge, excerpt, maxQuotedBytes } from '../../base/quoting.js'
+import { clearTimeout, setTimeout } from '../../base/timers.js'
 import type { CallStatus } from '../../net/rpc/call-context.js'
+import { maxTimerMs, parseTimeoutMs } from '../../net/rpc/grpc-timeout.js'
 import type { CallStarter } from '../../net/rpc/host.js'
-import type { RequestLimits } from '../../net/rpc/request-limits.js'
+import type { RequestLimits, Sender } from '../../net/rpc/request-limits.js'
 import type { CallTransport, ServerCall } from '../../net/rpc/server-call.js'
 import { statusNumbers } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
@@ -120,6 +122,9 @@ const httpStatuses: readonly number[] = [
 /** Timeout for reading the body of a non-streaming request. */
 const bodyTimeoutMs = 30_000
 
+/** etcd's gateway reads `Grpc-Timeout` as a 64-bit integer, where gRPC allows 8 digits. */
+const maxTimeoutDigits = 19
+
 interface GatewayMethod {
   readonly method: DescMethod
   readonly limits: RequestLimits
@@ -151,16 +156,36 @@ export class Gateway {
       exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
       return
     }
-    if (exchange.method !== 'POST') {
+    if (exchange.method !== 'POST' && exchange.handshake === undefined) {
       exchange.respondJson(501, {
         code: statusNumbers.Unimplemented,
         message: 'Method Not Allowed',
       })
       return
     }
+    const form = query.get('utf8') === '1' ? 'text' : 'base64'
+    if (exchange.handshake === undefined) return this.#call(exchange, found, form)
+    const { acceptWebSocket } = await import('./websocket.js')
+    const options = {
+      maxBytes: maxJsonBytes(this.#options.maxReceiveBytes),
+      limits: found.limits,
+      senderOf,
+    }
+    acceptWebSocket(exchange, exchange.handshake, options, (upgraded) => {
+      this.#call(upgraded, found, form).catch((thrown: unknown) => upgraded.fail(thrown))
+    })
+  }
+
+  async #call(exchange: Exchange, found: GatewayMethod, form: BytesForm): Promise<void> {
     const { calls, maxReceiveBytes } = this.#options
     const { method } = found
-    const form = query.get('utf8') === '1' ? 'text' : 'base64'
+    const timeout = exchange.header('grpc-timeout') || '0S'
+    const timeoutMs = parseTimeoutMs(timeout, maxTimeoutDigits)
+    if (Number.isNaN(timeoutMs)) {
+      const message = `invalid grpc-timeout: ${excerpt(timeout)}`
+      respondStatus(exchange, { code: statusNumbers.InvalidArgument, message })
+      return
+    }
     const requests = new Requests(exchange, found, this.#messages, form, maxReceiveBytes)
     const problem = await requests.prepare()
     if (problem !== undefined) {
@@ -173,7 +198,7 @@ export class Gateway {
     const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
     if (call === undefined)
       exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
-    else transport.start(call)
+    else transport.start(call, timeoutMs)
   }
 }
 
@@ -199,10 +224,7 @@ class Requests {
     this.#messages = messages
     this.#form = form
     this.#maxReceiveBytes = maxReceiveBytes
-    // Base64 adds a third, and other fields are also larger in JSON than in protobuf.
-    const maxBytes = 2 * maxReceiveBytes
-    const sender = { peer: exchange.peer, metadata: (key: string) => metadataOf(exchange, key) }
-    const options = { maxBytes, limits, sender }
+    const options = { maxBytes: maxJsonBytes(maxReceiveBytes), limits, sender: senderOf(exchange) }
     this.#body = new JsonBody(
       exchange.body,
       this.#isStream ? options : { ...options, timeoutMs: bodyTimeoutMs },
@@ -248,6 +270,15 @@ class Requests {
   }
 }
 
+/** Base64 adds a third, and other fields are also larger in JSON than in protobuf. */
+function maxJsonBytes(maxReceiveBytes: number): number {
+  return 2 * maxReceiveBytes
+}
+
+function senderOf(exchange: Exchange): Sender {
+  return { peer: exchange.peer, metadata: (key) => metadataOf(exchange, key) }
+}
+
 /** Metadata that HTTP clients send without the `grpc-metadata-` prefix. */
 const plainHeaders = new Set(['authorization', 'traceparent', 'tracestate'])
 
@@ -258,7 +289,7 @@ function metadataOf(exchange: Exchange, key: string): string | undefined {
 
 /** JSON transport for one call. Streamed responses are newline-delimited. */
 class GatewayCall implements CallTransport {
-  readonly timeoutMs = undefined
+  timeoutMs: number | undefined
   readonly #exchange: Exchange
   readonly #isStream: boolean
   readonly #requests: Requests
@@ -284,8 +315,14 @@ class GatewayCall implements CallTransport {
     return this.#exchange.peer
   }
 
-  start(call: ServerCall): void {
+  /** As in etcd, a timeout of 0 means none. */
+  start(call: ServerCall, timeoutMs: number): void {
     this.#call = call
+    if (timeoutMs > 0 && timeoutMs <= maxTimerMs) {
+      this.timeoutMs = timeoutMs
+      const timer = setTimeout(() => call.onDeadline(), timeoutMs).unref()
+      call.onEnd(() => clearTimeout(timer))
+    }
     this.#exchange.listener = {
       onSent: (bytes) => call.onSent(bytes),
       onLost: () => call.onCancel(),

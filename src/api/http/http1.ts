@@ -3,7 +3,8 @@ import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { containErrors } from '../../base/contain-errors.js'
 import { SocketPeer } from '../../net/rpc/call-context.js'
-import { Exchange, type Fields } from './exchange.js'
+import { Exchange, type Fields, type Handshake } from './exchange.js'
+import { decliningResponse, UpgradableRequest } from './upgrades.js'
 
 /** Clients that take longer to send their request headers are disconnected. */
 const headersTimeoutMs = 10_000
@@ -25,6 +26,23 @@ export class Http1Server {
     onExchange: (exchange: Exchange) => unknown,
     onInternalError: (error: unknown) => void,
   ) {
+    const respond = (request: IncomingMessage, response: ServerResponse, handshake?: Handshake) => {
+      if (this.#isDraining) response.shouldKeepAlive = false
+      const { socket } = request
+      const onThrown = (thrown: unknown) => {
+        socket.destroy()
+        onInternalError(thrown)
+      }
+      containErrors(request, onThrown)
+      containErrors(response, onThrown)
+      const serve = async () => {
+        const exchange = new Http1Exchange(request, response, this.#peerOf(socket))
+        exchange.onInternalError = onInternalError
+        exchange.handshake = handshake
+        await onExchange(exchange)
+      }
+      serve().catch(onThrown)
+    }
     this.#server = createServer(
       {
         headersTimeout: headersTimeoutMs,
@@ -33,24 +51,15 @@ export class Http1Server {
         connectionsCheckingInterval: checkIntervalMs,
         keepAliveTimeout: keepAliveTimeoutMs,
         maxHeaderSize: maxHeaderBytes,
+        IncomingMessage: UpgradableRequest,
       },
-      (request, response) => {
-        if (this.#isDraining) response.shouldKeepAlive = false
-        const { socket } = request
-        const onThrown = (thrown: unknown) => {
-          socket.destroy()
-          onInternalError(thrown)
-        }
-        containErrors(request, onThrown)
-        containErrors(response, onThrown)
-        const serve = async () => {
-          const exchange = new Http1Exchange(request, response, this.#peerOf(socket))
-          exchange.onInternalError = onInternalError
-          await onExchange(exchange)
-        }
-        serve().catch(onThrown)
-      },
+      respond,
     )
+    this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      const response = decliningResponse(request, socket)
+      if (response === undefined) socket.destroy()
+      else respond(request, response, { request, socket, head })
+    })
     // Node starts checking timeouts on `listening`, which this server would otherwise never emit.
     this.#server.emit('listening')
   }

@@ -83,7 +83,7 @@ export class JsonBody {
 }
 
 /** Memory overhead of a Buffer, which dominates when a body arrives in tiny chunks. */
-const partOverheadBytes = 128
+export const partOverheadBytes = 128
 
 /** The bytes of one object, kept only while the sender's limits and the shared budget allow it. */
 class ObjectText {

@@ -14,6 +14,7 @@ import {
 } from '../http2/index.js'
 import { type BodyHolder, evictedStatus } from './body-budget.js'
 import { type CallStatus, type Peer, statusCodes } from './call-context.js'
+import { maxTimerMs, parseTimeoutMs } from './grpc-timeout.js'
 import type { RouteTable } from './host.js'
 import type { InterceptedRoute } from './interceptor.js'
 import { smallRequestBytes } from './request-limits.js'
@@ -26,9 +27,6 @@ export interface Http2CallSettings {
   /** Scratch space for message prefixes. It can be shared because streams copy it immediately. */
   readonly prefixBuffer: Buffer
 }
-
-/** Node's maximum timer delay, about 24 days. Longer deadlines are ignored. */
-const maxTimerMs = 0x7fff_ffff
 
 /** Transport for one gRPC call on an HTTP/2 stream. */
 export class Http2Call implements CallTransport, StreamListener {
@@ -302,23 +300,6 @@ function notGrpc(response: readonly OutgoingField[]): RejectedRequest {
 
 function isGrpc(contentType: string | undefined): boolean {
   return contentType === 'application/grpc' || /^application\/grpc[+;]/.test(contentType ?? '')
-}
-
-const timeoutUnitsMs: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 0.001,
-  n: 0.000_001,
-}
-
-/** Parses `grpc-timeout` into milliseconds. Returns NaN if it is malformed. */
-function parseTimeoutMs(text: string): number {
-  const [, digits, unit] = /^(\d{1,8})([HMSmun])$/.exec(text) ?? []
-  return digits === undefined || unit === undefined
-    ? Number.NaN
-    : Number(digits) * (timeoutUnitsMs[unit] ?? Number.NaN)
 }
 
 const httpOk: OutgoingField = { name: ':status', value: '200' }

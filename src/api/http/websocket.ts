@@ -1,0 +1,222 @@
+import { Readable } from 'node:stream'
+import { type WebSocket, WebSocketServer } from 'ws'
+import { containErrors } from '../../base/contain-errors.js'
+import { type BodyHolder, evictedStatus } from '../../net/rpc/body-budget.js'
+import type { CallStatus, SocketPeer } from '../../net/rpc/call-context.js'
+import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
+import { statusNumbers } from '../grpc/index.js'
+import { Exchange, type Handshake } from './exchange.js'
+import { partOverheadBytes } from './json-body.js'
+
+export interface WebSocketOptions {
+  /** Maximum size of one message. */
+  readonly maxBytes: number
+  readonly limits: RequestLimits
+  readonly senderOf: (exchange: Exchange) => Sender
+}
+
+/** Time for the client to acknowledge a close frame before it is disconnected. */
+const closeTimeoutMs = 1000
+/** From RFC 6455, section 7.4.1. */
+const closeCodes = { normal: 1000, policyViolation: 1008 } as const
+/** The header and mask of a client's ping or pong. */
+const controlHeaderBytes = 6
+const newline = Buffer.from('\n')
+
+/**
+ * Completes the handshake of `request`, which must have passed the origin and host checks. A
+ * malformed handshake gets an HTTP error, and `onOpen` is not called.
+ */
+export function acceptWebSocket(
+  request: Exchange,
+  handshake: Handshake,
+  options: WebSocketOptions,
+  onOpen: (exchange: Exchange) => void,
+): void {
+  const settings = {
+    noServer: true,
+    clientTracking: false,
+    maxPayload: options.maxBytes,
+    closeTimeout: closeTimeoutMs,
+    // Never select the other "protocol", which is the token.
+    handleProtocols: (offered: Set<string>) => offered.has('Bearer') && 'Bearer',
+  }
+  const { socket, head } = handshake
+  new WebSocketServer(settings).handleUpgrade(handshake.request, socket, head, (webSocket) => {
+    const exchange = new WebSocketExchange(request, webSocket)
+    const partial = new PartialMessage(options.limits, options.senderOf(exchange), (status) =>
+      exchange.reject(status),
+    )
+    // These two run before and after the library has parsed the chunk.
+    socket.prependListener('data', (chunk: Buffer) => partial.add(chunk.length))
+    socket.on('data', () => partial.check())
+    webSocket.on('ping', (data) => partial.addControlFrame(data.length))
+    webSocket.on('pong', (data) => partial.addControlFrame(data.length))
+    webSocket.on('message', () => partial.clear())
+    webSocket.on('close', () => partial.clear())
+    onOpen(exchange)
+  })
+}
+
+/**
+ * Presents a WebSocket as a POST request, as etcd's gateway does: incoming messages are the lines of
+ * the body, and each line of the response is sent as a text message.
+ */
+class WebSocketExchange extends Exchange {
+  readonly method = 'POST'
+  readonly target: string
+  readonly peer: SocketPeer
+  readonly body = new Readable({ read: () => this.#webSocket.resume() })
+  readonly #request: Exchange
+  readonly #webSocket: WebSocket
+  #unsentMessages = 0
+  #hasEnded = false
+
+  constructor(request: Exchange, webSocket: WebSocket) {
+    super()
+    this.target = request.target
+    this.peer = request.peer
+    this.onInternalError = request.onInternalError
+    this.#request = request
+    this.#webSocket = webSocket
+    containErrors(this.body, (thrown) => this.fail(thrown))
+    containErrors(webSocket, (thrown) => this.fail(thrown))
+    webSocket.on('message', (message: Buffer) => {
+      if (this.#hasEnded) return
+      if (!this.body.push(Buffer.concat([message, newline]))) webSocket.pause()
+    })
+    // After a protocol error, the library sends the close frame.
+    webSocket.on('error', () => this.#lose())
+    webSocket.on('close', () => this.#lose())
+  }
+
+  header(name: string): string | undefined {
+    const value = this.#request.header(name)
+    return value ?? (name === 'authorization' ? browserToken(this.#request) : undefined)
+  }
+
+  /** A WebSocket has no place for a status or headers. Errors are in the body too. */
+  begin(): void {}
+
+  /** `line` is one JSON object and a newline. */
+  write(line: Buffer): void {
+    this.#unsentMessages++
+    this.#webSocket.send(line.subarray(0, -1), { binary: false }, () => {
+      this.#unsentMessages--
+      try {
+        this.listener.onSent(line.length)
+        this.#closeIfSent()
+      } catch (thrown) {
+        this.fail(thrown)
+      }
+    })
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#closeIfSent()
+  }
+
+  abort(): void {
+    this.#webSocket.terminate()
+  }
+
+  /** Fails the call without reading the rest of the current message. */
+  reject(error: CallStatus): void {
+    this.#webSocket.send(JSON.stringify({ error }))
+    this.#webSocket.close(closeCodes.policyViolation)
+    this.#lose()
+    this.#webSocket.pause()
+  }
+
+  /** Closing starts a timeout, which must not cut off a slow reader. */
+  #closeIfSent(): void {
+    const webSocket = this.#webSocket
+    if (!this.#hasEnded || this.#unsentMessages > 0 || webSocket.readyState !== webSocket.OPEN)
+      return
+    webSocket.close(closeCodes.normal)
+    webSocket.resume()
+  }
+
+  #lose(): void {
+    if (this.body.destroyed) return
+    this.body.destroy()
+    if (!this.#hasEnded || this.#unsentMessages > 0) this.listener.onLost()
+  }
+}
+
+/**
+ * Browsers cannot set headers on a WebSocket, so etcd takes the token from the subprotocols
+ * `Bearer, <token>` or from the cookie `token`.
+ */
+function browserToken(request: Exchange): string | undefined {
+  const offered = /^Bearer\s*,\s*(\S+)$/.exec(request.header('sec-websocket-protocol') ?? '')?.[1]
+  if (offered !== undefined) return offered
+  // Browsers attach cookies for any site, and a CORS wildcard does not extend to credentials.
+  const origin = request.header('origin')
+  const isForeign = origin !== undefined && !origin.endsWith(`://${request.header('host')}`)
+  if (isForeign && request.extraFields['access-control-allow-origin'] !== origin) return undefined
+  return /(?:^|; ?)token="?([^;"]+)/.exec(request.header('cookie') ?? '')?.[1]
+}
+
+/**
+ * Applies the limits on incomplete requests to the message that the library is buffering. The count
+ * may miss the part that arrived in one chunk with the previous message.
+ */
+class PartialMessage {
+  readonly #limits: RequestLimits
+  readonly #sender: Sender
+  readonly #onRejected: (status: CallStatus) => void
+  #bytes = 0
+  #controlBytes = 0
+  #chunks = 0
+  #isPermitted = false
+  #holder: BodyHolder | undefined
+
+  constructor(limits: RequestLimits, sender: Sender, onRejected: (status: CallStatus) => void) {
+    this.#limits = limits
+    this.#sender = sender
+    this.#onRejected = onRejected
+  }
+
+  add(chunkBytes: number): void {
+    this.#bytes += chunkBytes
+    this.#chunks++
+  }
+
+  addControlFrame(payloadBytes: number): void {
+    this.#controlBytes += controlHeaderBytes + payloadBytes
+  }
+
+  check(): void {
+    if (this.#bytes <= this.#controlBytes) {
+      this.clear()
+      return
+    }
+    const limits = this.#limits
+    if (!this.#isPermitted && this.#bytes > limits.anonymousBytes) {
+      const rejection = limits.rejection(this.#sender)
+      if (rejection !== undefined) {
+        this.#onRejected({ code: statusNumbers[rejection.status], message: rejection.message })
+        return
+      }
+      this.#isPermitted = true
+    }
+    const heldBytes = this.#bytes + this.#chunks * partOverheadBytes
+    if (heldBytes <= smallRequestBytes) return
+    this.#holder ??= {
+      isAuthenticated: limits.isAuthenticated(this.#sender),
+      evict: () => this.#onRejected(evictedStatus),
+    }
+    limits.budget.hold(this.#holder, heldBytes)
+  }
+
+  clear(): void {
+    if (this.#holder !== undefined) this.#limits.budget.release(this.#holder)
+    this.#holder = undefined
+    this.#bytes = 0
+    this.#controlBytes = 0
+    this.#chunks = 0
+    this.#isPermitted = false
+  }
+}
