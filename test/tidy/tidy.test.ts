@@ -177,6 +177,7 @@ describe('the source tree', () => {
       'pino-pretty',
       '@bufbuild/protobuf',
       'prom-client',
+      'ws',
       'node:http',
     ]
     const loaded = packagesLoadedBy('src/cli/serve.ts')
