@@ -11,7 +11,9 @@ import type { MemberId } from '../raft/index.js'
 
 /** Where a peer listens. */
 export interface PeerAddress extends Address {
-  /** Whether the URL scheme is https. */
+  /** A Unix socket to connect to. If set, `host` is only the TLS server name. */
+  readonly path?: string
+  /** Whether the URL scheme is https or unixs. */
   readonly isSecure: boolean
 }
 

@@ -1,6 +1,7 @@
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
+import { parseSocketUrl, serverNameOf } from '../../base/socket-url.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../driver/index.js'
 import type { MemberId } from '../raft/index.js'
@@ -256,7 +257,7 @@ class GroupTransport implements Transport {
 
 /**
  * @throws MetastoreError `configuration-invalid` unless `url` has the form `http://host:port` or
- * `https://host:port`
+ * `https://host:port`, or names a Unix socket
  */
 export function parsePeerUrl(url: string): PeerAddress {
   if (!isPeerUrl(url)) {
@@ -264,6 +265,10 @@ export function parsePeerUrl(url: string): PeerAddress {
       'configuration-invalid',
       `invalid peer URL ${quote(url)}: expected http://host:port or https://host:port`,
     )
+  }
+  const socket = parseSocketUrl(url)
+  if (socket !== undefined) {
+    return { host: serverNameOf(socket), port: 0, path: socket.path, isSecure: socket.isSecure }
   }
   const parsed = new URL(url)
   const isSecure = parsed.protocol === 'https:'
@@ -273,6 +278,7 @@ export function parsePeerUrl(url: string): PeerAddress {
 }
 
 export function isPeerUrl(url: string): boolean {
+  if (parseSocketUrl(url) !== undefined) return true
   const parsed = URL.canParse(url) ? new URL(url) : undefined
   return parsed !== undefined && /^https?:$/.test(parsed.protocol) && parsed.hostname !== ''
 }

@@ -126,9 +126,10 @@ export class Peer {
   /** Keeps the current connection only if its address is among the new ones. */
   setAddresses(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses
-    const isPresent = ({ host, port, isSecure }: PeerAddress): boolean =>
+    const isPresent = ({ host, port, path, isSecure }: PeerAddress): boolean =>
       host === this.#address?.host &&
       port === this.#address.port &&
+      path === this.#address.path &&
       isSecure === this.#address.isSecure
     if (this.#state === 'closed' || addresses.some(isPresent)) return
     this.#disconnect()

@@ -10,7 +10,7 @@ import {
 } from 'node:http2'
 import { connect as connectSocket, type LookupFunction, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
-import { type Address, endpointOf } from '../../base/address.js'
+import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/address.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { containErrors } from '../../base/contain-errors.js'
 import { messageOf } from '../../base/errors.js'
@@ -27,6 +27,8 @@ export interface DialOptions {
 }
 
 export interface ClientConnectionOptions extends Address {
+  /** A Unix socket to connect to. If set, `host` is only the TLS server name. */
+  readonly path?: string
   /** TLS options, or undefined for plaintext. */
   readonly tls?: ConnectionOptions | undefined
   readonly dial?: DialOptions | undefined
@@ -82,12 +84,14 @@ export class ClientConnection {
 
   /** Starts connecting. Calls can be made immediately. */
   constructor(options: ClientConnectionOptions) {
-    const { host, port, tls, dial } = options
+    const { host, port, path, tls, dial } = options
+    const route = path === undefined ? dial : { path }
     this.#options = options
     this.#socket =
       tls === undefined
-        ? connectSocket({ host, port, noDelay: true, ...dial })
-        : connectTls(options, { ...tls, ...dial })
+        ? connectSocket({ host, port, noDelay: true, ...route })
+        : connectTls(options, { ...tls, ...route })
+    this.#socket.once('connect', () => this.#socket.setKeepAlive(true, tcpKeepaliveMs))
     // The session handles socket errors, but creating it may throw.
     this.#socket.on('error', () => {})
     this.#lastError = tls === undefined ? wasClosed : wasClosedAfterHandshake
