@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream'
 import { containErrors } from '../../base/contain-errors.js'
 import { SocketPeer } from '../../net/rpc/call-context.js'
 import { Exchange, type Fields, type Handshake } from './exchange.js'
+import { respondAfterHalfClose } from './half-close.js'
 import { decliningResponse, UpgradableRequest } from './upgrades.js'
 
 /** Clients that take longer to send their request headers are disconnected. */
@@ -60,6 +61,7 @@ export class Http1Server {
       if (response === undefined) socket.destroy()
       else respond(request, response, { request, socket, head })
     })
+    respondAfterHalfClose(this.#server)
     // Node starts checking timeouts on `listening`, which this server would otherwise never emit.
     this.#server.emit('listening')
   }
