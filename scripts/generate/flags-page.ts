@@ -1,5 +1,6 @@
 import { allCommands, commandTree } from '../../src/cli/command-line.js'
 import { ignoredFlagNames, unsupportedFlags } from '../../src/member/configuration/etcd-flags.js'
+import { gateFlags, renamedFlags } from '../../src/member/configuration/old-names.js'
 import type { Setting } from '../../src/member/configuration/setting.js'
 import { settingNames, settings } from '../../src/member/configuration/settings.js'
 
@@ -21,7 +22,7 @@ metastore --help
 
 | Source | Example | Notes |
 | --- | --- | --- |
-| Flag | \`--data-dir /var/lib/metastore\` | One dash or two. If a flag is repeated, the last value is used. |
+| Flag | \`--data-dir /var/lib/metastore\` | One dash or two. If a flag is repeated, the last value is used; only \`--feature-gates\` adds up. |
 | Environment variable | \`ETCD_DATA_DIR=/var/lib/metastore\` | \`ETCD_\` and the flag name in upper case, with \`_\` for \`-\`. An empty variable is treated as unset. |
 | Configuration file | \`data-dir: /var/lib/metastore\` | Selected with \`--config-file\` or \`ETCD_CONFIG_FILE\`. Keys are flag names. |
 
@@ -31,10 +32,24 @@ replaces both: other flags and variables are then ignored, each with a warning.
 - Durations use Go syntax, such as \`300ms\`, \`90s\` or \`1h30m\`. In a file, a \`<duration>\` without a
   unit is in nanoseconds, as in etcd.
 - A boolean flag without a value is \`true\`. Use \`--flag=false\` to disable it.
-- A file can use etcd's \`client-transport-security\`, \`peer-transport-security\` and
-  \`socket-options\` sections.
-- An invalid value, an unknown flag or an unknown key in the file makes the server exit with code 2.
-  An unknown \`ETCD_*\` variable only causes a warning.`
+- An invalid value or an unknown flag makes the server exit with code 2. An unknown \`ETCD_*\` variable
+  or file key causes a warning that suggests the nearest name.
+
+## Configuration file
+
+The file is YAML or JSON, and is read as etcd reads it:
+
+- It can use the \`client-transport-security\`, \`peer-transport-security\` and \`socket-options\`
+  sections. Their keys override top-level keys for the same flag, such as \`peer-cert-file\`, which
+  etcd ignores.
+- Keys are case-insensitive. A key without a value, or with \`""\`, is unset. The last value of a
+  repeated key is used, and only the first YAML document is read, both with a warning.
+- Booleans can be \`yes\`, \`no\`, \`on\` or \`off\`, and integers can be written like \`8e+09\`. Anchors
+  and merge keys work.
+
+It can be saved as UTF-8, UTF-16 or UTF-32, with any line endings, and indented with tabs. In other
+encodings, only comments can contain non-ASCII characters. A file that has keys but no known one is
+rejected.`
 
 /** Renders the flag reference from the same definitions as `--help`. */
 export function flagsPage(): string {
@@ -65,12 +80,23 @@ function otherSections(): string[] {
     'These flags from earlier releases are accepted with a warning.',
     flagTable('Deprecated:'),
     '## Ignored etcd flags',
-    'These etcd flags are accepted and have no effect. A warning at startup lists those that are set.',
+    'These etcd flags are accepted and have no effect. A warning at startup lists those that are set.\n' +
+      '`--enable-v2` has its own warning, because clients of the v2 API stop working.',
     ignoredFlagNames.map((name) => `- ${code(`--${name}`)}`).join('\n'),
+    '## Renamed etcd flags',
+    'The names from etcd 3.4 to 3.6 work as flags, variables and file keys. As in etcd, passing both an\n' +
+      'experimental flag and its successor is an error. Otherwise a flag overrides a variable, and the\n' +
+      'present name overrides the old one with a warning.',
+    table(
+      ['Old name', 'Present name'],
+      [
+        ...[...renamedFlags].map(([old, name]) => [code(`--${old}`), code(`--${name}`)]),
+        ...[...gateFlags].map(([old, gate]) => [code(`--${old}`), `Feature gate ${code(gate)}`]),
+      ],
+    ),
     '## Rejected etcd flags',
     'These flags enable etcd features that metastore does not support, so the server exits with an\n' +
-      'error unless the value is empty or disables the feature. All `--experimental-*` flags are\n' +
-      'rejected too.',
+      'error unless the value is empty or disables the feature.',
     table(
       ['Flag', 'Accepted value'],
       [...unsupportedFlags].map(([name, [off]]) => [

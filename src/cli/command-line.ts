@@ -4,12 +4,11 @@ import { excerpt, quote } from '../base/quoting.js'
 import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import {
   type ConfigurationSources,
-  isOtherFlag,
-  isSettingName,
+  obsoleteFlagNames,
   readConfiguration,
   type ServerSetup,
-  unsupportedProblem,
 } from '../member/configuration/index.js'
+import { fromGoSyntax } from './go-flags.js'
 import { serverFlags } from './server-flags.js'
 import { type CommandDefinition, subcommands } from './subcommands.js'
 
@@ -61,6 +60,7 @@ export function commandTree(firstWord?: string): Command {
     .helpOption(false)
     .enablePositionalOptions()
   for (const option of serverFlags) root.addOption(option)
+  for (const name of obsoleteFlagNames) root.addOption(new Option(`--${name} [value]`).hideHelp())
   root.addOption(new Option('--version', 'Print the version and exit').helpGroup('General:'))
   root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
   for (const definition of subcommands) {
@@ -112,6 +112,9 @@ export function readInvocation({ words, environment, readFile }: InvocationSourc
   if (isHelp) return printHelp(command)
   if (command !== root) return readSubcommand(command, words)
   const [stray] = root.args
+  if (stray !== undefined && root.getOptionValue('config') !== undefined) {
+    throw configurationError('--config: unknown flag (did you mean --config-file?)')
+  }
   if (stray !== undefined) {
     // Without `--`, npm consumes the flag names and passes on only their values.
     const problem =
@@ -139,11 +142,8 @@ function parse(root: Command, words: readonly string[]): { command: Command; isH
       command = child
     })
   }
-  const flagWords = beforeTerminator(words)
   try {
-    root.parse([...flagWords.map(withTwoDashes), ...words.slice(flagWords.length)], {
-      from: 'user',
-    })
+    root.parse(fromGoSyntax(words, root), { from: 'user' })
     return { command, isHelp: false }
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
@@ -226,14 +226,6 @@ function beforeTerminator(words: readonly string[]): readonly string[] {
   return words.includes('--') ? words.slice(0, words.indexOf('--')) : words
 }
 
-/** Scripts for etcd often write `-data-dir=x`. */
-function withTwoDashes(word: string): string {
-  const name = /^-([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1]
-  if (name === undefined) return word
-  const known = isSettingName(name) || isOtherFlag(name)
-  return known || ['config-file', 'version', 'help'].includes(name) ? `-${word}` : word
-}
-
 /** Address flags that users may know from other servers. */
 const addressFlags: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
 
@@ -247,11 +239,8 @@ function problemOf({ code, message }: CommanderError, command: Command): string 
   if (flag === undefined) return named
   if (code === 'commander.optionMissingArgument') return `${excerpt(flag)}: requires a value`
   if (optionOf(command, flag)?.isBoolean()) return `${flag}: does not take a value`
-  if (takesServerFlags(command)) {
-    if (isOtherFlag(flag.replace(/^-+/, ''))) return unsupportedProblem(flag)
-    if (addressFlags.has(flag)) {
-      return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
-    }
+  if (takesServerFlags(command) && addressFlags.has(flag)) {
+    return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
   }
   const hint = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
   return `${excerpt(flag)}: unknown flag${hint}`

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { hasCode, messageOf } from '../base/errors.js'
+import { readConfigText } from '../member/configuration/index.js'
 import { type Invocation, readInvocation, type Subcommand } from './command-line.js'
 import { printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
@@ -11,8 +11,11 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   const { argv, env, stdout, stderr } = process
   let invocation: Invocation
   try {
-    const readFile = (path: string) => readFileSync(path, 'utf8')
-    invocation = readInvocation({ words: argv.slice(2), environment: env, readFile })
+    invocation = readInvocation({
+      words: argv.slice(2),
+      environment: env,
+      readFile: readConfigText,
+    })
     if (invocation.kind === 'subcommand') {
       await runSubcommand(invocation, process)
       return exitCodes.ok

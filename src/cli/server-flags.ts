@@ -27,8 +27,11 @@ export const serverFlags: readonly Option[] = [
 function settingFlag(name: SettingName): Option {
   const setting: Setting<unknown> = settings[name]
   const byDefault = setting.defaultNote ?? setting.defaultText
-  return new Option(
+  const option = new Option(
     `--${name} ${setting.placeholder}`,
     `${setting.description} (default: ${byDefault})`,
   ).helpGroup(setting.group)
+  // The only flag whose repetitions add up in etcd.
+  if (name !== 'feature-gates') return option
+  return option.argParser((text, earlier?: string) => (earlier ? `${earlier},${text}` : text))
 }

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { configurationError } from '../base/errors.js'
 import { escapeControls, excerpt } from '../base/quoting.js'
-import { readConfiguration } from '../member/configuration/index.js'
+import { readConfigText, readConfiguration } from '../member/configuration/index.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from '../member/restore.js'
 import { findRecords } from '../member/restore-topics.js'
 import { recordsPathOf, SavedTopics } from '../topics/backup/index.js'
@@ -26,8 +25,7 @@ export async function restoreSnapshot(
   { env, stdout, stderr }: CommandProcess,
 ): Promise<void> {
   const progress = new ProgressLine(stderr)
-  const readFile = (file: string) => readFileSync(file, 'utf8')
-  const { configuration } = readConfiguration({ flags, environment: env, readFile })
+  const { configuration } = readConfiguration({ flags, environment: env, readFile: readConfigText })
   const bumpRevision = flags.get('bump-revision')
   const raise = Number(bumpRevision ?? defaultRaise)
   if (!Number.isSafeInteger(raise) || raise < 0) {

@@ -1,8 +1,7 @@
-import { deprecationWarning, isDeprecatedFlag } from './deprecated.js'
-import type { RawValue } from './settings.js'
-
-/** Values of deprecated flags and of ignored or unsupported etcd flags, by flag name. */
-export type OtherFlagValues = ReadonlyMap<string, RawValue>
+import { deprecatedSettings, deprecationWarning, isDeprecatedFlag } from './deprecated.js'
+import { ignoredGates } from './feature-gates.js'
+import { type GivenValues, gateFlags, presentName, renamedFlags } from './old-names.js'
+import { isSettingName, type RawValue, settingNames, settings } from './settings.js'
 
 /**
  * Flags that are accepted and ignored because they tune parts of etcd that do not exist here. Flags
@@ -25,6 +24,7 @@ const ignored: ReadonlySet<string> = new Set([
   'discovery-keepalive-timeout',
   'discovery-key',
   'discovery-password',
+  'discovery-proxy',
   'discovery-request-timeout',
   'discovery-user',
   'distributed-tracing-address',
@@ -54,14 +54,44 @@ const ignoredSwitches: ReadonlySet<string> = new Set([
   'disable-log-sampling',
   'discovery-insecure-skip-tls-verify',
   'discovery-insecure-transport',
+  'enable-distributed-tracing',
   'enable-pprof',
   'memory-mlock',
+  'next-cluster-version-compatible',
   'peer-skip-client-san-verification',
   'pre-vote',
   'socket-reuse-address',
   'stop-grpc-service-on-defrag',
   'txn-mode-write-with-shared-buffer',
   'unsafe-no-fsync',
+])
+
+/** Flags from before etcd 2.0, which etcd itself ignores. They take a value only after `=`. */
+export const obsoleteFlagNames: readonly string[] = [
+  'cluster-active-size',
+  'cluster-remove-delay',
+  'cluster-sync-interval',
+  'config',
+  'force',
+  'max-result-buffer',
+  'max-retry-attempts',
+  'peer-election-timeout',
+  'peer-heartbeat-interval',
+  'retry-interval',
+  'snapshot',
+  'test.coverprofile',
+  'test.outputdir',
+  'v',
+  'vv',
+]
+
+const useV3 = 'the v2 API is not served, as in etcd 3.6 and later; clients must use the v3 API'
+
+/** Ignored flags that a user may rely on, each with the advice for a warning of its own. */
+const droppedFeatures: ReadonlyMap<string, string> = new Map([
+  ['config', 'to read a configuration file, use --config-file'],
+  ['enable-v2', useV3],
+  ['experimental-enable-v2v3', useV3],
 ])
 
 /**
@@ -72,27 +102,22 @@ const unsupported: ReadonlyMap<string, readonly string[]> = new Map([
   ['client-cert-allowed-cn', []],
   ['discovery', []],
   ['discovery-endpoints', []],
-  ['discovery-proxy', []],
   ['discovery-srv', []],
   ['discovery-srv-name', []],
   ['discovery-token', []],
   ['peer-client-cert-file', []],
   ['peer-client-key-file', []],
-  ['proxy', ['off']],
+  ['proxy', ['off', 'false']],
 ])
 
 /** Boolean flags for unsupported features. Only `false` is accepted. */
-const unsupportedSwitches: ReadonlySet<string> = new Set([
-  'compact-hash-check-enabled',
-  'enable-distributed-tracing',
-  'enable-log-rotation',
-  'enable-v2',
-  'initial-corrupt-check',
-])
+const unsupportedSwitches: ReadonlySet<string> = new Set(['enable-log-rotation'])
 
 const falseTexts = ['0', 'f', 'F', 'false', 'FALSE', 'False']
 
-export const ignoredFlagNames: readonly string[] = [...ignored, ...ignoredSwitches].sort()
+export const ignoredFlagNames: readonly string[] = [
+  ...new Set([...ignored, ...ignoredSwitches, ...obsoleteFlagNames, ...droppedFeatures.keys()]),
+].sort()
 
 /** All unsupported flags, each with the values that disable its feature. */
 export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
@@ -100,71 +125,96 @@ export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map(
   ...[...unsupportedSwitches].map((name) => [name, ['false']] as const),
 ])
 
-/** Ignored and unsupported flags, split by whether they take a value. */
+const otherFlags: ReadonlySet<string> = new Set([
+  ...ignoredFlagNames,
+  ...unsupportedFlags.keys(),
+  ...renamedFlags.keys(),
+  ...gateFlags.keys(),
+])
+
+/** Every name that is accepted as a flag, variable or file key, except `config-file`. */
+export const knownFlagNames: readonly string[] = [
+  ...settingNames,
+  ...otherFlags,
+  ...Object.keys(deprecatedSettings),
+]
+
+/** etcd's flags that are neither settings nor obsolete, split by whether they take a value. */
 export const otherFlagNames: {
   readonly withValue: readonly string[]
   readonly switches: readonly string[]
 } = {
-  withValue: [...ignored, ...unsupported.keys()],
-  switches: [...ignoredSwitches, ...unsupportedSwitches],
+  withValue: [...otherFlags].filter((name) => !isSwitch(name) && !obsoleteFlagNames.includes(name)),
+  switches: [...otherFlags].filter(isSwitch),
 }
 
-/**
- * Whether this is a recognized flag that is not a setting: either deprecated, or from any etcd
- * version.
- */
-export function isOtherFlag(name: string): boolean {
-  return (
-    isDeprecatedFlag(name) ||
-    ignored.has(name) ||
-    ignoredSwitches.has(name) ||
-    unsupported.has(name) ||
-    unsupportedSwitches.has(name) ||
-    name.startsWith('experimental-')
-  )
+/** Whether the flag is boolean. */
+export function isSwitch(flag: string): boolean {
+  const name = presentName(flag)
+  if (isSettingName(name)) return settings[name].placeholder === '[boolean]'
+  const sets = [ignoredSwitches, unsupportedSwitches, gateFlags]
+  return name === 'enable-v2' || sets.some((set) => set.has(name))
 }
 
 /**
  * Returns an error for each unsupported flag. Ignoring them would be unsafe, because users rely on
  * the features.
  */
-export function unsupportedFlagProblems(values: OtherFlagValues): string[] {
+export function unsupportedFlagProblems(values: GivenValues): string[] {
   return [...values]
-    .filter(
-      ([name, { text }]) =>
-        !isIgnored(name) && !isDeprecatedFlag(name) && !turnsFeatureOff(name, text),
-    )
-    .map(([, { origin }]) => unsupportedProblem(origin))
+    .filter(([name, { text }]) => unsupportedFlags.has(name) && !turnsFeatureOff(name, text))
+    .map(([name, { origin }]) => unsupportedProblem(name, origin))
 }
 
 /**
- * Returns at most one warning that lists all ignored flags. `file` is the configuration file that
- * set them.
+ * Returns at most one warning that lists all ignored flags and feature gates. `file` is the
+ * configuration file that set them.
  */
-export function ignoredFlagsWarning(values: OtherFlagValues, file?: string): string[] {
-  const given = [...values].filter(([name]) => isIgnored(name))
-  if (given.length === 0) return []
-  const names = given.map(([name, { origin }]) => (file === undefined ? origin : name)).join(', ')
+export function ignoredFlagsWarning(values: GivenValues, file?: string): string[] {
   const place = file === undefined ? '' : ` in ${file}`
-  return [`ignoring etcd settings that have no effect in metastore: ${names}${place}`]
+  const labelOf = ({ origin }: RawValue) => origin.slice(0, origin.length - place.length)
+  const names = [...values]
+    .filter(([name, { text }]) => isIgnored(name) && text !== '')
+    .map(([, value]) => labelOf(value))
+  const gates = ignoredGates(values.get('feature-gates')?.text ?? '')
+  names.push(...gates.map((gate) => `feature gate ${gate}`))
+  if (names.length === 0) return []
+  return [`ignoring etcd settings that have no effect in metastore: ${names.join(', ')}${place}`]
+}
+
+/** One warning for each flag that enables a feature that etcd itself has dropped. */
+export function droppedFeatureWarnings(values: GivenValues): string[] {
+  return [...values]
+    .filter(([name, { text }]) => droppedFeatures.has(name) && !turnsFeatureOff(name, text))
+    .map(([name, { origin }]) => `${origin} has no effect: ${droppedFeatures.get(name)}`)
 }
 
 /** One warning for each deprecated flag. */
-export function deprecatedFlagWarnings(values: OtherFlagValues): string[] {
+export function deprecatedFlagWarnings(values: GivenValues): string[] {
   return [...values]
     .filter(([name]) => isDeprecatedFlag(name))
     .map(([, { origin }]) => deprecationWarning(origin, '--row-cache-bytes'))
 }
 
 function isIgnored(name: string): boolean {
-  return ignored.has(name) || ignoredSwitches.has(name)
+  return ignoredFlagNames.includes(name) && !droppedFeatures.has(name)
 }
 
 function turnsFeatureOff(name: string, text: string): boolean {
-  const harmless = unsupportedSwitches.has(name) ? falseTexts : (unsupported.get(name) ?? [])
+  const harmless = isSwitch(name) ? falseTexts : (unsupported.get(name) ?? [])
   return text === '' || harmless.includes(text)
 }
 
-export function unsupportedProblem(origin: string): string {
-  return `${origin}: this etcd setting is not supported by metastore`
+/** What to do instead of using an unsupported flag. */
+const alternatives: ReadonlyMap<string, string> = new Map([
+  [
+    'client-cert-allowed-cn',
+    'use allowed-hostname, or enable auth, which takes the CN as the user',
+  ],
+  ['proxy', 'the v2 proxy was removed in etcd 3.6, so give clients the URLs of the members'],
+])
+
+function unsupportedProblem(name: string, origin: string): string {
+  const advice = alternatives.has(name) ? `; ${alternatives.get(name)}` : ''
+  return `${origin}: this etcd setting is not supported by metastore${advice}`
 }

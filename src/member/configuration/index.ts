@@ -1,3 +1,4 @@
+export { readConfigText } from './config-file.js'
 export {
   type BackupConfiguration,
   type Configuration,
@@ -8,7 +9,7 @@ export {
   type TlsConfiguration,
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
-export { isOtherFlag, otherFlagNames, unsupportedProblem } from './etcd-flags.js'
+export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
 export type { Setting } from './setting.js'
 export {
   isSettingName,

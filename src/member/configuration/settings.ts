@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { type FeatureGate, featureGates } from './feature-gates.js'
 import { listenerSettings } from './listener-settings.js'
 import { securitySettings } from './security-settings.js'
 import { type Setting, SettingGroup } from './setting.js'
@@ -9,8 +10,6 @@ import {
   duration,
   durationOrZero,
   emptyOr,
-  type FeatureGate,
-  featureGates,
   integer,
   oneOf,
   quotaBytes,
@@ -324,7 +323,7 @@ export const settings = {
     description:
       'Comma-separated feature gates. LeaseCheckpoint preserves remaining lease TTLs across leader changes ' +
       '(LeaseCheckpointPersist adds nothing to it). InitialCorruptCheck compares data with peers before serving. ' +
-      'CompactHashCheck enables --compact-hash-check-time. Other etcd gates can only be set to false',
+      'CompactHashCheck enables --compact-hash-check-time. AllAlpha enables all of these. Other etcd gates have no effect',
     defaultText: '',
     defaultNote: 'CompactHashCheck=true',
     schema: featureGates(),

@@ -178,65 +178,6 @@ function openSslName(name: string): string {
     .replaceAll('_', '-')
 }
 
-/** The feature gates that have an effect. */
-export type FeatureGate = (typeof supported)[number]
-
-const supported = [
-  'CompactHashCheck',
-  'InitialCorruptCheck',
-  'LeaseCheckpoint',
-  'LeaseCheckpointPersist',
-] as const
-const onByDefault: readonly FeatureGate[] = ['CompactHashCheck']
-
-/** etcd feature gates for unsupported features. They can only be disabled. */
-const onlyOff: readonly string[] = [
-  'AllAlpha',
-  'AllBeta',
-  'FastLeaseKeepAlive',
-  'PriorityRequest',
-  'SetMemberLocalAddr',
-  'StopGRPCServiceOnDefrag',
-  'TxnModeWriteWithSharedBuffer',
-]
-
-/**
- * Parses `Gate=true,Gate=false` into the set of enabled gates. The last value of a repeated gate
- * wins.
- */
-export function featureGates(): ValueSchema<ReadonlySet<FeatureGate>> {
-  return readWith(parse)
-}
-
-/** Returns the enabled gates or an error message. */
-function parse(text: string): ReadonlySet<FeatureGate> | string {
-  const on = new Set<FeatureGate>(onByDefault)
-  for (const part of text.split(',').map((each) => each.trim())) {
-    if (part === '') continue
-    const problem = readGate(part, on)
-    if (problem !== undefined) return problem
-  }
-  return on.has('LeaseCheckpointPersist') && !on.has('LeaseCheckpoint')
-    ? 'LeaseCheckpointPersist requires LeaseCheckpoint=true'
-    : on
-}
-
-function readGate(part: string, on: Set<FeatureGate>): string | undefined {
-  const at = part.indexOf('=')
-  const name = part.slice(0, at < 0 ? undefined : at).trim()
-  const read = readValue(booleanValue(), at < 0 ? '' : part.slice(at + 1).trim())
-  if ('problem' in read) return 'must be of the form Gate=true,Gate=false'
-  const { value } = read
-  const gate = supported.find((each) => each === name)
-  if (gate !== undefined) {
-    if (value) on.add(gate)
-    else on.delete(gate)
-    return undefined
-  }
-  if (!onlyOff.includes(name)) return `${excerpt(name)} is not a feature gate`
-  return value ? `feature gate ${name} is not supported by metastore` : undefined
-}
-
 export interface AuthTokenConfiguration {
   /** Undefined for simple tokens, which the members store. */
   readonly jwt: JwtConfiguration | undefined

@@ -10,6 +10,8 @@ describe('reports the problem and its origin in one line', () => {
     ['--nam x', '--nam: unknown flag (did you mean --name?)'],
     ['--zzz=3', '--zzz: unknown flag'],
     ['-x', '-x: unknown flag'],
+    ['--experimental-anything x', '--experimental-anything: unknown flag'],
+    ['--config etcd.yaml', '--config: unknown flag (did you mean --config-file?)'],
     ['serve', '"serve": unknown command (expected snapshot, mirror or topic)'],
     [
       '--port 80',
@@ -43,7 +45,10 @@ describe('reports the problem and its origin in one line', () => {
       ['LeaseCheckpoint', 'must be of the form Gate=true,Gate=false'],
       ['LeaseCheckpoint=yes', 'must be of the form Gate=true,Gate=false'],
       ['LeaseCheckpoint=true,Other=false', 'Other is not a feature gate'],
-      ['AllBeta=true', 'feature gate AllBeta is not supported by metastore'],
+      [
+        'leasecheckpoint=1',
+        'leasecheckpoint is not a feature gate (did you mean LeaseCheckpoint?)',
+      ],
       ['LeaseCheckpointPersist=true', 'LeaseCheckpointPersist requires LeaseCheckpoint=true'],
     ].map(([text, problem]) => [
       `--feature-gates ${text}`,
@@ -178,7 +183,7 @@ describe('reports the problem and its origin in one line', () => {
       '--auth-token jwt,sign-method=ES256,ttl=5',
       '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
     ],
-    ...['discovery', 'peer-client-cert-file', 'experimental-anything'].map((flag) => [
+    ...['discovery', 'peer-client-cert-file'].map((flag) => [
       `--${flag} x`,
       `--${flag}: ${unsupported}`,
     ]),
@@ -269,7 +274,10 @@ describe('reports the problem and its origin in one line', () => {
   test.each([
     ['engine: disk', 'engine in etcd.yaml: must be one of memory, level, not "disk"'],
     ['name: [a]', 'name in etcd.yaml: must be a single value'],
-    ['nam: a', 'nam in etcd.yaml: unknown setting'],
+    [
+      'nam: a',
+      '--config-file etcd.yaml: contains no known setting; its first key is nam (did you mean name?)',
+    ],
     ['discovery-srv: a', `discovery-srv in etcd.yaml: ${unsupported}`],
     [
       'client-transport-security:\n  cert-file: x',
@@ -277,8 +285,8 @@ describe('reports the problem and its origin in one line', () => {
     ],
     ['- name', '--config-file etcd.yaml: must contain settings of the form "name: value"'],
     [
-      'name: a\nname: b',
-      '--config-file etcd.yaml: invalid YAML: Map keys must be unique at line 2, column 1',
+      'name: a\nname',
+      '--config-file etcd.yaml: invalid YAML: Implicit map keys need to be followed by map values at line 2, column 1',
     ],
   ])('in a file: %s', (file, message) => {
     expect(rejection({ words: fromFile, file })).toBe(message)

@@ -1,0 +1,186 @@
+// Maps the keys and values of etcd's configuration file to flags.
+
+import { configurationError, messageOf } from '../../base/errors.js'
+import { excerpt } from '../../base/quoting.js'
+import { readTextFile } from '../../base/text-file.js'
+import { isSwitch, knownFlagNames } from './etcd-flags.js'
+import { parseGoInteger } from './go-syntax.js'
+import { type GivenValues, presentName } from './old-names.js'
+import type { Setting } from './setting.js'
+import { isSettingName, type RawValue, settings } from './settings.js'
+import { suggestion } from './suggestion.js'
+import { readValue } from './values.js'
+import { parseYaml, type YamlMap, type YamlValue } from './yaml-document.js'
+
+const maxFileBytes = 1024 * 1024
+const maxWarnings = 50
+
+export interface FileValues {
+  readonly values: GivenValues
+  /** One line for each value of the wrong shape. */
+  readonly problems: readonly string[]
+  /** One line for each unknown or repeated key. */
+  readonly warnings: readonly string[]
+}
+
+/** Maps each key to its flag or to a nested section. */
+type Section = ReadonlyMap<string, string | Section>
+
+/** Any flag that starts with `prefix` can be written in the section, without the prefix. */
+function securitySection(prefix: string, certificatePrefix: string): Section {
+  const flags = knownFlagNames.filter((name) => name.startsWith(prefix))
+  return new Map([
+    ...flags.map((name) => [name.slice(prefix.length), name] as const),
+    ['allowed-cn', `${certificatePrefix}allowed-cn`],
+    ['allowed-hostname', `${certificatePrefix}allowed-hostname`],
+    ['skip-client-san-verification', 'peer-skip-client-san-verification'],
+  ])
+}
+
+const topLevel: Section = new Map<string, string | Section>([
+  ...knownFlagNames.map((name) => [name, name] as const),
+  ['client-transport-security', securitySection('', 'client-cert-')],
+  ['peer-transport-security', securitySection('peer-', 'peer-cert-')],
+  [
+    'socket-options',
+    new Map(['reuse-address', 'reuse-port'].map((key) => [key, `socket-${key}`] as const)),
+  ],
+  [
+    'discovery-config',
+    new Map<string, string | Section>([
+      ['token', 'discovery-token'],
+      ['client', new Map([['endpoints', 'discovery-endpoints']])],
+    ]),
+  ],
+])
+
+/** Reads a configuration file from disk, in any Unicode encoding. */
+export function readConfigText(path: string): string {
+  return readTextFile(path, maxFileBytes)
+}
+
+/**
+ * Reads a YAML or JSON file. As in etcd, keys are case-insensitive, and unknown ones are skipped.
+ * @throws MetastoreError `configuration-invalid` if the file is unreadable or is not a
+ * configuration file
+ */
+export function readConfigFile(file: RawValue, readFile: (path: string) => string): FileValues {
+  const fail = (problem: string, cause?: unknown) =>
+    configurationError(`${file.origin} ${file.text}: ${problem}`, cause)
+  const attempt = <T>(prefix: string, step: () => T): T => {
+    try {
+      return step()
+    } catch (error) {
+      throw fail(prefix + messageOf(error), error)
+    }
+  }
+  const text = attempt('cannot be read: ', () => readFile(file.text))
+  const { contents, warnings } = attempt('', () => parseYaml(text))
+  if (contents !== null && !(contents instanceof Map)) {
+    throw fail('must contain settings of the form "name: value"')
+  }
+  const reading = new FileReading(file.text)
+  for (const warning of warnings) reading.warn(() => `${file.text}: ${warning}`)
+  if (contents !== null && contents.size > 0) {
+    const names = [...contents.keys()].map(nameOf)
+    // Probably another program's file, or settings nested under a key such as `etcd`.
+    if (!names.some((name) => topLevel.has(name.toLowerCase()))) {
+      const [first = ''] = names
+      const hint = suggestion(first, topLevel.keys())
+      throw fail(`contains no known setting; its first key is ${excerpt(first)}${hint}`)
+    }
+    reading.add(contents, topLevel, '')
+  }
+  return reading
+}
+
+class FileReading implements FileValues {
+  readonly values = new Map<string, RawValue>()
+  readonly problems: string[] = []
+  readonly warnings: string[] = []
+  readonly #path: string
+
+  constructor(path: string) {
+    this.#path = path
+  }
+
+  warn(message: () => string): void {
+    const { warnings } = this
+    if (warnings.length < maxWarnings) warnings.push(message())
+    else warnings[maxWarnings] = `${this.#path}: further warnings are omitted`
+  }
+
+  /** `parent` is the path of the section, with a trailing dot. */
+  add(map: YamlMap, section: Section, parent: string): void {
+    for (const [key, value] of map) {
+      const name = nameOf(key)
+      const lowerCase = name.toLowerCase()
+      const origin = `${parent}${excerpt(name)} in ${this.#path}`
+      const target = section.get(lowerCase)
+      if (target === undefined) {
+        this.warn(() => `${origin} has no effect: unknown setting${hintFor(lowerCase, section)}`)
+      } else if (name !== lowerCase && map.has(lowerCase)) {
+        this.warn(() => `${origin} has no effect: ${lowerCase} is also set`)
+      } else if (typeof target === 'string') this.#addValue(target, value, origin, parent !== '')
+      else if (value instanceof Map) this.add(value, target, `${parent}${name}.`)
+      else if (value !== null) this.problems.push(`${origin}: must be a map of settings`)
+    }
+  }
+
+  #addValue(flag: string, value: YamlValue, origin: string, isNested: boolean): void {
+    const name = presentName(flag)
+    const setting: Setting<unknown> | undefined = isSettingName(name) ? settings[name] : undefined
+    const isList = Array.isArray(value) && (setting === undefined || setting.isList === true)
+    const items: readonly YamlValue[] = isList ? value : [value]
+    if (items.some((item) => item !== null && typeof item !== 'string')) {
+      this.problems.push(`${origin}: must be ${isList ? 'a list of values' : 'a single value'}`)
+      return
+    }
+    const written = items.filter((item) => item !== null).join(',')
+    // Templates write "" for unset values, but an empty token yields different IDs.
+    if (written === '' && !(name === 'initial-cluster-token' && value === '')) return
+    let text = written
+    if (setting !== undefined) text = inFlagSyntax(setting, written)
+    else if (isSwitch(name)) text = yamlBoolean(written) ?? written
+    // etcd reads TLS settings only from their sections, so these override top-level keys.
+    const earlier = this.values.get(flag)
+    const given = { text, origin }
+    const [used, unused] = isNested || earlier === undefined ? [given, earlier] : [earlier, given]
+    this.values.set(flag, used)
+    if (unused !== undefined && unused.text !== used.text) {
+      this.warn(() => `${unused.origin} has no effect: ${used.origin} overrides it`)
+    }
+  }
+}
+
+function nameOf(key: unknown): string {
+  return typeof key === 'string' ? key : '?'
+}
+
+/** A common mistake is to write the flag's full name inside a section. */
+function hintFor(name: string, section: Section): string {
+  const key = [...section].find(([, flag]) => flag === name)?.[0]
+  return suggestion(key ?? name, section.keys())
+}
+
+/** Rewrites the YAML 1.1 forms of booleans and numbers, unless the setting accepts the text. */
+function inFlagSyntax(setting: Setting<unknown>, text: string): string {
+  const accepts = (each: string) => 'value' in readValue(setting.schema, each)
+  if (accepts(text)) return text
+  const unit = setting.placeholder === '<duration>' ? 'ns' : (setting.fileNumberUnit ?? '')
+  const integer = yamlInteger(text)
+  const rewritten = integer === undefined ? yamlBoolean(text) : integer + unit
+  return rewritten !== undefined && accepts(rewritten) ? rewritten : text
+}
+
+function yamlBoolean(text: string): string | undefined {
+  if (/^(y|yes|on)$/i.test(text)) return 'true'
+  return /^(n|no|off)$/i.test(text) ? 'false' : undefined
+}
+
+/** Includes whole numbers in floating-point notation, because Helm renders 8e9 as `8e+09`. */
+function yamlInteger(text: string): string | undefined {
+  const isFloat = /^[-+]?[0-9]{1,20}(\.[0-9]{0,20})?([eE][-+]?[0-9]{1,2})?$/.test(text)
+  const isWhole = isFloat && Number.isInteger(Number(text))
+  return (parseGoInteger(text) ?? (isWhole ? BigInt(Number(text)) : undefined))?.toString()
+}

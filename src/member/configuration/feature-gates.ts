@@ -1,0 +1,67 @@
+import { excerpt } from '../../base/quoting.js'
+import { suggestion } from './suggestion.js'
+import { booleanValue, readValue, readWith, type ValueSchema } from './values.js'
+
+/** The feature gates that have an effect. */
+export type FeatureGate = (typeof implemented)[number]
+
+/** All are alpha gates in etcd, so `AllAlpha=true` enables them. */
+const implemented = [
+  'CompactHashCheck',
+  'InitialCorruptCheck',
+  'LeaseCheckpoint',
+  'LeaseCheckpointPersist',
+] as const
+
+/** Gates that tune parts of etcd that do not exist here. */
+const ignored: readonly string[] = [
+  'AllBeta',
+  'FastLeaseKeepAlive',
+  'PriorityRequest',
+  'SetMemberLocalAddr',
+  'StopGRPCServiceOnDefrag',
+  'TxnModeWriteWithSharedBuffer',
+]
+
+const gateNames: readonly string[] = [...implemented, ...ignored, 'AllAlpha']
+
+/** Parses `Gate=true,Gate=false` into the set of enabled gates. */
+export function featureGates(): ValueSchema<ReadonlySet<FeatureGate>> {
+  return readWith((text) => {
+    const given = readGates(text)
+    if (typeof given === 'string') return given
+    const isOn = (gate: FeatureGate) =>
+      given.get(gate) ?? (gate === 'CompactHashCheck' || given.get('AllAlpha') === true)
+    return isOn('LeaseCheckpointPersist') && !isOn('LeaseCheckpoint')
+      ? 'LeaseCheckpointPersist requires LeaseCheckpoint=true'
+      : new Set(implemented.filter(isOn))
+  })
+}
+
+/** Returns the gates that `text` sets, or none if it is invalid. */
+export function givenGates(text: string): ReadonlyMap<string, boolean> {
+  const given = readGates(text)
+  return typeof given === 'string' ? new Map() : given
+}
+
+/** Returns the gates that `text` enables and that have no effect. */
+export function ignoredGates(text: string): string[] {
+  const given = givenGates(text)
+  return ignored.filter((gate) => given.get(gate))
+}
+
+/** The last value of a repeated gate wins. Returns an error message if the text is invalid. */
+function readGates(text: string): ReadonlyMap<string, boolean> | string {
+  const given = new Map<string, boolean>()
+  for (const part of text.split(',')) {
+    if (part.trim() === '') continue
+    const [name = '', value = '', ...rest] = part.split('=').map((each) => each.trim())
+    const read = readValue(booleanValue(), value)
+    if ('problem' in read || rest.length > 0) return 'must be of the form Gate=true,Gate=false'
+    if (!gateNames.includes(name)) {
+      return `${excerpt(name)} is not a feature gate${suggestion(name, gateNames)}`
+    }
+    given.set(name, read.value)
+  }
+  return given
+}

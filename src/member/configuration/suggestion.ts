@@ -1,0 +1,25 @@
+import { distance } from 'fastest-levenshtein'
+
+const maxEdits = 3
+
+/**
+ * Returns ` (did you mean NAME?)` for the candidate that `given` most likely misspells, or an empty
+ * string. `prefix` is common to all names, so it does not count as similarity.
+ */
+export function suggestion(given: string, candidates: Iterable<string>, prefix = ''): string {
+  const wanted = lettersOf(given.slice(prefix.length))
+  let best: string | undefined
+  let fewestEdits = Math.min(maxEdits, Math.ceil(wanted.length / 4)) + 1
+  for (const candidate of candidates) {
+    const letters = lettersOf(candidate.slice(prefix.length))
+    if (Math.abs(letters.length - wanted.length) >= fewestEdits) continue
+    const edits = distance(wanted, letters)
+    if (edits < fewestEdits) [best, fewestEdits] = [candidate, edits]
+  }
+  return best === undefined ? '' : ` (did you mean ${best}?)`
+}
+
+/** Makes `data_dir`, `dataDir` and `--data-dir` equal. */
+function lettersOf(name: string): string {
+  return name.toLowerCase().replace(/[^a-z0-9]/g, '')
+}
