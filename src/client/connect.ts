@@ -3,6 +3,7 @@ import { systemClock } from '../base/clock.js'
 import { configurationError, messageOf } from '../base/errors.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
+import { trusting } from '../net/tls/index.js'
 import type { ServerAddress } from './channel.js'
 import { type Client, textClient } from './client.js'
 import { RemoteStore, type RemoteStoreOptions } from './remote-store.js'
@@ -26,7 +27,7 @@ export interface ConnectOptions {
 
 /** PEM-encoded certificates and private key. */
 export interface ClientTlsOptions {
-  /** CA certificates for verifying servers. Defaults to Node's trusted CAs. */
+  /** Root or intermediate CA certificates for verifying servers. Defaults to Node's trusted CAs. */
   readonly ca?: string | Buffer
   /** The client certificate for mutual TLS. Requires {@link key}. */
   readonly cert?: string | Buffer
@@ -101,7 +102,7 @@ export function remoteStoreOptions(
 /** @throws MetastoreError `configuration-invalid` */
 function readTls({ ca, cert, key }: ClientTlsOptions): ConnectionOptions {
   try {
-    return { secureContext: createSecureContext({ ca, cert, key }) }
+    return { secureContext: createSecureContext({ ...trusting(ca), cert, key }) }
   } catch (error) {
     throw configurationError(`tls: ${messageOf(error)}`, error)
   }

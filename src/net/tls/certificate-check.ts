@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { commonNameOf, serialNumberOf } from './certificate-fields.js'
+import type { RevokedSerialNumbers } from './revocation-list.js'
 
 /** Additional restrictions on certificates signed by a trusted CA. */
 export interface CertificateCheck {
@@ -17,7 +18,7 @@ export interface CertificateCheck {
 export function problemOf(
   certificate: X509Certificate,
   { allowedCommonNames, allowedHosts }: CertificateCheck,
-  revokedSerialNumbers: ReadonlySet<bigint>,
+  revokedSerialNumbers: RevokedSerialNumbers,
 ): string | undefined {
   if (isRevoked(certificate, revokedSerialNumbers)) return 'has been revoked'
   if (allowedCommonNames !== undefined) {
@@ -33,7 +34,7 @@ export function problemOf(
 }
 
 /** Also true if an intermediate CA has been revoked. */
-function isRevoked(certificate: X509Certificate, serialNumbers: ReadonlySet<bigint>): boolean {
+function isRevoked(certificate: X509Certificate, serialNumbers: RevokedSerialNumbers): boolean {
   if (serialNumbers.size === 0) return false
   for (let each: X509Certificate | undefined = certificate; each !== undefined; ) {
     if (serialNumbers.has(serialNumberOf(each))) return true

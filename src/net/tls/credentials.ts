@@ -4,6 +4,12 @@ import { createSecureContext, type SecureContextOptions, type SecureVersion } fr
 import { configurationError, messageOf } from '../../base/errors.js'
 import type { Logger } from '../../base/logger.js'
 import { subjectText } from './certificate-fields.js'
+import {
+  maxRevocationListBytes,
+  type RevokedSerialNumbers,
+  readRevocationList,
+} from './revocation-list.js'
+import { trusting } from './trust.js'
 
 /** A file and the setting that specifies it, such as `--cert-file`. */
 export interface CredentialFile {
@@ -15,6 +21,9 @@ export interface CredentialFiles {
   /** The local certificate. Must be set together with {@link key}. */
   readonly certificate?: CredentialFile | undefined
   readonly key?: CredentialFile | undefined
+  /** Replaces {@link certificate} on outgoing connections. Must be set together with {@link clientKey}. */
+  readonly clientCertificate?: CredentialFile | undefined
+  readonly clientKey?: CredentialFile | undefined
   /** CAs trusted to sign the remote certificate. Defaults to Node's built-in CAs. */
   readonly authorities?: CredentialFile | undefined
   /** A certificate revocation list (CRL) in PEM or DER format. */
@@ -36,34 +45,27 @@ export const defaultProtocol: TlsProtocol = {
 
 /** The contents of the files. Each reload creates a new object. */
 export interface LoadedCredentials {
-  /** Usable for both clients and servers. */
+  /** For incoming connections. */
   readonly context: SecureContextOptions
-  readonly revokedSerialNumbers: ReadonlySet<bigint>
-  /** Expiry of the local certificate as Unix time in milliseconds, if there is one. */
+  /** For outgoing connections. */
+  readonly clientContext: SecureContextOptions
+  readonly revokedSerialNumbers: RevokedSerialNumbers
+  /** Earliest expiry of the local certificates as Unix time in milliseconds, if there are any. */
   readonly validUntilMs: number | undefined
 }
-
-type ReadRevocations = (file: Buffer) => ReadonlySet<bigint>
 
 /** Certificates and keys loaded from files that can be replaced at run time. */
 export class Credentials {
   readonly #files: CredentialFiles
   readonly #protocol: TlsProtocol
   readonly #logger: Logger
-  readonly #readRevocations: ReadRevocations
   #stamp: string
   #loaded: LoadedCredentials
 
-  private constructor(
-    files: CredentialFiles,
-    protocol: TlsProtocol,
-    logger: Logger,
-    readRevocations: ReadRevocations,
-  ) {
+  private constructor(files: CredentialFiles, protocol: TlsProtocol, logger: Logger) {
     this.#files = files
     this.#protocol = protocol
     this.#logger = logger
-    this.#readRevocations = readRevocations
     this.#stamp = this.#stampOfFiles()
     this.#loaded = this.#load()
   }
@@ -74,7 +76,7 @@ export class Credentials {
     protocol: TlsProtocol,
     logger: Logger,
   ): Promise<Credentials> {
-    return new Credentials(files, protocol, logger, await revocationReader(files))
+    return new Credentials(files, protocol, logger)
   }
 
   /**
@@ -96,26 +98,30 @@ export class Credentials {
   }
 
   #load(): LoadedCredentials {
-    const { certificate, key, authorities, revocationList } = this.#files
-    const identity = certificate && key && this.#readIdentity(certificate, key)
-    const context: SecureContextOptions = {
+    const { certificate, key, clientCertificate, clientKey, authorities, revocationList } =
+      this.#files
+    const expiries: number[] = []
+    const shared: SecureContextOptions = {
       ...this.#protocol,
       // Disable session resumption, which would skip the revocation check.
       secureOptions: constants.SSL_OP_NO_TICKET,
-      ...identity,
-      ...(authorities && { ca: readAuthorities(authorities) }),
+      ...trusting(authorities && readAuthorities(authorities)),
     }
-    if (certificate !== undefined) requireUsable(context, certificate)
-    const revokedSerialNumbers =
-      revocationList === undefined
-        ? new Set<bigint>()
-        : parsed(
-            revocationList,
-            'is not a valid certificate revocation list (RFC 5280)',
-            this.#readRevocations,
-          )
-    const validUntilMs = identity && Date.parse(toCertificate(identity.cert).validTo)
-    return { context, revokedSerialNumbers, validUntilMs }
+    const contextOf = (certificateFile: CredentialFile, keyFile: CredentialFile) => {
+      const identity = this.#readIdentity(certificateFile, keyFile)
+      const options = { ...shared, ...identity }
+      requireUsable(options, certificateFile)
+      expiries.push(Date.parse(toCertificate(identity.cert).validTo))
+      return options
+    }
+    const context = certificate && key ? contextOf(certificate, key) : shared
+    return {
+      context,
+      clientContext:
+        clientCertificate && clientKey ? contextOf(clientCertificate, clientKey) : context,
+      revokedSerialNumbers: revocationList ? readRevocations(revocationList) : new Set(),
+      validUntilMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+    }
   }
 
   #readIdentity(certificate: CredentialFile, key: CredentialFile): { cert: Buffer; key: Buffer } {
@@ -138,8 +144,7 @@ export class Credentials {
 
   /** Changes whenever a file is modified or replaced. */
   #stampOfFiles(): string {
-    const { certificate, key, authorities, revocationList } = this.#files
-    return [certificate, key, authorities, revocationList]
+    return Object.values(this.#files)
       .map((file) => file && stampOf(file))
       .join()
   }
@@ -166,10 +171,17 @@ function requireUsable(context: SecureContextOptions, certificate: CredentialFil
   }
 }
 
-/** Loaded lazily, because few members use a CRL and the parser is slow to load. */
-async function revocationReader({ revocationList }: CredentialFiles): Promise<ReadRevocations> {
-  if (revocationList === undefined) return () => new Set()
-  return (await import('./revocation-list.js')).readRevocationList
+function readRevocations(file: CredentialFile): RevokedSerialNumbers {
+  const bytes = readFile(file, maxRevocationListBytes)
+  try {
+    return readRevocationList(bytes)
+  } catch (error) {
+    const problem =
+      error instanceof RangeError
+        ? error.message
+        : 'is not a valid certificate revocation list (RFC 5280)'
+    throw unusable(file, problem, error)
+  }
 }
 
 function readAuthorities(file: CredentialFile): Buffer {
@@ -190,12 +202,14 @@ function parsed<T>(file: CredentialFile, problem: string, parse: (bytes: Buffer)
   }
 }
 
-function readFile(file: CredentialFile): Buffer {
+function readFile(file: CredentialFile, maxBytes = Infinity): Buffer {
   try {
-    return readFileSync(file.path)
+    const size = statSync(file.path, { throwIfNoEntry: false })?.size ?? 0
+    if (size <= maxBytes) return readFileSync(file.path)
   } catch (error) {
     throw unusable(file, `cannot be read: ${messageOf(error)}`, error)
   }
+  throw unusable(file, `is larger than ${maxBytes / 2 ** 20} MiB`)
 }
 
 function unusable({ setting, path }: CredentialFile, problem: string, cause?: unknown) {

@@ -31,9 +31,9 @@ export function connectionOptions(
   credentials: Credentials,
   check: CertificateCheck,
 ): ConnectionOptions {
-  const { context, revokedSerialNumbers } = credentials.current
+  const { clientContext, revokedSerialNumbers } = credentials.current
   return {
-    ...context,
+    ...clientContext,
     checkServerIdentity: (host, shown) => {
       const error = checkServerIdentity(host, shown)
       if (error !== undefined) return error

@@ -7,6 +7,7 @@ import { type CertificateCheck, problemOf } from './certificate-check.js'
 import { guardPeerCertificate, subjectText } from './certificate-fields.js'
 import type { Credentials, LoadedCredentials } from './credentials.js'
 import { certificateProblem, describeTlsFailure } from './failures.js'
+import { applyTrust } from './trust.js'
 
 /** Which clients may connect. */
 export interface ClientCheck extends CertificateCheck {
@@ -49,6 +50,7 @@ export class TlsServer {
       // logged.
       rejectUnauthorized: false,
     })
+    applyTrust(this.#server, this.#loaded.context)
     this.#server.on('secureConnection', (socket) => {
       this.#guard(socket, () => this.#onHandshakeDone(socket))
     })
@@ -78,6 +80,7 @@ export class TlsServer {
     if (loaded !== this.#loaded) {
       this.#loaded = loaded
       this.#server.setSecureContext(loaded.context)
+      applyTrust(this.#server, loaded.context)
     }
     this.#server.emit('connection', socket)
   }

@@ -1,0 +1,116 @@
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { expect, test } from 'vitest'
+import { systemClock } from '../../../src/base/clock.js'
+import { RateLimitedLogger, silentLogger } from '../../../src/base/logger.js'
+import { commonNameOf } from '../../../src/net/tls/certificate-fields.js'
+import { defaultProtocol } from '../../../src/net/tls/credentials.js'
+import {
+  Credentials,
+  connectionOptions,
+  connectTls,
+  TlsServer,
+} from '../../../src/net/tls/index.js'
+import type { Identity } from '../../../src/net/tls/issue-certificate.js'
+import { Authority, daysFromNow, selfSigned, writeIdentity } from '../../support/certificates.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+
+const root = new Authority('root')
+const intermediate = (commonName: string, notAfter = daysFromNow(1)) =>
+  root.issue({ commonName, hosts: [], isAuthority: true, notAfter })
+const middle = intermediate('middle')
+const expired = intermediate('expired', daysFromNow(-0.5))
+
+/** A certificate that is presented together with its chain, up to the root. */
+function leafOf(issuer: Identity, commonName = 'leaf'): Identity {
+  const { cert, key } = selfSigned({ commonName, issuer })
+  return { cert: cert + issuer.cert + root.identity.cert, key }
+}
+
+const good = selfSigned({ commonName: 'leaf', issuer: middle })
+
+interface Side {
+  readonly identity?: Identity
+  readonly clientIdentity?: Identity
+  readonly trusts?: Identity
+}
+
+function open(
+  folder: string,
+  name: string,
+  { identity = good, clientIdentity, trusts = middle }: Side,
+) {
+  const file = (path: string) => ({ setting: name, path })
+  const own = writeIdentity(folder, name, identity)
+  const client = clientIdentity && writeIdentity(folder, `${name}-client`, clientIdentity)
+  const files = {
+    certificate: file(own.cert),
+    key: file(own.key),
+    clientCertificate: client && file(client.cert),
+    clientKey: client && file(client.key),
+    authorities: file(writeIdentity(folder, `${name}-ca`, trusts).cert),
+  }
+  return Credentials.open(files, defaultProtocol, silentLogger)
+}
+
+/** Returns the common name that the server saw, or which side rejected the other. */
+async function handshake(server: Side, client: Side, reloadedCa?: Identity): Promise<string> {
+  await using folder = await temporaryFolder('trust')
+  const tls = new TlsServer(
+    {
+      credentials: await open(folder.path, 'server', server),
+      clients: { isRequired: true },
+      warnings: new RateLimitedLogger(silentLogger, systemClock),
+    },
+    (socket) => {
+      const certificate = socket.getPeerX509Certificate()
+      socket.end(`${certificate && commonNameOf(certificate)}`)
+    },
+  )
+  if (reloadedCa !== undefined) writeFileSync(`${folder.path}/server-ca.crt`, reloadedCa.cert)
+  const options = connectionOptions(await open(folder.path, 'client', client), {})
+  const listener = createServer((socket) => tls.accept(socket))
+  await once(listener.listen(0, '127.0.0.1'), 'listening')
+  const { port } = listener.address() as AddressInfo
+  const socket = connectTls({ host: '127.0.0.1', port }, options).on('error', () => {})
+  let outcome = 'server rejected'
+  socket.on('secureConnect', () => (outcome = 'client rejected'))
+  socket.on('data', (name) => (outcome = String(name)))
+  await new Promise((resolve) => socket.on('close', resolve))
+  listener.close()
+  return outcome
+}
+
+test.each<readonly [string, Side, Side]>([
+  ['an intermediate CA', {}, {}],
+  [
+    'an intermediate CA, with full chains',
+    { identity: leafOf(middle) },
+    { identity: leafOf(middle) },
+  ],
+  ['the certificate itself', { trusts: good }, { trusts: good }],
+])('both sides accept %s as the trust anchor', async (_, server, client) => {
+  expect(await handshake(server, client)).toBe('leaf')
+})
+
+test.each<readonly [string, Identity, Identity]>([
+  ['a sibling CA', leafOf(intermediate('sibling')), middle],
+  ['a sibling CA with the same name', leafOf(intermediate('middle')), middle],
+  ['the root above the anchor', leafOf(root.identity), middle],
+  ['an expired anchor', leafOf(expired), expired],
+  ['an anchor that is not a CA', leafOf(good, 'below'), good],
+])('both sides reject a certificate from %s', async (_, identity, trusts) => {
+  expect(await handshake({ trusts }, { identity })).toBe('client rejected')
+  expect(await handshake({ identity }, { trusts })).toBe('server rejected')
+})
+
+test('an intermediate CA is trusted after a reload', async () => {
+  expect(await handshake({ trusts: selfSigned() }, {}, middle)).toBe('leaf')
+})
+
+test('the client certificate is used only for outgoing connections', async () => {
+  const server = { clientIdentity: selfSigned() }
+  const client = { identity: selfSigned(), clientIdentity: leafOf(middle, 'dialer') }
+  expect(await handshake(server, client)).toBe('dialer')
+})
