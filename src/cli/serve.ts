@@ -94,7 +94,10 @@ async function serveUntil(
     etcdVersion: etcdApiVersion,
     metastoreVersion,
   })
-  if (process.env.NOTIFY_SOCKET !== undefined) await notifySystemd(process.env, logger)
+  if (process.env.NOTIFY_SOCKET) {
+    const { notifySystemd } = await import('./systemd.js')
+    void notifySystemd(process.env, logger)
+  }
   const failure = await stopRequest.received
   if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
   await closeInTime(member, configuration, logger)
@@ -104,17 +107,6 @@ async function serveUntil(
     return serveUntil(stopRequest, replacing, logger, process, true)
   }
   return failure === undefined
-}
-
-/**
- * Notifies systemd of readiness through `systemd-notify`, because Node cannot write to its datagram
- * socket. Does not wait for the command to exit.
- */
-async function notifySystemd(env: NodeJS.ProcessEnv, logger: Logger): Promise<void> {
-  const { execFile } = await import('node:child_process')
-  execFile('systemd-notify', ['--ready'], { env }, (error) => {
-    if (error !== null) logger.warn('failed to notify systemd of readiness', { error })
-  })
 }
 
 /** A request to stop the member, caused by a signal or a fatal error. */

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { startMember } from '../support/member-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
-test('notifies systemd when ready', async () => {
+test('a member that cannot use the socket runs systemd-notify when ready', async () => {
   await using folder = await temporaryFolder('systemd')
   const told = join(folder.path, 'told')
   const program = join(folder.path, 'systemd-notify')
