@@ -118,22 +118,21 @@ export class NameResolver {
     query: (client: DnsClient, name: string) => Promise<T[]>,
   ): Promise<T[]> {
     const settings = await this.#sources.settings()
-    const client = this.#sources.openDns(settings)
-    this.#clients.add(client)
     let code = notFound
-    try {
-      for (const each of searchNames(name, settings)) {
-        if (this.#isClosed) break
-        try {
-          const records = await query(client, each)
-          if (records.length > 0) return records
-        } catch (error) {
-          if (code !== timedOut && !isAbsent(error)) code = systemCodeOf(error) ?? code
-        }
+    for (const each of searchNames(name, settings)) {
+      if (this.#isClosed) break
+      // One client per name, because c-ares shortens its timeout after a few quick responses.
+      const client = this.#sources.openDns(settings)
+      this.#clients.add(client)
+      try {
+        const records = await query(client, each)
+        if (records.length > 0) return records
+      } catch (error) {
+        if (code !== timedOut && !isAbsent(error)) code = systemCodeOf(error) ?? code
+      } finally {
+        this.#clients.delete(client)
+        client.cancel()
       }
-    } finally {
-      this.#clients.delete(client)
-      client.cancel()
     }
     if (this.#isClosed) code = canceled
     const message = `cannot resolve ${excerpt(name)}: ${reasons[code] ?? code}`
