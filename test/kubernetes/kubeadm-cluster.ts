@@ -6,6 +6,11 @@ import { type CertificateFiles, entryPoint } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
 import { waitFor } from '../support/wait-for.js'
 
+/** What kubeadm adds for etcd before 3.6, and since. */
+const oldFlags = [
+  '--experimental-initial-corrupt-check=true',
+  '--experimental-watch-progress-notify-interval=5s',
+]
 const newFlags = ['--feature-gates=InitialCorruptCheck=true', '--watch-progress-notify-interval=5s']
 
 export interface KubeadmMember {
@@ -46,7 +51,7 @@ export class KubeadmCluster implements AsyncDisposable {
     return this.members.map(({ clientUrl }) => clientUrl).join(',')
   }
 
-  /** Starts a member and waits until it passes kubeadm's probes. */
+  /** Starts a member and waits until it passes kubeadm's probes. The first has the old flags. */
   async start(member: KubeadmMember): Promise<void> {
     const server = this.#issue(`${member.name}-server`)
     const peer = this.#issue(`${member.name}-peer`)
@@ -68,7 +73,7 @@ export class KubeadmCluster implements AsyncDisposable {
         '--peer-client-cert-auth=true',
         `--peer-trusted-ca-file=${this.caFile}`,
         '--snapshot-count=10000',
-        ...newFlags,
+        ...(member === this.members[0] ? oldFlags : newFlags),
       ],
       readyText: 'ready to serve client requests',
     })
