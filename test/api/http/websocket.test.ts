@@ -1,8 +1,9 @@
 import { on, once } from 'node:events'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { bytes } from '../../support/requests.js'
 import { turnOnAuth } from '../../support/users.js'
+import { waitFor } from '../../support/wait-for.js'
 import { type HttpMember, serveHttp } from './http-member.js'
 
 async function open(member: HttpMember, path: string, headers = {}, protocols: string[] = []) {
@@ -36,7 +37,7 @@ describe('a WebSocket', () => {
     expect((await next()).result.events).toMatchObject([{ kv: { key: 'a', value: '1' } }])
     expect(await ask({ cancel_request: {} })).toMatchObject({ result: { canceled: true } })
     socket.close()
-    await vi.waitFor(() => expect(server.member.store.watchStatus().streams).toBe(0))
+    await waitFor('the stream to close', () => server.member.store.watchStatus().streams === 0)
   })
 
   test('closes after the response of a unary method', async () => {
