@@ -20,6 +20,8 @@ export function fromGoSyntax(words: readonly string[], root: Command): string[] 
     if (option === undefined || word === '-h' || (isObsolete && !isServer)) rewritten.push(word)
     // Keeps `--config FILE` from swallowing the file and starting with defaults.
     else if (isObsolete) rewritten.push(`${option.long}${value ?? '=true'}`)
+    else if (option.isBoolean() && /^=(1|t|true)$/i.test(value ?? ''))
+      rewritten.push(`${option.long}`)
     else rewritten.push(`${option.long}${value ?? ''}`)
   }
   return rewritten

@@ -1,0 +1,86 @@
+import { expect, test } from 'vitest'
+import { settingNames, settings } from '../../../src/member/configuration/settings.js'
+import { fromFile, rejection } from './invoke.js'
+import { setup } from './setup.js'
+
+const section = (indent: string) =>
+  `peer-transport-security:\n${indent}cert-file: c\n${indent}key-file: k`
+
+test.each([
+  ['strict-reconfig-check: No\nauto-promote: on', '--strict-reconfig-check=false --auto-promote'],
+  ['name: no\ninitial-cluster-token: 1e3', '--name=no --initial-cluster-token=1e3'],
+  ['quota-backend-bytes: 8.589934592e+09', '--quota-backend-bytes=8589934592'],
+  ['max-txn-ops: 1_024\nheartbeat-interval: 0x10', '--max-txn-ops=1024 --heartbeat-interval=16'],
+  ['experimental-corrupt-check-time: 6e10', '--corrupt-check-time=1m'],
+  ['Name: a\nDATA-DIR: /d', '--name=a --data-dir=/d'],
+  ['name: a\ncors: ~\nlog-level: ""\nlisten-client-urls: ""\nlog-outputs: []', '--name=a'],
+  ['initial-cluster-token: ""', '--initial-cluster-token='],
+  ['name: &n a\ninitial-cluster-token: *n', '--name=a --initial-cluster-token=a'],
+  ['<<: { name: a, max-txn-ops: 1 }\nmax-txn-ops: 2', '--name=a --max-txn-ops=2'],
+  ['data-dir: >\n  /d\n', '--data-dir=/d'],
+  ['{\n\t"name": "a",\n\t"ui": false,\n\t"wal-dir": null\n}', '--name=a --ui=false'],
+  ['%YAML 1.1\n---\nname: y\n...\n---\n', '--name=y'],
+  ['name:\ta\t# caf\ufffd', '--name=a'],
+  ['name:\u00a0a', '--name=a'],
+  ['name: a\nproxy: off\nenable-v2: no\ndiscovery-config:\n  token: ""', '--name=a'],
+])('%j means %s', (file, line) => {
+  expect(setup({ file })).toEqual(setup({ words: line.split(' ') }))
+})
+
+test.each(['\t', '\u00a0\u00a0', '\u200b  '])('a section can be indented with %j', (indent) => {
+  expect(setup({ file: section(indent) })).toEqual(setup({ file: section('  ') }))
+})
+
+test('every duration can be a number of nanoseconds', () => {
+  const names = settingNames.filter((name) => settings[name].placeholder === '<duration>')
+  const file = names.map((name) => `${name}: 90000000000`).join('\n')
+  expect(setup({ file })).toEqual(setup({ words: names.map((name) => `--${name}=90s`) }))
+})
+
+test.each([
+  ['data_dir: /d', 'data_dir in etcd.yaml has no effect: unknown setting (did you mean data-dir?)'],
+  ['"a\\nb": 1', 'a\\nb in etcd.yaml has no effect: unknown setting'],
+  ['constructor: &a [*a]', 'constructor in etcd.yaml has no effect: unknown setting'],
+  [
+    'peer-transport-security: { peer-client-cert-auth: true }',
+    'peer-transport-security.peer-client-cert-auth in etcd.yaml has no effect: unknown setting ' +
+      '(did you mean client-cert-auth?)',
+  ],
+  ['name: b\nname: a', 'etcd.yaml: name is repeated at line 2; the last value is used'],
+  ['NAME: b', 'NAME in etcd.yaml has no effect: name is also set'],
+  ['---\nname: b', 'etcd.yaml: only the first YAML document is read, and another starts at line 2'],
+])('%j causes a warning and changes nothing', (lines, warning) => {
+  const file = lines.startsWith('name') ? lines : `name: a\n${lines}`
+  const { configuration } = setup({ words: ['--name=a'] })
+  expect(setup({ file })).toEqual({ configuration, warnings: [warning] })
+})
+
+test('a section overrides a top-level key in any order', () => {
+  for (const file of [`peer-key-file: x\n${section(' ')}`, `${section(' ')}\npeer-key-file: x`]) {
+    expect(setup({ file })).toMatchObject({
+      configuration: { peerTls: { files: { key: { path: 'k' } } } },
+      warnings: [expect.stringMatching(/^peer-key-file in etcd.yaml has no effect/)],
+    })
+  }
+})
+
+test('warnings are limited', () => {
+  const file = ['name: a', ...Array.from({ length: 99 }, (_, at) => `key${at}: 1`)].join('\n')
+  expect(setup({ file }).warnings.slice(50)).toEqual(['etcd.yaml: further warnings are omitted'])
+})
+
+test.each([
+  ['etcd:\n  name: a', 'contains no known setting; its first key is etcd'],
+  ['ETCD_NAME=a\nETCD_DATA_DIR=/d', 'must contain settings of the form "name: value"'],
+  ['---\n---\nname: a', 'only the first YAML document is read'],
+  ['name: a\ndata-dir: /caf\ufffd', 'line 2 is not valid UTF-8'],
+  ['name: a\ndata-dir:/d\nui: true', 'invalid YAML'],
+  ['logger:\n  data-dir: /d', 'logger in etcd.yaml: must be a single value'],
+  ['peer-cert-allowed-cn: [{ a: b }]', 'must be a list of values'],
+  ['max-txn-ops: 1.5', 'not "1.5"'],
+  ['discovery-config: { client: { endpoints: [a] } }', 'discovery-config.client.endpoints in'],
+  ['name: *missing', 'missing'],
+  [`name: &a a\ncors: [${'*a,'.repeat(101)}]`, 'more than 100 YAML aliases'],
+])('%j is rejected instead of misread', (file, problem) => {
+  expect(rejection({ words: fromFile, file })).toContain(problem)
+})
