@@ -12,7 +12,7 @@ import { suggestion } from './suggestion.js'
 import { readValue } from './values.js'
 import { parseYaml, type YamlMap, type YamlValue } from './yaml-document.js'
 
-const maxFileBytes = 1024 * 1024
+const maxFileBytes = 256 * 1024
 const maxWarnings = 50
 
 export interface FileValues {
@@ -90,7 +90,7 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
       throw fail(`contains no known setting; its first key is ${excerpt(first)}${hint}`)
     }
     reading.add(contents, topLevel, '')
-  }
+  } else reading.warn(() => `${file.text} is empty, so all settings have their defaults`)
   return reading
 }
 

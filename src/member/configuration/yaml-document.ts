@@ -54,12 +54,15 @@ export function parseYaml(text: string): YamlDocument {
  * from a web page as part of a key or value.
  */
 function withPlainSpaces(text: string): string {
+  // Beside lines that are indented with spaces, a tab stands for one level.
+  const [margin = 0, ...widths] = (text.match(/^ *(?=[\w"'])/gm) ?? []).map(({ length }) => length)
+  const tab = ' '.repeat(Math.min(8, widths.find((width) => width > margin) ?? 8))
   return text
     .replace(/^[\t\p{Zs}\u200b]+/gmu, (indent) =>
       indent
         .replaceAll('\u200b', '')
         .replace(/\p{Zs}/gu, ' ')
-        .replaceAll('\t', ' '.repeat(8)),
+        .replaceAll('\t', tab),
     )
     .replace(/^( *(?:[\w-]+:|-))\u00a0+/gm, '$1 ')
 }

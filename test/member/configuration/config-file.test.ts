@@ -31,6 +31,18 @@ test.each(['\t', '\u00a0\u00a0', '\u200b  '])('a section can be indented with %j
   expect(setup({ file: section(indent) })).toEqual(setup({ file: section('  ') }))
 })
 
+test('tabs and spaces can be mixed, also in a file that is indented as a whole', () => {
+  const expected = setup({ file: section('  ') })
+  expect(setup({ file: section('  ').replace('  ', '\t') })).toEqual(expected)
+  expect(setup({ file: `  ${section('\t')}\n  ui: true` })).toEqual(expected)
+})
+
+test('an empty file causes a warning', () => {
+  expect(setup({ file: '' }).warnings).toEqual([
+    'etcd.yaml is empty, so all settings have their defaults',
+  ])
+})
+
 test('every duration can be a number of nanoseconds', () => {
   const names = settingNames.filter((name) => settings[name].placeholder === '<duration>')
   const file = names.map((name) => `${name}: 90000000000`).join('\n')
