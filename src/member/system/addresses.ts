@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os'
 import { endpointOf } from '../../base/address.js'
 import { invariant } from '../../base/errors.js'
 import type { Host } from '../../net/rpc/host.js'
-import { Listeners } from '../../net/rpc/listeners.js'
+import { allAddresses, Listeners } from '../../net/rpc/listeners.js'
 import type { HostUrl, ListenUrl, MemberConfiguration, SocketUrl } from '../configuration/index.js'
 import type { ListenerOptions } from '../environment.js'
 
@@ -40,7 +40,7 @@ function boundAddressOf(
     (other) =>
       'port' in other && other.port === url.port && url.port !== 0 && other.host.includes(':'),
   )
-  return isShared ? url.host : '::'
+  return isShared ? url.host : allAddresses
 }
 
 /**

@@ -26,6 +26,9 @@ export function canReusePorts(
   return hasOption && (platform === 'linux' || platform === 'freebsd')
 }
 
+/** The host that Go makes of 0.0.0.0: it is bound like `::`, but errors name it as the user did. */
+export const allAddresses = ''
+
 /** How a system without IPv6 rejects `::`. */
 const noIpv6Codes = [
   'EAFNOSUPPORT',
@@ -66,13 +69,14 @@ export class Listeners {
     const reusePort = this.#options.reusesPorts === true && canReusePorts()
     const listenOn = (host: string) =>
       this.#listen({ host, port, ...(reusePort && { reusePort }) }, accept)
-    const server = await listenOn(host)
+    const first = host === allAddresses ? '::' : host
+    const server = await listenOn(first)
       .catch((error: NodeJS.ErrnoException) => {
-        if (host === '::' && noIpv6Codes.includes(error.code ?? '')) return listenOn('0.0.0.0')
+        if (first === '::' && noIpv6Codes.includes(error.code ?? '')) return listenOn('0.0.0.0')
         throw error
       })
       .catch((error: NodeJS.ErrnoException) => {
-        throw unusable(endpointOf({ host, port }), error)
+        throw unusable(endpointOf({ host: host === allAddresses ? '0.0.0.0' : host, port }), error)
       })
     const address = server.address()
     return typeof address === 'object' && address !== null ? address.port : port

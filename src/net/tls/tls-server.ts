@@ -31,8 +31,8 @@ export class TlsServer {
   readonly #options: TlsServerOptions
   readonly #onSecure: (socket: TLSSocket) => void
   readonly #server: Server
-  /** Handshakes in progress, by client address. */
-  readonly #pending = new Map<string, Socket>()
+  /** Handshakes in progress, by client address or, without one, by socket. */
+  readonly #pending = new Map<string | Socket, Socket>()
   #loaded: LoadedCredentials
 
   /** `onSecure` receives each accepted connection after protocol negotiation. */
@@ -61,14 +61,15 @@ export class TlsServer {
 
   accept(socket: Socket): void {
     const client = addressOf(socket)
+    const key = socket.remoteAddress === undefined ? socket : client
     // Two connections share a client address if they go to different local addresses or have
     // already been reset.
-    this.#pending.get(client)?.destroy()
-    this.#pending.set(client, socket)
+    this.#pending.get(key)?.destroy()
+    this.#pending.set(key, socket)
     socket.unref()
     socket.once('close', () => {
-      if (this.#pending.get(client) !== socket) return
-      this.#pending.delete(client)
+      if (this.#pending.get(key) !== socket) return
+      this.#pending.delete(key)
       // A client that connects and sends nothing is just a TCP probe.
       if (socket.bytesRead === 0) return
       this.#warn(
@@ -109,7 +110,7 @@ export class TlsServer {
 
   #onHandshakeDone(socket: TLSSocket): void {
     const client = addressOf(socket)
-    if (!this.#pending.delete(client)) {
+    if (!this.#pending.delete(keyOf(socket))) {
       socket.destroy()
       return
     }
@@ -123,11 +124,13 @@ export class TlsServer {
     socket.destroy()
   }
 
-  #onHandshakeFailed(error: Error, socket: TLSSocket): void {
+  #onHandshakeFailed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
     const client = addressOf(socket)
+    const key = keyOf(socket)
     socket.destroy()
-    // A broken connection has no address; its `close` handler logs the failure.
-    if (!this.#pending.delete(client)) return
+    // The `close` handler logs the failure of a broken connection.
+    const isBroken = key !== client && error.code === 'ECONNRESET'
+    if (isBroken || !this.#pending.delete(key)) return
     this.#warn(client, describeTlsFailure(error) ?? `the handshake failed: ${messageOf(error)}`)
   }
 
@@ -155,6 +158,15 @@ export class TlsServer {
       }),
     })
   }
+}
+
+/**
+ * Clients of a Unix socket have no address, so they are told apart by the underlying socket. Node
+ * has no public API for finding it.
+ */
+function keyOf(socket: TLSSocket): string | Socket {
+  const { _parent: parent } = socket as { _parent?: Socket }
+  return (socket.remoteAddress === undefined ? parent : undefined) ?? addressOf(socket)
 }
 
 function addressOf({ remoteAddress: host = 'unknown', remotePort: port = 0 }: Socket): string {
