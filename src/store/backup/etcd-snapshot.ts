@@ -35,10 +35,6 @@ export interface SnapshotOrigin {
   readonly appliedIndex: number
   readonly appliedTerm: number
   readonly members: readonly SnapshotMember[]
-  /** For example 3.7.0. Undefined if not yet decided. */
-  readonly clusterVersion: string | undefined
-  /** The version of etcd's stored format, such as 3.7.0. */
-  readonly storageVersion: string
 }
 
 /**
@@ -51,8 +47,11 @@ export interface SnapshotOrigin {
  * - `alarm`: etcdserverpb.AlarmMember keys
  * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
  * - `members`: member attributes as JSON
- * - `cluster`: the cluster version
+ * - `cluster`: empty
  * - `meta`: applied index and term, compacted revision, and the owner of `__metastore/`
+ *
+ * It declares neither a storage version nor a cluster version, because etcd rejects one above its
+ * own. etcd 3.6 and later take such a file for 3.5's format, and upgrade it at startup.
  */
 export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigin): BoltFile {
   const { auth } = contents
@@ -73,7 +72,7 @@ export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigi
       'authUsers',
       auth.users.map((user) => row(user.name, User.encode(user))),
     ),
-    bucket('cluster', clusterRows(origin)),
+    bucket('cluster', []),
     { name: 'key', rows: each(contents.changes(), rowOfChange), most: mostChanges(contents) },
     { name: 'lease', rows: each(contents.leases(), rowOfLease), most: mostLeases(contents) },
     bucket('members', origin.members.map(rowOfMember)),
@@ -158,10 +157,6 @@ function rowOfLease({ id, ttlSeconds, remainingSeconds = 0 }: Lease): BoltRow {
   return { key, value: StoredLease.encode({ id, ttl: ttlSeconds, remainingTtl: remainingSeconds }) }
 }
 
-function clusterRows({ clusterVersion }: SnapshotOrigin): BoltRow[] {
-  return clusterVersion === undefined ? [] : [row('clusterVersion', clusterVersion)]
-}
-
 /** JSON.stringify cannot write 64-bit IDs as numbers. */
 function rowOfMember({ id, isLearner, name, peerUrls, clientUrls }: SnapshotMember): BoltRow {
   const learner = isLearner ? { isLearner } : {}
@@ -192,7 +187,6 @@ function metaRows(
     row('confState', `{"voters":[${idsOf(false)}],"learners":[${idsOf(true)}]}`),
     row('consistent_index', number(origin.appliedIndex)),
     ...(prefixOwner === undefined ? [] : [row(prefixOwnerName, prefixOwner)]),
-    row('storageVersion', origin.storageVersion),
     row('term', number(origin.appliedTerm)),
     ...(compactedRevision < 0
       ? []
@@ -227,7 +221,7 @@ export class EtcdSnapshot implements StateContents {
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
   readonly prefixOwner: PrefixOwner | undefined
-  /** Undefined before etcd 3.6. */
+  /** Undefined before etcd 3.6, and in metastore's own snapshots. */
   readonly storageVersion: string | undefined
   readonly #file: FileHandle
   readonly #bolt: BoltReader

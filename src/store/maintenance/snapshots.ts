@@ -23,7 +23,7 @@ export class Snapshots {
   async *read({ signal }: CallOptions = {}): AsyncGenerator<SnapshotResponse, void> {
     if (this.#openCount >= maxSnapshots) throw new MetastoreError('too-many-requests')
     this.#openCount++
-    const { state, members, versions, nextTurn } = this.#parts
+    const { state, members, nextTurn } = this.#parts
     const contents = state.keyValues.capture(async () => {
       await nextTurn()
       if (signal?.aborted) throw signal.reason
@@ -34,8 +34,6 @@ export class Snapshots {
         appliedIndex,
         appliedTerm,
         members: members.list(),
-        clusterVersion: versions.cluster,
-        storageVersion: etcdStorageVersion,
       })
       yield* responses(sizeBytes, pieces)
     } finally {

@@ -33,6 +33,7 @@ const sorts = 'RangeStream supports every sort order; etcd rejects custom ones.'
 const ownWords = 'JSON decoding errors are worded differently.'
 const brokenStreams = 'A streaming request with invalid JSON is rejected; etcd does not respond.'
 const snapshotSize = 'The snapshot file is larger, so it is sent in several messages.'
+const noVersion = 'A snapshot declares no storage version, so that older etcd releases accept it.'
 const otherSites = 'Cross-origin requests are allowed only from origins listed in --cors.'
 
 export const deliberateDifferences: readonly DeliberateDifference[] = [
@@ -76,6 +77,32 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       'lines[1]: expected nothing, got {"result":{"blob":"<any>","version":"3.7.0"}}',
     ],
     reason: snapshotSize,
+  },
+  {
+    steps: { 'ctl-06-snapshot-and-etcdutl': [12] },
+    differences: [
+      'stdout[0]: expected "<hash>, 7, 3, <size>, 3.7.0", got "<hash>, 7, 3, <size>, "',
+    ],
+    reason: noVersion,
+  },
+  {
+    steps: { 'ctl-06-snapshot-and-etcdutl': [13] },
+    differences: [
+      String.raw`stdout[0]: expected "{\"hash\":<hash>,\"revision\":7,\"totalKey\":3,\"totalSize\":\"<totalSize>\",\"version\":\"3.7.0\"}", got "{\"hash\":<hash>,\"revision\":7,\"totalKey\":3,\"totalSize\":\"<totalSize>\",\"version\":\"\"}"`,
+    ],
+    reason: noVersion,
+  },
+  {
+    steps: { 'ctl-06-snapshot-and-etcdutl': [14] },
+    differences: [String.raw`stdout[4]: expected "\"Version\" : 3.7.0", got "\"Version\" : "`],
+    reason: noVersion,
+  },
+  {
+    steps: { 'ctl-06-snapshot-and-etcdutl': [15] },
+    differences: [
+      'stdout[3]: expected "│ <hash> │ 7 │ 3 │ <size> │ 3.7.0 │", got "│ <hash> │ 7 │ 3 │ <size> │ │"',
+    ],
+    reason: noVersion,
   },
   {
     steps: { 'http-05-maintenance': [2, 7] },

@@ -27,8 +27,6 @@ const pause = () => Promise.resolve()
 const origin = {
   appliedIndex: 12,
   appliedTerm: 3,
-  clusterVersion: '3.7.0',
-  storageVersion: '3.7.0',
   members: [{ id: 2n ** 63n, name: 'a', peerUrls: [], clientUrls: [], isLearner: false }],
 }
 
@@ -136,6 +134,12 @@ async function expectSameKeys(before: KeyValueState, after: KeyValueState): Prom
     left.keyValues.map(({ encoded }) => encoded),
   )
 }
+
+test('declares no version that an older etcd would reject', async () => {
+  await using harness = await openHarness()
+  const snapshot = await snapshotOf(harness.state)
+  expect(['storageVersion', 'clusterVersion'].filter((row) => snapshot.includes(row))).toEqual([])
+})
 
 describe('keys under __metastore/ after a restore', () => {
   async function snapshotWithBrokerKey(prefixOwner: 'users' | 'topics' | undefined) {
