@@ -109,6 +109,9 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
       if (problem === entriesLost) fatalErrors.report(entriesLostError(options.identity))
       logger.warn('dropped an invalid Raft message', { from: toHexId(from), type, problem })
     },
+    onSnapshotInstalled: ({ index, term }) => {
+      logger.info('installed a snapshot from the leader', { index, term })
+    },
     onTornTail: ({ file, offset }) => {
       logger.warn('truncated a torn write at the end of the WAL', { file, offset })
     },

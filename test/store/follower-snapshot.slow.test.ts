@@ -18,6 +18,8 @@ class FileCluster implements AsyncDisposable {
   readonly network = new InMemoryNetwork()
   readonly stores = new Map<bigint, Store>()
   readonly fatal: Error[] = []
+  /** The members that reported installing a snapshot. */
+  readonly installed = new Set<bigint>()
 
   private constructor(
     private readonly kind: 'memory' | 'level',
@@ -51,6 +53,7 @@ class FileCluster implements AsyncDisposable {
         transport: this.network.transport(id),
         storage: { fileSystem: systemFileSystem, directory, segmentBytes: 64 * 1024 },
         onFatal: (error) => this.fatal.push(error),
+        onSnapshotInstalled: () => this.installed.add(id),
       },
     )
     this.stores.set(id, store)
@@ -128,6 +131,7 @@ describe.each(['level', 'memory'] as const)('a follower restored from a snapshot
     await watching.receive(301)
     expect(revisions()).toEqual(Array.from({ length: 301 }, (_, at) => at + 2))
     expect((await cluster.hashes()).size).toBe(1)
+    expect(cluster.installed).toContain(lateId)
     const { leases } = await late.leaseLeases()
     expect(leases.map(({ id }) => id)).toEqual([77n])
     const range = { key: bytes('key'), rangeEnd: bytes('kez'), countOnly: true }

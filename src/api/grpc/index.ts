@@ -21,7 +21,7 @@ export { callCosts } from './call-costs.js'
 export { errorMapping, statusNumbers } from './error-mapping.js'
 export { TopicsService } from './generated/services.js'
 export { lacksLeader } from './interceptors.js'
-export { alarmNames, alarmText, statusOf, type Versions } from './maintenance.js'
+export { alarmNames, alarmText, reportedSizes, statusOf, type Versions } from './maintenance.js'
 export { loadTracing } from './tracing.js'
 
 export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {

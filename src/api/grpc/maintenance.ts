@@ -1,6 +1,6 @@
 import { errorCatalogue } from '../../base/error-catalogue.js'
 import { type Route, unary } from '../../net/rpc/method.js'
-import type { Store } from '../../store/store.js'
+import type { StorageStatus, Store } from '../../store/store.js'
 import {
   type AlarmMember,
   AlarmType,
@@ -49,17 +49,18 @@ export function statusOf(store: Store, versions: Versions): StatusResponse {
   const raft = store.getRaftStatus()
   const storage = store.storageStatus()
   const { alarms, downgradeTarget } = storage
+  const sizes = reportedSizes(storage)
   const leaderErrors = lacksLeader(raft) ? [errorCatalogue['no-leader'].message] : []
   return StatusResponse.create({
     header: store.header(),
     version: versions.api,
-    dbSize: storage.totalBytes,
+    dbSize: sizes.totalBytes,
     leader: raft.leaderId,
     raftIndex: raft.commit,
     raftTerm: raft.term,
     raftAppliedIndex: raft.applied,
     errors: [...leaderErrors, ...alarms.map(alarmText)],
-    dbSizeInUse: storage.inUseBytes,
+    dbSizeInUse: sizes.inUseBytes,
     isLearner: raft.state === 'learner',
     storageVersion: versions.storage,
     dbSizeQuota: storage.quotaBytes,
@@ -68,6 +69,19 @@ export function statusOf(store: Store, versions: Versions): StatusResponse {
       targetVersion: downgradeTarget ?? '',
     }),
   })
+}
+
+/**
+ * The database sizes for Status and the metrics. etcd's alerts and tools divide the size by the
+ * quota, so with a quota it is the usage that counts against it. It is never 0 then, because they
+ * also divide by the size.
+ */
+export function reportedSizes(
+  storage: StorageStatus,
+): Pick<StorageStatus, 'totalBytes' | 'inUseBytes'> {
+  if (storage.quotaBytes === 0) return storage
+  const usedBytes = Math.max(storage.quotaUsedBytes, 1)
+  return { totalBytes: usedBytes, inUseBytes: usedBytes }
 }
 
 /** Alarm names by enum value. */

@@ -5,7 +5,7 @@ import { logCounts } from '../../base/logger.js'
 import type { CallCounts } from '../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
-import { statusNumbers } from '../grpc/index.js'
+import { reportedSizes, statusNumbers } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
@@ -145,13 +145,18 @@ export class MetricsEndpoint {
     const storage = () => store.storageStatus()
     gauge(
       'etcd_mvcc_db_total_size_in_bytes',
-      'Total size of the data on disk, in bytes.',
-      () => storage().totalBytes,
+      'Quota usage in bytes or, without a quota, the size of the data on disk.',
+      () => reportedSizes(storage()).totalBytes,
     )
     gauge(
       'etcd_mvcc_db_total_size_in_use_in_bytes',
-      'Size of the data in use, in bytes.',
-      () => storage().inUseBytes,
+      'Quota usage in bytes or, without a quota, the size of the data in use.',
+      () => reportedSizes(storage()).inUseBytes,
+    )
+    gauge(
+      'metastore_db_size_bytes',
+      'Size of the data on disk, in bytes.',
+      () => storage().totalBytes,
     )
     // Alert rules divide by the quota, so report +Inf instead of 0 when there is none.
     gauge('etcd_server_quota_backend_bytes', 'Storage quota in bytes, or +Inf if unlimited.', () =>

@@ -3,6 +3,7 @@ import type { CallStarter } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { statusNumbers } from '../grpc/index.js'
 import { type AccessRules, rejectIfForbidden } from './access.js'
+import { debugVariables } from './debug-variables.js'
 import type { Exchange } from './exchange.js'
 import type { Gateway } from './gateway.js'
 import { HealthEndpoints } from './health.js'
@@ -76,6 +77,11 @@ export class Site {
   async #serveClients(exchange: Exchange, path: string, query: URLSearchParams): Promise<boolean> {
     if (path === '/version') {
       if (isGet(exchange)) this.#respondVersion(exchange)
+      return true
+    }
+    if (path === '/debug/vars') {
+      if (isGet(exchange))
+        exchange.respondJson(200, debugVariables(this.#options.store.getRaftStatus()))
       return true
     }
     if (!this.#options.hasGateway) return false

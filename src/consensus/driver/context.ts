@@ -29,6 +29,7 @@ export interface NodeContext extends NodeSettings {
   /** Returns a new id for each ReadIndex round. */
   readonly nextId: () => number
   readonly onDropped?: RaftNodeOptions['onDropped']
+  readonly onSnapshotInstalled?: RaftNodeOptions['onSnapshotInstalled']
   readonly onLeaderChange?: RaftNodeOptions['onLeaderChange']
   /** Called on a failure from which the node recovers automatically. */
   readonly onBackgroundError: (what: string, error: unknown) => void

@@ -146,6 +146,7 @@ export class NodeComponents implements ReadyHost {
     this.reads.appliedTo(index)
     this.proposals.snapshotInstalled(index)
     this.compactor.snapshotInstalled({ index, term })
+    this.#context.onSnapshotInstalled?.({ index, term })
   }
 
   persist({ snapshot, entries, hardState, mustSync }: Ready): Promise<void> {

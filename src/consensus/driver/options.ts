@@ -4,7 +4,7 @@ import type { SpaceGuard } from '../../base/disk-guard.js'
 import type { FileSystem } from '../../base/file-system.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/timers.js'
-import type { MemberId } from '../raft/index.js'
+import type { LogPosition, MemberId } from '../raft/index.js'
 import type { TornTail } from '../wal/log-storage.js'
 import type { StateMachine } from './state-machine.js'
 import type { PeerMessage, Transport } from './transport.js'
@@ -87,6 +87,8 @@ export interface RaftNodeOptions {
   readonly onBackgroundError?: (what: string, error: unknown) => void
   /** Called when recovery discards a torn write at the end of the log. */
   readonly onTornTail?: (tail: TornTail) => void
+  /** Called when a snapshot from the leader has replaced the state. */
+  readonly onSnapshotInstalled?: (position: LogPosition) => void
   /** Defers a callback until the end of the current event loop turn. Default `setImmediate`. */
   readonly defer?: (callback: () => void) => void
 }

@@ -154,18 +154,25 @@ describe('Maintenance.Status', () => {
     expect(await member.client.call(MaintenanceService.status, {})).toEqual({
       header,
       version: '3.7.1',
-      dbSize: 1000,
+      dbSize: 800,
       leader: 12n,
       raftIndex: 21,
       raftTerm: 14,
       raftAppliedIndex: 20,
       errors: [],
-      dbSizeInUse: 900,
+      dbSizeInUse: 800,
       isLearner: false,
       storageVersion: '3.7.0',
       dbSizeQuota: 2000,
       downgradeInfo: { enabled: false, targetVersion: '' },
     })
+  })
+
+  test("reports the engine's sizes if there is no quota", async () => {
+    await using member = await serveMember()
+    member.store.storage = { ...member.store.storage, quotaBytes: 0 }
+    const status = await member.client.call(MaintenanceService.status, {})
+    expect(status).toMatchObject({ dbSize: 1000, dbSizeInUse: 900 })
   })
 
   test('reports alarms in etcd format and the downgrade target', async () => {

@@ -116,6 +116,23 @@ test("exports every series used by etcd's alerts and dashboard", async () => {
   expect(publishedSeries.filter((name) => !names.has(name))).toEqual([])
 })
 
+test('the ratio of etcdDatabaseQuotaLowSpace passes 95% before NOSPACE', async () => {
+  await using server = await serveHttp('--quota-backend-bytes', '10000')
+  for (let count = 0; count < 38; count++) await server.post('/v3/kv/put', { key: 'YQ==' })
+  const samples = await scrape(server)
+  const size = samples.get('etcd_mvcc_db_total_size_in_bytes') ?? 0
+  expect(size / (samples.get('etcd_server_quota_backend_bytes') ?? 0)).toBeGreaterThan(0.95)
+  const status = JSON.parse((await server.post('/v3/maintenance/status', {})).text)
+  expect(status).toMatchObject({ dbSize: String(size), dbSizeQuota: '10000' })
+  expect(status.errors).toBeUndefined()
+  expect((await server.post('/v3/kv/put', { key: 'YQ==' })).text).toContain('space exceeded')
+})
+
+test('/debug/vars reports the Raft state', async () => {
+  const status = JSON.parse((await alone.get('/debug/vars')).text)['raft.status']
+  expect(status).toMatchObject({ raftState: 'StateLeader', lead: status.id })
+})
+
 test('reports whether the member has a leader', async () => {
   expect((await scrape(ofTwo)).get('etcd_server_has_leader')).toBe(0)
   const samples = await scrape(alone)
