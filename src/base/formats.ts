@@ -32,6 +32,8 @@ const storedFormats = {
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
+  /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
+  etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
 } as const satisfies Record<string, StoredFormat>

@@ -28,12 +28,26 @@ export interface MemberEnvironment {
   /** The heap size, which bounds the number of partition replicas. Default: 4 GiB. */
   readonly heapBytes?: number | undefined
   readonly tuning?: MemberTuning | undefined
+  /**
+   * Imports the data directory if `etcdutl snapshot restore` made it. Runs before it is inspected.
+   * @throws MetastoreError `data-directory-unusable` for any other etcd data, `data-lost`,
+   * `data-corrupt`
+   */
+  readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<void>) | undefined
   /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
   /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
   /** Called once if a running member hits a fatal error, such as a disk failure. */
   readonly onFatal: (error: Error) => void
+}
+
+export interface EtcdImportOptions {
+  readonly configuration: MemberConfiguration
+  /** Whether a member without data would get it from a running cluster. */
+  readonly isJoining: boolean
+  readonly logger: Logger
+  readonly signal: AbortSignal | undefined
 }
 
 /** Time and the event loop. The function properties are called without `this`. */

@@ -24,6 +24,8 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   const { clock, disk, network, logger, signal, tuning } = environment
   await network.checkAddresses(configuration)
   signal?.throwIfAborted()
+  const isJoining = discardsData || configuration.initialClusterState === 'existing'
+  await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
   const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
   // Recovery and locking may need the reserves of an earlier run.
   if (found.hasData) await openSpace(startup)

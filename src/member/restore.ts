@@ -20,7 +20,12 @@ import {
 import { type RecordsSummary, RestorePlan, SavedTopics } from '../topics/backup/index.js'
 import { configuredIdentity } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import { DataDirectory, directoryError, recordFileName } from './data-directory/data-directory.js'
+import {
+  DataDirectory,
+  directoryError,
+  type MemberIdentity,
+  recordFileName,
+} from './data-directory/data-directory.js'
 import { findRecords, type PlannedRecords, restorePartitions } from './restore-topics.js'
 import { systemDisk } from './system/disk.js'
 
@@ -58,6 +63,8 @@ export interface RestoreOptions {
   /** Path to the snapshot file. */
   readonly path: string
   readonly configuration: MemberConfiguration
+  /** Default: derived from the configuration. */
+  readonly identity?: MemberIdentity
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
   /** Called with the number of changes read so far. */
@@ -88,7 +95,10 @@ async function restore(snapshot: EtcdSnapshot, options: RestoreOptions): Promise
   const { configuration, path, raisedBy } = options
   const { dataDirectory, walDirectory } = configuration
   if (dataDirectory === undefined) throw directoryError('--data-dir is required')
-  const configured = configuredIdentity(configuration)
+  const configured =
+    options.identity === undefined
+      ? configuredIdentity(configuration)
+      : { identity: options.identity, source: undefined }
   const folders = [walDirectory, dataDirectory].filter((folder) => folder !== undefined)
   const target = { disk: systemDisk, dataDirectory, walDirectory, configured }
   await DataDirectory.checkVersions(target)

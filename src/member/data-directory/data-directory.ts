@@ -8,6 +8,7 @@ import { systemCodeOf } from '../../base/io-errors.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
 import type { IndexFolder } from '../../store/mvcc/index.js'
 import type { DiskLock, MemberDisk } from '../environment.js'
+import { belongsToEtcd, importRecordName, isCreatedByImport } from './etcd-files.js'
 import { MinVersion } from './min-version.js'
 import { rejectNewerData } from './version-check.js'
 
@@ -312,6 +313,7 @@ async function removeDiscarded({ disk, path, logEntry }: DirectorySpec): Promise
   const names = await files.list(path)
   if (!names.includes(discardedName)) return
   const discarded = names.filter((name) => {
+    if (belongsToEtcd(name)) return false
     return name !== discardedName && name !== logEntry && !namesInNewDirectory.includes(name)
   })
   for (const name of discarded) await files.remove(join(path, name))
@@ -326,13 +328,18 @@ async function createContents(spec: DirectorySpec): Promise<void> {
   await replaceFile(files, join(spec.path, recordFileName), Buffer.from(record))
 }
 
-/** Rejects a directory with unrelated files. Leftovers from an interrupted start are allowed. */
+/**
+ * Rejects a directory with unrelated files. Leftovers from an interrupted start are allowed, and so
+ * is whatever etcd's deployment keeps in an imported directory.
+ */
 async function requireNoForeignFiles(
   spec: DirectorySpec,
   entries: readonly string[],
 ): Promise<void> {
+  const isImported = entries.includes(importRecordName)
   for (const entry of entries) {
     if (namesInNewDirectory.includes(entry) || entry === spec.logEntry) continue
+    if (isImported && !isCreatedByImport(entry)) continue
     const isFolder = spec.folders.includes(entry)
     if (!isFolder || (await spec.disk.fileSystem.list(join(spec.path, entry))).length > 0) {
       throw unusable(

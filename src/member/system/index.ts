@@ -3,13 +3,14 @@ import { SystemRandom } from '../../base/random.js'
 import { nextTurn, setImmediate } from '../../base/timers.js'
 import type { MemberEnvironment } from '../environment.js'
 import { systemDisk } from './disk.js'
+import { importEtcdData } from './etcd-import.js'
 import { heapBytes } from './heap.js'
 import { systemNetwork } from './network.js'
 
 /** The real clock, disk, network, randomness and heap size. */
 export const system: Pick<
   MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'heapBytes'
+  'clock' | 'disk' | 'network' | 'random' | 'heapBytes' | 'importEtcdData'
 > = {
   clock: {
     ...systemClock,
@@ -21,4 +22,5 @@ export const system: Pick<
   network: systemNetwork,
   random: new SystemRandom(),
   heapBytes: heapBytes(),
+  importEtcdData,
 }

@@ -1,0 +1,156 @@
+import { execFileSync } from 'node:child_process'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { messageOf } from '../../../src/base/errors.js'
+import { clusterIdOf, initialMemberId } from '../../../src/base/ids.js'
+import { freePorts } from '../../../src/embed/testing/free-ports.js'
+import { filesIn } from '../../storage/file-kinds.js'
+import { createMetastore } from '../../support/embedded-server.js'
+import { entryPoint, startEtcd } from '../../support/member-process.js'
+import { bytes } from '../../support/requests.js'
+import { type ServedMember, serveMember } from '../../support/served-member.js'
+import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
+
+let folder: TemporaryFolder
+let data: string
+const at = (name: string) => join(folder.path, name)
+
+beforeEach(async () => {
+  folder = await temporaryFolder('import')
+  data = at('data')
+  await using server = await createMetastore()
+  await server.store.put({ key: bytes('key'), value: bytes('saved') })
+  const pieces: Buffer[] = []
+  for await (const { blob } of server.store.snapshot()) pieces.push(blob)
+  writeFileSync(at('backup.db'), Buffer.concat(pieces))
+})
+
+afterEach(() => folder.remove())
+
+function restore(directory: string, ...flags: string[]): void {
+  const words = ['snapshot', 'restore', at('backup.db'), '--data-dir', directory, ...flags]
+  execFileSync('etcdctl', words, { stdio: 'pipe', env: { ...process.env, ETCDCTL_API: '3' } })
+}
+
+function start(directory: string, ...flags: string[]): Promise<ServedMember> {
+  const listen = ['--listen-client-urls', 'http://127.0.0.1:0']
+  return serveMember('--engine', 'level', '--data-dir', directory, ...listen, ...flags)
+}
+
+async function valueIn({ member }: ServedMember): Promise<string> {
+  return String((await member.store.range({ key: bytes('key') })).kvs[0]?.value)
+}
+
+/** Starts the member, writes `value`, and returns the previous one. */
+async function exchange(value: string, directory: string, ...flags: string[]): Promise<string> {
+  await using served = await start(directory, ...flags)
+  const previous = await valueIn(served)
+  await served.member.store.put({ key: bytes('key'), value: bytes(value) })
+  return previous
+}
+
+test.each(['level', 'memory'])(
+  'imports once into engine %s, leaving etcd intact',
+  async (engine) => {
+    restore(data)
+    writeFileSync(join(data, 'config'), 'a file of the installer')
+    const member = join(data, 'member')
+    const contents = () =>
+      filesIn(member).map((name) => [
+        name,
+        readFileSync(join(member, name)).toString('hex', 0, 1e5),
+      ])
+    const before = contents()
+    expect(await exchange('first', data, '--engine', engine)).toBe('saved')
+    expect(await exchange('second', data, '--engine', engine)).toBe('first')
+    expect(contents()).toEqual(before)
+    rmSync(member, { recursive: true })
+    expect(await exchange('third', data, '--engine', engine)).toBe('second')
+  },
+)
+
+test('three members keep the identity of the restore, without the initial flags', async () => {
+  const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`)
+  const cluster = urls.map((url, index) => `m${index}=${url}`).join()
+  const starting = urls.map((url, index) => {
+    const own = ['--name', `m${index}`, '--wal-dir', at(`wal${index}`)]
+    const initial = ['--initial-cluster', cluster, '--initial-advertise-peer-urls', url]
+    restore(at(`m${index}`), ...own, ...initial, '--initial-cluster-token', 'restored')
+    return start(at(`m${index}`), ...own, '--listen-peer-urls', url)
+  })
+  const members = await Promise.all(starting)
+  try {
+    const ids = urls.map((url) => initialMemberId([url], 'restored'))
+    expect(members.map(({ member }) => member.store.header())).toMatchObject(
+      ids.map((memberId) => ({ memberId, clusterId: clusterIdOf(ids) })),
+    )
+    expect(await Promise.all(members.map(valueIn))).toEqual(['saved', 'saved', 'saved'])
+  } finally {
+    await Promise.all(members.map(({ member }) => member.close()))
+  }
+})
+
+test.each(['wal', 'data/wal', 'data/member/wal'])('imports with --wal-dir %s', async (name) => {
+  const flags = ['--wal-dir', at(name)]
+  restore(data, ...flags)
+  expect(await exchange('first', data, ...flags)).toBe('saved')
+  expect(await exchange('second', data, ...flags)).toBe('first')
+})
+
+test.each([
+  ['before the member record was moved', ['member.json', 'level']],
+  ['before it was marked complete', []],
+])('recovers from a crash %s', async (_when, missing) => {
+  const flags = ['--wal-dir', at('wal')]
+  restore(data, ...flags)
+  await (await start(data, ...flags)).member.close()
+  for (const directory of [data, at('wal')]) {
+    const path = join(directory, 'etcd-import.json')
+    writeFileSync(path, readFileSync(path, 'utf8').replace('true', 'false'))
+  }
+  for (const name of missing) rmSync(join(data, name), { recursive: true })
+  expect(await exchange('first', data, ...flags)).toBe('saved')
+  expect(await exchange('second', data, ...flags)).toBe('first')
+})
+
+test('does not import again when the imported data is lost', async () => {
+  restore(data)
+  await exchange('first', data)
+  rmSync(join(data, 'member.json'))
+  await expect(start(data)).rejects.toMatchObject({ code: 'data-lost' })
+})
+
+test('rejects a second restore of the same snapshot, also in a copy of the directory', async () => {
+  restore(data)
+  await exchange('first', data)
+  const copy = at('copy')
+  cpSync(data, copy, { recursive: true })
+  expect(await exchange('second', copy)).toBe('first')
+  restore(at('again'))
+  rmSync(join(copy, 'member'), { recursive: true })
+  renameSync(at('again/member'), join(copy, 'member'))
+  await expect(start(copy)).rejects.toThrow('etcd data that was not imported')
+  for (const name of readdirSync(copy)) {
+    if (name !== 'member') rmSync(join(copy, name), { recursive: true })
+  }
+  expect(await exchange('third', copy)).toBe('saved')
+})
+
+test('rejects a directory that etcd has run on since the import', async () => {
+  restore(data)
+  await exchange('first', data)
+  await (await startEtcd({ dataDirectory: data })).process.stop()
+  await expect(start(data)).rejects.toThrow('etcd data that was not imported')
+})
+
+test('names a working command for a directory that etcd has run on', async () => {
+  const directory = at("etcd's data")
+  restore(directory)
+  await (await startEtcd({ dataDirectory: directory })).process.stop()
+  const message = await start(directory).then(() => '', messageOf)
+  expect(readdirSync(directory)).toEqual(['member'])
+  const words = /: metastore (snapshot restore .*)$/.exec(message)?.[1]
+  execFileSync('sh', ['-c', `"$0" "$1" ${words}`, process.execPath, entryPoint])
+  expect(await exchange('first', `${directory}.metastore`)).toBe('saved')
+})
