@@ -1,8 +1,13 @@
 import { configurationError } from '../base/errors.js'
 import { escapeControls, excerpt } from '../base/quoting.js'
-import { readConfigText, readConfiguration } from '../member/configuration/index.js'
+import {
+  checkInitialCluster,
+  readConfigText,
+  readConfiguration,
+} from '../member/configuration/index.js'
 import { nameFile, restoreDataDirectory, withSnapshot } from '../member/restore.js'
 import { findRecords } from '../member/restore-topics.js'
+import { system } from '../member/system/index.js'
 import { recordsPathOf, SavedTopics } from '../topics/backup/index.js'
 import type { Subcommand } from './command-line.js'
 import { counted, printLine, printProblem } from './printing.js'
@@ -26,6 +31,7 @@ export async function restoreSnapshot(
 ): Promise<void> {
   const progress = new ProgressLine(stderr)
   const { configuration } = readConfiguration({ flags, environment: env, readFile: readConfigText })
+  await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
   const bumpRevision = flags.get('bump-revision')
   const raise = Number(bumpRevision ?? defaultRaise)
   if (!Number.isSafeInteger(raise) || raise < 0) {

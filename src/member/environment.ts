@@ -97,6 +97,8 @@ export interface EngineOptions {
 export interface MemberNetwork {
   /** @throws MetastoreError `address-unusable` unless all addresses can be bound */
   checkAddresses(configuration: MemberConfiguration): Promise<void>
+  /** Returns the addresses of a host name. Rejects if there are none. */
+  readonly lookUp: (host: string, signal?: AbortSignal) => Promise<readonly string[]>
   /**
    * Loads or generates certificates. Called only if TLS is configured.
    * @throws MetastoreError `configuration-invalid`

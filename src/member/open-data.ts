@@ -2,6 +2,7 @@ import { WorkCounts } from '../api/http/index.js'
 import { toHexId } from '../base/ids.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { Bootstrap } from './bootstrap.js'
+import { checkInitialCluster } from './configuration/index.js'
 import type { ClusterMember, DataDirectory } from './data-directory/data-directory.js'
 import type { MemberTls } from './environment.js'
 import { findCluster } from './join.js'
@@ -27,6 +28,9 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   const isJoining = discardsData || configuration.initialClusterState === 'existing'
   await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
   const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
+  if (discardsData || !found.hasData) {
+    await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
+  }
   // Recovery and locking may need the reserves of an earlier run.
   if (found.hasData) await openSpace(startup)
   const tls = await openTls(startup)

@@ -270,15 +270,20 @@ export function parsePeerUrl(url: string): PeerAddress {
   if (socket !== undefined) {
     return { host: serverNameOf(socket), port: 0, path: socket.path, isSecure: socket.isSecure }
   }
-  const parsed = new URL(url)
+  const parsed = new URL(url.replace(zonePattern, ''))
+  const zone = zonePattern.exec(url)?.[1]
   const isSecure = parsed.protocol === 'https:'
-  const host = parsed.hostname.replace(/^\[(.*)\]$/, '$1')
+  const host = parsed.hostname.replace(/^\[(.*)\]$/, '$1') + (zone ? `%${zone}` : '')
   const defaultPort = isSecure ? 443 : 80
   return { host, port: parsed.port === '' ? defaultPort : Number(parsed.port), isSecure }
 }
 
+/** The zone of an IPv6 address, as in `[fe80::1%25eth0]`, which Go accepts and `URL` does not. */
+const zonePattern = /%25([\w.~-]{1,64})(?=\])/
+
 export function isPeerUrl(url: string): boolean {
   if (parseSocketUrl(url) !== undefined) return true
-  const parsed = URL.canParse(url) ? new URL(url) : undefined
+  const plain = url.replace(zonePattern, '')
+  const parsed = URL.canParse(plain) ? new URL(plain) : undefined
   return parsed !== undefined && /^https?:$/.test(parsed.protocol) && parsed.hostname !== ''
 }

@@ -9,6 +9,8 @@ import type {
   TlsProtocol,
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
+import { translateEtcdValues } from './etcd-values.js'
+import { type InitialClusterProblem, readInitialCluster } from './initial-cluster.js'
 import {
   type ListenerConfiguration,
   listenerConfiguration,
@@ -26,7 +28,8 @@ import {
   settingNames,
   settings,
 } from './settings.js'
-import { type InitialMember, type ListenUrl, parseInitialMembers } from './urls.js'
+import { combineTlsSettings } from './tls-combinations.js'
+import type { InitialMember, ListenUrl } from './urls.js'
 import { type JwtConfiguration, readValue, retention, type ValueSchema } from './values.js'
 
 /** A member's validated configuration. */
@@ -49,11 +52,11 @@ export interface Configuration extends ListenerConfiguration {
   readonly initialAdvertisePeerUrls: readonly string[]
   /** Includes this member. */
   readonly initialCluster: readonly InitialMember[]
+  /** Set if {@link initialCluster} must be checked before a member without data uses it. */
+  readonly initialClusterProblem: InitialClusterProblem | undefined
   readonly initialClusterState: InitialClusterState
   readonly initialClusterToken: string
-  /**
-   * Whether the member's identity was configured explicitly. If not, any member's data is accepted.
-   */
+  /** Whether the member's identity was configured explicitly, so that a mismatch is worth a warning. */
   readonly identityGiven: boolean
   readonly initialElectionTickAdvance: boolean
   /** Name of the member to replace when starting without data. Empty for none. */
@@ -153,15 +156,32 @@ export interface MemberConfiguration
 }
 
 /**
- * Validates the given values and fills in defaults. `problems` are earlier errors to report as
- * well.
+ * Validates the options of an embedded server and fills in defaults.
  * @throws MetastoreError `configuration-invalid`, naming the origin of each invalid value
  */
-export function resolveConfiguration(
-  raw: RawValues,
-  problems: readonly string[] = [],
-): Configuration {
-  const checks = new Checks(raw, problems)
+export function resolveConfiguration(raw: RawValues): Configuration {
+  const configuration = configurationOf(raw, new Checks(raw, []))
+  const problem = configuration.initialClusterProblem
+  if (problem !== undefined) throw configurationError(problem.message)
+  return configuration
+}
+
+/**
+ * Like {@link resolveConfiguration}, but accepts what etcd starts with. `problems` are earlier
+ * errors to report as well.
+ * @throws MetastoreError `configuration-invalid`
+ */
+export function resolveEtcdConfiguration(
+  given: RawValues,
+  problems: readonly string[],
+): { readonly configuration: Configuration; readonly warnings: readonly string[] } {
+  const { values, warnings } = translateEtcdValues(given)
+  const checks = new Checks(values, problems)
+  const configuration = configurationOf(values, checks)
+  return { configuration, warnings: [...warnings, ...checks.warnings] }
+}
+
+function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const { values } = checks
   const heartbeatIntervalMs = values['heartbeat-interval']
   const electionTimeoutMs = values['election-timeout']
@@ -271,6 +291,7 @@ type ClusterSettings = Pick<
   | 'listenPeerUrls'
   | 'initialAdvertisePeerUrls'
   | 'initialCluster'
+  | 'initialClusterProblem'
   | 'initialClusterState'
   | 'replacedMember'
   | 'replaceAfterMs'
@@ -292,19 +313,12 @@ const identitySettings: readonly SettingName[] = [
 
 function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   const { values } = checks
-  const peerUrls = values['initial-advertise-peer-urls'].map((url) => url.text)
-  const text = values['initial-cluster']
-  const founders =
-    text === ''
-      ? [{ name: values.name, peerUrls }]
-      : parseInitialMembers(text, values.name, peerUrls)
-  checks.compare('initial-cluster', ['name', 'initial-advertise-peer-urls'], () =>
-    typeof founders === 'string' ? `${founders}, in ${quote(text)}` : undefined,
-  )
+  const initial = readInitialCluster(values, checks.originOf('initial-cluster'))
   return {
     listenPeerUrls: values['listen-peer-urls'],
-    initialAdvertisePeerUrls: peerUrls,
-    initialCluster: typeof founders === 'string' ? [] : founders,
+    initialAdvertisePeerUrls: initial.ownUrls,
+    initialCluster: initial.members,
+    initialClusterProblem: initial.problem,
     initialClusterState: values.replace === '' ? values['initial-cluster-state'] : 'existing',
     replacedMember: values.replace,
     replaceAfterMs: 0,
@@ -327,6 +341,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
 class Checks {
   /** Invalid values are replaced by their defaults. */
   readonly values: SettingValues
+  readonly warnings: string[] = []
   readonly #raw: RawValues
   readonly #problems: string[]
   readonly #wrong = new Set<SettingName>()
@@ -440,29 +455,38 @@ function tlsConfiguration(
 ): TlsConfiguration | undefined {
   const { values } = checks
   const names = settingsOf[kind]
-  checkTogether(checks, names)
-  if (values[names.certificate] === undefined && !values[names.auto]) return undefined
+  const httpUrls = kind === 'client' ? (values['listen-client-http-urls'] ?? []) : []
+  const urls = [...(values[names.urls] ?? []), ...httpUrls]
+  // A member also presents its peer certificate when it connects to others.
+  const hasOtherUse =
+    kind === 'peer' || (values['listen-metrics-urls'] ?? []).some(({ isSecure }) => isSecure)
+  const combination = combineTlsSettings(values, names, urls, hasOtherUse)
+  const { certificate, verifiesCallers, problem, warnings } = combination
+  if (problem !== undefined) checks.compare(problem[0], [names.urls], () => problem[1])
+  for (const [name, text] of warnings) checks.warnings.push(`${checks.originOf(name)}: ${text}`)
+  if (certificate === undefined) return undefined
   const file = (name: SettingName): CredentialFile | undefined => {
     const path = values[name]
     return typeof path === 'string' ? { setting: checks.originOf(name), path } : undefined
   }
   return {
-    ownCertificate: values[names.auto]
-      ? {
-          setting: checks.originOf(names.auto),
-          hosts: hostsOf([...(values[names.urls] ?? []), ...(values[names.advertisedUrls] ?? [])]),
-          validityYears: values['self-signed-cert-validity'],
-        }
-      : undefined,
+    ownCertificate:
+      certificate === 'generated'
+        ? {
+            setting: checks.originOf(names.auto),
+            hosts: hostsOf([...urls, ...(values[names.advertisedUrls] ?? [])]),
+            validityYears: values['self-signed-cert-validity'],
+          }
+        : undefined,
     files: {
       certificate: file(names.certificate),
       key: file(names.key),
-      authorities: file(names.authorities),
-      revocationList: file(names.revocationList),
+      authorities: verifiesCallers ? file(names.authorities) : undefined,
+      revocationList: verifiesCallers ? file(names.revocationList) : undefined,
     },
     protocol: protocolOf(checks),
     clients: {
-      isRequired: values[names.requires] || values[names.authorities] !== undefined,
+      isRequired: verifiesCallers,
       allowedHosts: values[names.allowedHosts],
       allowedCommonNames: names.allowedCommonNames && values[names.allowedCommonNames],
     },
@@ -476,51 +500,6 @@ function tlsConfiguration(
 function hostsOf(urls: readonly ListenUrl[]): readonly string[] {
   const hosts = urls.flatMap((url) => ('host' in url ? url.host : []))
   return [...new Set(['localhost', '127.0.0.1', ...hosts])]
-}
-
-/** Reports the first conflict between TLS settings. */
-function checkTogether(checks: Checks, names: (typeof settingsOf)[keyof typeof settingsOf]): void {
-  const { values } = checks
-  const httpUrls = names.urls === 'listen-client-urls' ? values['listen-client-http-urls'] : []
-  const urls = [...(values[names.urls] ?? []), ...(httpUrls ?? [])]
-  const plainUrl = urls.find((url) => 'port' in url && !url.isSecure)
-  const secureUrl = urls.find(({ isSecure }) => isSecure)
-  const isGiven = (name: SettingName | undefined) =>
-    name !== undefined && values[name] !== undefined && values[name] !== false
-  const hasIdentity = isGiven(names.certificate)
-  const { requires, revocationList, allowedHosts, allowedCommonNames } = names
-  const checking = [requires, revocationList, allowedHosts, allowedCommonNames].find(isGiven)
-  const required = checking ?? (isGiven(names.authorities) ? names.authorities : undefined)
-  const isAuto = values[names.auto]
-  const conflicting = [names.certificate, names.key, required].find(isGiven)
-  const pair = `--${names.certificate} and --${names.key}`
-  const rules: readonly (readonly [SettingName | undefined | false, string])[] = [
-    [
-      isAuto && conflicting && names.auto,
-      `generates a self-signed certificate and cannot be combined with --${conflicting}`,
-    ],
-    [hasIdentity && !isGiven(names.key) && names.certificate, `requires --${names.key}`],
-    [!hasIdentity && isGiven(names.key) && names.key, `requires --${names.certificate}`],
-    [!hasIdentity && !isAuto && secureUrl && names.urls, `${secureUrl?.text} requires ${pair}`],
-    [!hasIdentity && required, `requires ${pair}, and an https URL in --${names.urls}`],
-    [
-      !isGiven(names.authorities) && checking,
-      `requires --${names.authorities} to verify certificates`,
-    ],
-    [
-      required && plainUrl && names.urls,
-      `${plainUrl?.text} would accept connections without a certificate despite --${required}; use https`,
-    ],
-    [
-      plainUrl && !secureUrl && (isAuto ? names.auto : hasIdentity && names.certificate),
-      `requires an https URL, but --${names.urls} has only ${plainUrl?.text}`,
-    ],
-  ]
-  for (const [name, problem] of rules) {
-    if (!name) continue
-    checks.compare(name, [names.urls], () => problem)
-    return
-  }
 }
 
 function protocolOf(checks: Checks): TlsProtocol {

@@ -10,9 +10,9 @@ export {
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
+export { checkInitialCluster } from './peer-url-match.js'
 export type { Setting } from './setting.js'
 export {
-  isSettingName,
   type LogLevel,
   type LogOutput,
   type RawValue,

@@ -130,7 +130,7 @@ export const settings = {
     placeholder: '<count>',
     description: 'Maximum number of learners (non-voting members)',
     defaultText: '1',
-    schema: integer(1, 100),
+    schema: integer(0, 100),
   }),
   'strict-reconfig-check': cluster.boolean(
     true,
@@ -351,7 +351,7 @@ export const settings = {
   'log-outputs': logging.setting<readonly LogOutput[]>({
     placeholder: '<outputs>',
     description:
-      'Comma-separated log outputs: stderr, stdout, or file paths such as /var/log/etcd.log',
+      'Comma-separated log outputs: stderr, stdout, or file paths such as /var/log/etcd.log; systemd/journal means stderr',
     defaultText: 'default',
     defaultNote: 'stderr',
     isList: true,
@@ -395,18 +395,14 @@ export function variableOf(flagName: string): string {
   return `ETCD_${flagName.replaceAll('-', '_').toUpperCase()}`
 }
 
-/**
- * Returns an error message if the value is invalid. A name without a slash is more likely a typo
- * than a file.
- */
+/** Returns an error message if the value is invalid. */
 function logOutputs(text: string): readonly LogOutput[] | string {
   const outputs: LogOutput[] = []
   for (const name of text.split(',').map((part) => part.trim())) {
-    if (name === 'systemd/journal') return 'must be stderr to log to the systemd journal'
     if (name === 'default' || name === 'stderr') outputs.push('stderr')
     else if (name === 'stdout') outputs.push('stdout')
-    else if (name.includes('/')) outputs.push({ path: name })
-    else return 'must be stderr, stdout or a file path that contains a slash'
+    else if (name !== '') outputs.push({ path: name })
+    else return 'must be stderr, stdout or a file path'
   }
   return outputs
 }

@@ -1,6 +1,6 @@
 import { excerpt } from '../../base/quoting.js'
 import { readConfigFile } from './config-file.js'
-import { type Configuration, resolveConfiguration } from './configuration.js'
+import { type Configuration, resolveEtcdConfiguration } from './configuration.js'
 import {
   deprecatedFlagWarnings,
   droppedFeatureWarnings,
@@ -68,11 +68,13 @@ function setupOf(source: Source, flags: GivenValues): ServerSetup {
   const raw = new Map<SettingName, RawValue>()
   for (const [name, value] of values) if (isSettingName(name)) raw.set(name, value)
   const allProblems = [...source.problems, ...problems, ...unsupportedFlagProblems(values)]
+  const resolved = resolveEtcdConfiguration(raw, allProblems)
   return {
-    configuration: resolveConfiguration(raw, allProblems),
+    configuration: resolved.configuration,
     warnings: [
       ...source.warnings,
       ...warnings,
+      ...resolved.warnings,
       ...ignoredFlagsWarning(values, source.file),
       ...droppedFeatureWarnings(values),
       ...deprecatedFlagWarnings(values),

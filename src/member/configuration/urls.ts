@@ -1,5 +1,4 @@
 import { isIP } from 'node:net'
-import { quote } from '../../base/quoting.js'
 import { parseSocketUrl, type SocketUrl } from '../../base/socket-url.js'
 import { readWith, type ValueSchema } from './values.js'
 
@@ -63,18 +62,21 @@ function hasHost(url: HostUrl): string | undefined {
   return url.host === '' ? 'must have a host in every URL' : undefined
 }
 
-function parseAnyUrl(text: string): ListenUrl | string {
+/** Returns an error message if the URL is invalid. */
+export function parseAnyUrl(text: string): ListenUrl | string {
   return parseSocketUrl(text) ?? parseUrl(text)
 }
 
 function parseUrl(text: string): HostUrl | string {
   const scheme = /^([a-z]+):/i.exec(text)?.[1]?.toLowerCase()
-  const parts = /^https?:\/\/(?:\[([0-9a-f:.%]+)\]|([^\s:/?#@[\]]*)):([0-9]{1,5})$/i.exec(text)
+  const parts =
+    /^https?:\/\/(?:\[([0-9a-f:.]+(?:%[\w.~-]+)?)\]|([^\s:/?#@[\]]*)):([0-9]{1,5})$/i.exec(text)
   const port = Number(parts?.[3])
   if (parts === null || port > 65_535) {
     return 'must be URLs of the form http://host:port, separated by commas'
   }
-  const host = parts[1] ?? parts[2] ?? ''
+  // The percent sign before an IPv6 zone is escaped in a URL.
+  const host = parts[1]?.replace(/%25(?=.)/, '%') ?? parts[2] ?? ''
   const isSecure = scheme === 'https'
   return { text: `${scheme}${text.slice(scheme?.length)}`, host, port, isSecure }
 }
@@ -89,18 +91,15 @@ export interface InitialMember {
  * Parses the initial members from `name=url,name=url`, where names can repeat. Returns an error
  * message for invalid input, using etcd's wording where there is one.
  */
-export function parseInitialMembers(
-  text: string,
-  name: string,
-  ownUrls: readonly string[],
-): readonly InitialMember[] | string {
+export function parseInitialMembers(text: string): readonly InitialMember[] | string {
   const urlsByName = new Map<string, string[]>()
   const seen = new Set<string>()
-  for (const part of text.split(',')) {
+  const parts = text.split(',').filter((part) => part.trim() !== '')
+  for (const part of parts) {
     const at = part.indexOf('=')
     // `etcdctl member add` prints members that have not started yet without a name.
     if (at < 0) return 'must be of the form name=http://host:port'
-    const urls = parseUrls(part.slice(at + 1), reachable)
+    const urls = parseUrls(part.slice(at + 1), parts.length === 1 ? hasHost : reachable)
     if (typeof urls === 'string') return urls
     const memberName = part.slice(0, at).trim()
     const known = urlsByName.get(memberName) ?? []
@@ -111,21 +110,15 @@ export function parseInitialMembers(
       known.push(url.text)
     }
   }
-  const own = urlsByName.get(name)
-  if (own === undefined) {
-    return `couldn't find local name ${quote(name)} in the initial cluster configuration`
-  }
-  return (
-    differingUrls(name, own, ownUrls) ??
-    [...urlsByName].map(([memberName, peerUrls]) => ({ name: memberName, peerUrls }))
-  )
+  return [...urlsByName].map(([name, peerUrls]) => ({ name, peerUrls }))
 }
 
 function reachable(url: HostUrl): string | undefined {
   return url.host === '' || url.port === 0 ? 'must have a host and a port in every URL' : undefined
 }
 
-function differingUrls(
+/** Returns etcd's error message if the two lists differ as text. */
+export function differingUrls(
   name: string,
   listed: readonly string[],
   advertised: readonly string[],

@@ -10,6 +10,7 @@ import type { ListenerOptions, MemberNetwork, PeerConnections } from '../environ
 import { addressOf, bindUrl, checkAddresses } from './addresses.js'
 import { listenForClients } from './client-host.js'
 import { limitConnections } from './connection-limits.js'
+import { lookUp } from './look-up.js'
 import { openTls } from './tls.js'
 
 /** A peer connection carries a few long-lived streams plus its requests. */
@@ -17,6 +18,7 @@ const maxConcurrentStreams = 10_000
 
 export const systemNetwork: MemberNetwork = {
   checkAddresses,
+  lookUp,
   openTls,
   openPeers,
   describeCluster: (url, request, tls) =>

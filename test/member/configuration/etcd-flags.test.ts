@@ -166,14 +166,14 @@ describe("etcd's configuration files", () => {
 
   test('maps section keys to client or peer flags', () => {
     const file = [
+      'listen-client-urls: https://127.0.0.1:1',
       'client-transport-security: { cert-file: a, allowed-hostname: [x, y] }',
       'peer-transport-security: { auto-tls: true, key-file: a, cart-file: b }',
       'socket-options: { reuse-port: true }',
     ].join('\n')
     expect(rejection({ words: fromFile, file }).split('\n')).toEqual([
       'client-transport-security.cert-file in etcd.yaml: requires --key-file',
-      'peer-transport-security.auto-tls in etcd.yaml: generates a self-signed certificate and ' +
-        'cannot be combined with --peer-key-file',
+      'peer-transport-security.key-file in etcd.yaml: requires --peer-cert-file',
     ])
   })
 
@@ -183,7 +183,6 @@ nam: a
 engine: disk
 heartbeat-interval: fast
 election-timeout: 10
-initial-cluster: b=http://localhost:2380
 auto-compaction-retention: much
 discovery: x
 peer-transport-security: tls`
@@ -194,8 +193,6 @@ peer-transport-security: tls`
       'heartbeat-interval in etcd.yaml: must be an integer from 1 to 10000, not "fast"',
       'auto-compaction-retention in etcd.yaml: must be a duration, such as 30m or 8h, or a whole ' +
         'number of hours, not "much"',
-      'initial-cluster in etcd.yaml: couldn\'t find local name "default" in the initial cluster ' +
-        'configuration, in "b=http://localhost:2380"',
     ])
   })
 })

@@ -20,10 +20,12 @@ export function invoke({ words = [], environment = {}, file }: Given): Invocatio
   return readInvocation({ words, environment, readFile })
 }
 
-/** Returns the error message from {@link invoke}. */
+/** Returns the error message for a member without data. */
 export function rejection(given: Given): string {
   try {
-    invoke(given)
+    const invocation = invoke(given)
+    const problem = invocation.kind === 'serve' && invocation.configuration.initialClusterProblem
+    if (problem) return problem.message
   } catch (error) {
     expect(error).toMatchObject({ name: 'MetastoreError', code: 'configuration-invalid' })
     return (error as Error).message

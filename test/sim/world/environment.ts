@@ -93,6 +93,7 @@ function memberNetwork({ network }: World, options: EnvironmentOptions): MemberN
   const { name, process } = options
   return {
     checkAddresses: async () => {},
+    lookUp: async () => [],
     openPeers: (peerOptions) => {
       const peers = new SimulatedPeers(network, name, process, peerOptions)
       options.onPeers(peers)
