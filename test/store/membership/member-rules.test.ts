@@ -176,8 +176,13 @@ test('new member URLs must have a host and port only', () => {
     'http://[::1]:1',
     'https://b:2',
   ])
-  const wrong = [[], ['x'], ['http://a'], ['http://a:1/'], ['http://a:99999'], ['unix://a:1']]
+  const wrong = [[], ['x'], ['http://a'], ['http://a:1/'], ['http://a:99999'], ['unix://']]
   for (const urls of wrong) {
     expect(outcome(() => checkedPeerUrls(urls))).toBe('member-urls-invalid')
   }
+})
+
+test('a new member can have Unix socket URLs', () => {
+  const urls = ['unix://localhost:2380', 'unixs:///run/peer.sock']
+  expect(checkedPeerUrls(urls)).toEqual(urls)
 })
