@@ -3,6 +3,7 @@
 import { constants, fstatSync, openSync, statSync, writeSync } from 'node:fs'
 import { configurationError, messageOf } from '../base/errors.js'
 import type { LogOutput } from '../member/configuration/index.js'
+import { RotatingLog, type RotatingLogOptions } from './rotating-log.js'
 
 export interface LogSink {
   /** Returns the number of bytes written, or 0 if the output is full. Throws if it is broken. */
@@ -18,14 +19,24 @@ interface StreamHandle {
 const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants
 
 /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
-export function openSink(output: LogOutput): LogSink {
+export function openSink(output: LogOutput, rotating?: RotatingLogOptions): LogSink {
   if (typeof output === 'string') return standardSink(process[output])
   try {
+    if (rotating !== undefined && canRotate(output.path)) {
+      const log = new RotatingLog(output.path, rotating)
+      return { write: (bytes) => log.write(bytes), isTTY: false }
+    }
     const fd = openFile(output.path)
     return { write: (bytes) => tryWrite(fd, bytes), isTTY: false }
   } catch (error) {
     throw configurationError(`log-outputs: ${messageOf(error)}`, error)
   }
+}
+
+/** Pipes, devices and names such as /dev/stdout must not be renamed. */
+function canRotate(path: string): boolean {
+  if (/^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return false
+  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? true
 }
 
 function openFile(path: string): number {

@@ -3,7 +3,7 @@ import { systemClock } from '../base/clock.js'
 import { boundFields, type TextFilter } from '../base/log-fields.js'
 import { type LogFields, type Logger, logCounts } from '../base/logger.js'
 import { abridge, escapeControls } from '../base/quoting.js'
-import type { LogLevel, LogOutput } from '../member/configuration/index.js'
+import type { LogLevel, LogOutput, LogRotation } from '../member/configuration/index.js'
 import { LogQueue } from './log-queue.js'
 import { type LogSink, openSink } from './log-sinks.js'
 
@@ -19,6 +19,8 @@ export interface LoggingOptions {
   readonly format: 'json' | 'console' | undefined
   /** Default: `stderr`, as with etcd. */
   readonly outputs?: readonly LogOutput[]
+  /** Applies to each file in {@link outputs}. */
+  readonly rotation?: LogRotation | undefined
   /** Overrides {@link outputs}. */
   readonly destination?: LogDestination
 }
@@ -51,7 +53,13 @@ type Format = (json: string) => string
  */
 export async function openLogger(options: LoggingOptions): Promise<ProcessLogger> {
   const outputs = options.destination === undefined ? (options.outputs ?? ['stderr']) : []
-  const sinks = outputs.map(openSink)
+  const { rotation } = options
+  let logger: Logger | undefined
+  const onError = (error: unknown) => {
+    logger?.warn('failed to rotate the log', { caller: 'cli/logging.ts', error })
+  }
+  const rotating = rotation && { rotation, nowMs: Date.now, onError }
+  const sinks = outputs.map((output) => openSink(output, rotating))
   const { isTTY = false } = options.destination ?? { isTTY: sinks.every((sink) => sink.isTTY) }
   const isConsole = (options.format ?? (isTTY ? 'console' : 'json')) === 'console'
   const format = isConsole ? await consoleFormat(isTTY) : jsonFormat
@@ -80,7 +88,13 @@ export async function openLogger(options: LoggingOptions): Promise<ProcessLogger
     stderr.write(text)
   }
   // The console format prints some strings raw, so they are escaped before it sees them.
-  return Object.assign(pinoLogger(root, {}, isConsole ? escapeControls : (text) => text), {
+  logger = pinoLogger(root, {}, isConsole ? escapeControls : (text) => text)
+  if (rotation !== undefined && outputs.every((output) => typeof output === 'string')) {
+    logger.warn('--enable-log-rotation has no effect without a file in --log-outputs', {
+      caller: 'cli/logging.ts',
+    })
+  }
+  return Object.assign(logger, {
     stderr: { write: writeToStderr },
     async flush(timeoutMs: number) {
       await Promise.all(queues.map((queue) => queue.flush(timeoutMs)))

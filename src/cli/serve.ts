@@ -43,7 +43,7 @@ export async function serve(
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
   let log: ProcessLogger
   try {
-    log = await openLogger({ level, format, outputs })
+    log = await openLogger({ level, format, outputs, rotation: configuration.logRotation })
   } catch (error) {
     printProblem(process.stderr, describeFailure(error))
     return false

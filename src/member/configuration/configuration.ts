@@ -16,6 +16,7 @@ import {
   listenerConfiguration,
   sharedAddressProblem,
 } from './listeners.js'
+import { type LogRotation, readLogRotation } from './log-rotation.js'
 import type { Setting } from './setting.js'
 import {
   type GrpcServerKind,
@@ -124,6 +125,7 @@ export interface Configuration extends ListenerConfiguration {
   readonly grpcServer: GrpcServerKind
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
+  readonly logRotation: LogRotation | undefined
   /** Defaults to `console` on a terminal, otherwise `json`. */
   readonly logFormat: 'json' | 'console' | undefined
 }
@@ -151,7 +153,10 @@ export interface BackupConfiguration {
  * The configuration that a member needs. Without a data directory, its data is lost when it stops.
  */
 export interface MemberConfiguration
-  extends Omit<Configuration, 'dataDirectory' | 'logLevel' | 'logOutputs' | 'logFormat'> {
+  extends Omit<
+    Configuration,
+    'dataDirectory' | 'logLevel' | 'logOutputs' | 'logRotation' | 'logFormat'
+  > {
   readonly dataDirectory: string | undefined
 }
 
@@ -196,6 +201,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const clientTls = tlsConfiguration(checks, 'client')
   const peerTls = tlsConfiguration(checks, 'peer')
   const webSettings = webConfiguration(checks, clientTls)
+  const logRotation = logRotationOf(checks)
   checks.throwProblems()
   const walDirectory = values['wal-dir']
   return {
@@ -234,8 +240,18 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     grpcServer: values['grpc-server'],
     logLevel: values['log-level'],
     logOutputs: values['log-outputs'],
+    logRotation,
     logFormat: values['log-format'],
   }
+}
+
+/** As in etcd, the JSON is checked only if rotation is enabled. */
+function logRotationOf(checks: Checks): LogRotation | undefined {
+  if (!checks.values['enable-log-rotation']) return undefined
+  const rotation = readLogRotation(checks.values['log-rotation-config-json'] ?? '{}')
+  if (typeof rotation !== 'string') return rotation
+  checks.compare('log-rotation-config-json', [], () => rotation)
+  return undefined
 }
 
 function corruptionChecks(values: SettingValues): CorruptionCheckConfiguration {
@@ -481,6 +497,7 @@ function tlsConfiguration(
     files: {
       certificate: file(names.certificate),
       key: file(names.key),
+      ...(kind === 'peer' && certificate === 'files' && peerClientIdentity(checks, file)),
       authorities: verifiesCallers ? file(names.authorities) : undefined,
       revocationList: verifiesCallers ? file(names.revocationList) : undefined,
     },
@@ -491,6 +508,19 @@ function tlsConfiguration(
       allowedCommonNames: names.allowedCommonNames && values[names.allowedCommonNames],
     },
   }
+}
+
+/** The client port has no counterpart, because a member never connects to its own client URLs. */
+function peerClientIdentity(
+  checks: Checks,
+  file: (name: SettingName) => CredentialFile | undefined,
+): CredentialFiles {
+  const [certificate, key] = ['peer-client-cert-file', 'peer-client-key-file'] as const
+  const [clientCertificate, clientKey] = [file(certificate), file(key)]
+  if (clientCertificate && clientKey) return { clientCertificate, clientKey }
+  if (clientCertificate) checks.compare(certificate, [], () => `requires --${key}`)
+  if (clientKey) checks.compare(key, [], () => `requires --${certificate}`)
+  return {}
 }
 
 /**

@@ -33,7 +33,6 @@ const ignored: ReadonlySet<string> = new Set([
   'distributed-tracing-service-name',
   'downgrade-check-time',
   'log-package-levels',
-  'log-rotation-config-json',
   'logger',
   'max-snapshots',
   'max-wals',
@@ -98,32 +97,21 @@ const droppedFeatures: ReadonlyMap<string, string> = new Map([
  * Flags for unsupported features. They are rejected except with the listed values, which disable
  * the feature.
  */
-const unsupported: ReadonlyMap<string, readonly string[]> = new Map([
+export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
   ['client-cert-allowed-cn', []],
   ['discovery', []],
   ['discovery-endpoints', []],
   ['discovery-srv', []],
   ['discovery-srv-name', []],
   ['discovery-token', []],
-  ['peer-client-cert-file', []],
-  ['peer-client-key-file', []],
   ['proxy', ['off', 'false']],
 ])
-
-/** Boolean flags for unsupported features. Only `false` is accepted. */
-const unsupportedSwitches: ReadonlySet<string> = new Set(['enable-log-rotation'])
 
 const falseTexts = ['0', 'f', 'F', 'false', 'FALSE', 'False']
 
 export const ignoredFlagNames: readonly string[] = [
   ...new Set([...ignored, ...ignoredSwitches, ...obsoleteFlagNames, ...droppedFeatures.keys()]),
 ].sort()
-
-/** All unsupported flags, each with the values that disable its feature. */
-export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
-  ...unsupported,
-  ...[...unsupportedSwitches].map((name) => [name, ['false']] as const),
-])
 
 const otherFlags: ReadonlySet<string> = new Set([
   ...ignoredFlagNames,
@@ -152,7 +140,7 @@ export const otherFlagNames: {
 export function isSwitch(flag: string): boolean {
   const name = presentName(flag)
   if (isSettingName(name)) return settings[name].placeholder === '[boolean]'
-  const sets = [ignoredSwitches, unsupportedSwitches, gateFlags]
+  const sets = [ignoredSwitches, gateFlags]
   return name === 'enable-v2' || sets.some((set) => set.has(name))
 }
 
@@ -201,7 +189,7 @@ function isIgnored(name: string): boolean {
 }
 
 function turnsFeatureOff(name: string, text: string): boolean {
-  const harmless = isSwitch(name) ? falseTexts : (unsupported.get(name) ?? [])
+  const harmless = isSwitch(name) ? falseTexts : (unsupportedFlags.get(name) ?? [])
   return text === '' || harmless.includes(text)
 }
 

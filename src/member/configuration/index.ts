@@ -10,6 +10,7 @@ export {
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
+export type { LogRotation } from './log-rotation.js'
 export { checkInitialCluster } from './peer-url-match.js'
 export type { Setting } from './setting.js'
 export {

@@ -45,6 +45,11 @@ export const securitySettings = {
   'auto-tls': security.boolean(false, 'Generate a self-signed certificate for https client URLs'),
   'peer-cert-file': security.path('Certificate (PEM) for incoming and outgoing peer connections'),
   'peer-key-file': security.path('Private key (PEM) for the certificate'),
+  'peer-client-cert-file': security.path(
+    'Certificate (PEM) for outgoing peer connections',
+    '--peer-cert-file',
+  ),
+  'peer-client-key-file': security.path('Private key (PEM) for --peer-client-cert-file'),
   'peer-client-cert-auth': security.boolean(false, 'Require peers to present a certificate'),
   'peer-trusted-ca-file': security.path(
     'CA certificates (PEM) for verifying peers; implies --peer-client-cert-auth',

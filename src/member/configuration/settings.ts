@@ -357,6 +357,15 @@ export const settings = {
     isList: true,
     schema: readWith(logOutputs),
   }),
+  'enable-log-rotation': logging.boolean(false, 'Rotate the files in --log-outputs'),
+  'log-rotation-config-json': logging.setting<string | undefined>({
+    placeholder: '<json>',
+    description:
+      'Log rotation settings: maxsize (MiB), maxage (days), maxbackups, localtime and compress',
+    defaultText: '',
+    defaultNote: '100 MiB files, all kept',
+    schema: emptyOr(anyText()),
+  }),
   'log-format': logging.setting<'json' | 'console' | undefined>({
     placeholder: '<format>',
     description: 'Log format: "json", or "console" for human-readable output',

@@ -182,12 +182,15 @@ describe('reports the problem and its origin in one line', () => {
       '--auth-token jwt,sign-method=ES256,ttl=5',
       '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
     ],
-    ...['discovery', 'peer-client-cert-file'].map((flag) => [
-      `--${flag} x`,
-      `--${flag}: ${unsupported}`,
-    ]),
-    ['-enable-log-rotation=true', `--enable-log-rotation: ${unsupported}`],
-    ['--enable-log-rotation', `--enable-log-rotation: ${unsupported}`],
+    ...['discovery'].map((flag) => [`--${flag} x`, `--${flag}: ${unsupported}`]),
+    [
+      '--enable-log-rotation --log-rotation-config-json {"maxage":"1d"}',
+      '--log-rotation-config-json: "maxage" must be an integer',
+    ],
+    [
+      '--peer-cert-file c --peer-key-file k --peer-client-cert-file d',
+      '--peer-client-cert-file: requires --peer-client-key-file',
+    ],
   ])('%s', (line, message) => {
     expect(rejection({ words: (line as string).split(' ') })).toBe(message)
   })
