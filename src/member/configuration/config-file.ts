@@ -169,8 +169,9 @@ function inFlagSyntax(setting: Setting<unknown>, text: string): string {
   if (accepts(text)) return text
   const unit = setting.placeholder === '<duration>' ? 'ns' : (setting.fileNumberUnit ?? '')
   const integer = yamlInteger(text)
-  const rewritten = integer === undefined ? yamlBoolean(text) : integer + unit
-  return rewritten !== undefined && accepts(rewritten) ? rewritten : text
+  if (integer !== undefined) return integer + unit
+  const boolean = yamlBoolean(text)
+  return boolean !== undefined && accepts(boolean) ? boolean : text
 }
 
 function yamlBoolean(text: string): string | undefined {

@@ -448,7 +448,7 @@ const settingsOf = {
     authorities: 'trusted-ca-file',
     revocationList: 'client-crl-file',
     allowedHosts: 'client-cert-allowed-hostname',
-    allowedCommonNames: undefined,
+    allowedCommonNames: 'client-cert-allowed-cn',
   },
   peer: {
     urls: 'listen-peer-urls',
@@ -505,7 +505,7 @@ function tlsConfiguration(
     clients: {
       isRequired: verifiesCallers,
       allowedHosts: values[names.allowedHosts],
-      allowedCommonNames: names.allowedCommonNames && values[names.allowedCommonNames],
+      allowedCommonNames: values[names.allowedCommonNames],
     },
   }
 }

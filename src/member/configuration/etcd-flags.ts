@@ -98,7 +98,6 @@ const droppedFeatures: ReadonlyMap<string, string> = new Map([
  * the feature.
  */
 export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
-  ['client-cert-allowed-cn', []],
   ['discovery', []],
   ['discovery-endpoints', []],
   ['discovery-srv', []],
@@ -195,10 +194,6 @@ function turnsFeatureOff(name: string, text: string): boolean {
 
 /** What to do instead of using an unsupported flag. */
 const alternatives: ReadonlyMap<string, string> = new Map([
-  [
-    'client-cert-allowed-cn',
-    'use allowed-hostname, or enable auth, which takes the CN as the user',
-  ],
   ['proxy', 'the v2 proxy was removed in etcd 3.6, so give clients the URLs of the members'],
 ])
 

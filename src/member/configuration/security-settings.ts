@@ -38,6 +38,10 @@ export const securitySettings = {
     'CA certificates (PEM) for verifying clients; implies --client-cert-auth',
   ),
   'client-crl-file': security.path('Certificate revocation list (CRL) for client certificates'),
+  'client-cert-allowed-cn': allowed(
+    '<names>',
+    'Comma-separated common names; a client certificate must match one of them',
+  ),
   'client-cert-allowed-hostname': allowed(
     '<hosts>',
     'Comma-separated host names or IP addresses; a client certificate must match one of them',

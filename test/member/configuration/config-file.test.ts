@@ -12,6 +12,8 @@ test.each([
   ['quota-backend-bytes: 8.589934592e+09', '--quota-backend-bytes=8589934592'],
   ['max-txn-ops: 1_024\nheartbeat-interval: 0x10', '--max-txn-ops=1024 --heartbeat-interval=16'],
   ['experimental-corrupt-check-time: 6e10', '--corrupt-check-time=1m'],
+  ['warning-unary-request-duration: 0', '--warning-unary-request-duration=0'],
+  ['corrupt-check-time: -1', '--corrupt-check-time=-1ns'],
   ['Name: a\nDATA-DIR: /d', '--name=a --data-dir=/d'],
   ['name: a\ncors: ~\nlog-level: ""\nlisten-client-urls: ""\nlog-outputs: []', '--name=a'],
   ['initial-cluster-token: ""', '--initial-cluster-token='],
@@ -74,6 +76,15 @@ test('a section overrides a top-level key in any order', () => {
       warnings: [expect.stringMatching(/^peer-key-file in etcd.yaml has no effect/)],
     })
   }
+})
+
+test('allowed-cn restricts clients too', () => {
+  const file = `listen-client-urls: https://127.0.0.1:1
+client-transport-security: { cert-file: c, key-file: k, trusted-ca-file: ca, allowed-cn: [a, b] }`
+  expect(setup({ file }).configuration.clientTls?.clients).toMatchObject({
+    isRequired: true,
+    allowedCommonNames: ['a', 'b'],
+  })
 })
 
 test('warnings are limited', () => {
