@@ -61,7 +61,7 @@ export class RotatingLog {
         if (isFull()) this.#rotate()
       } catch (error) {
         this.#retryAtMs = nowMs() + retryMs
-        queueMicrotask(() => onError(error))
+        this.#tidied = this.#tidied.then(() => onError(error))
       }
     }
     const written = writeSync(this.#fd, line)

@@ -3,7 +3,6 @@ import { systemClock } from '../base/clock.js'
 import { configurationError, messageOf } from '../base/errors.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
-import { trusting } from '../net/tls/index.js'
 import type { ServerAddress } from './channel.js'
 import { type Client, textClient } from './client.js'
 import { RemoteStore, type RemoteStoreOptions } from './remote-store.js'
@@ -102,7 +101,9 @@ export function remoteStoreOptions(
 /** @throws MetastoreError `configuration-invalid` */
 function readTls({ ca, cert, key }: ClientTlsOptions): ConnectionOptions {
   try {
-    return { secureContext: createSecureContext({ ...trusting(ca), cert, key }) }
+    // As in Go, an intermediate CA is a trust anchor without its root.
+    const allowPartialTrustChain = ca !== undefined
+    return { secureContext: createSecureContext({ ca, cert, key, allowPartialTrustChain }) }
   } catch (error) {
     throw configurationError(`tls: ${messageOf(error)}`, error)
   }

@@ -8,6 +8,7 @@ import {
   maxRevocationListBytes,
   type RevokedSerialNumbers,
   readRevocationList,
+  TooManyRevocationsError,
 } from './revocation-list.js'
 import { trusting } from './trust.js'
 
@@ -177,7 +178,7 @@ function readRevocations(file: CredentialFile): RevokedSerialNumbers {
     return readRevocationList(bytes)
   } catch (error) {
     const problem =
-      error instanceof RangeError
+      error instanceof TooManyRevocationsError
         ? error.message
         : 'is not a valid certificate revocation list (RFC 5280)'
     throw unusable(file, problem, error)

@@ -7,4 +7,3 @@ export {
 export { describeTlsFailure } from './failures.js'
 export { connectionOptions, connectTls } from './tls-client.js'
 export { type ClientCheck, TlsServer, type TlsServerOptions } from './tls-server.js'
-export { trusting } from './trust.js'

@@ -6,6 +6,8 @@ export const maxRevokedCertificates = 500_000
 
 export type RevokedSerialNumbers = Pick<ReadonlySet<bigint>, 'has' | 'size'>
 
+export class TooManyRevocationsError extends Error {}
+
 const tags = { integer: 0x02, bitString: 0x03, utcTime: 0x17, time: 0x18, sequence: 0x30 } as const
 const extensionsTag = 0xa0
 /** RFC 5280 allows 20 bytes, which some CAs exceed. */
@@ -17,7 +19,7 @@ const pemEnd = '-----END X509 CRL-----'
 /**
  * Returns the serial numbers revoked by a CRL, or by several concatenated CRLs. As in etcd, the
  * CRL's signature and expiry are not checked.
- * @throws RangeError if there are too many entries, or Error if the file is not a CRL
+ * @throws TooManyRevocationsError, or Error if the file is not a CRL
  */
 export function readRevocationList(file: Buffer): RevokedSerialNumbers {
   // Hex keys, because V8 hashes only the low 64 bits of a bigint, which some CAs keep constant.
@@ -26,7 +28,7 @@ export function readRevocationList(file: Buffer): RevokedSerialNumbers {
   for (const list of pemBlocks(file) ?? [file]) {
     for (const serialNumber of serialNumbersIn(new DerReader(list))) {
       if (++size > maxRevokedCertificates) {
-        throw new RangeError(`has more than ${maxRevokedCertificates} entries`)
+        throw new TooManyRevocationsError(`has more than ${maxRevokedCertificates} entries`)
       }
       const unsigned = BigInt(`0x${serialNumber}`)
       keys.add(unsigned.toString(16))
