@@ -4,7 +4,7 @@ import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { clusterIdOf } from '../base/ids.js'
 import { type PeerCluster, type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
-import type { MemberConfiguration } from './configuration/index.js'
+import { comparePeerUrls, type MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
 import type { MemberNetwork } from './environment.js'
 
@@ -16,7 +16,7 @@ export interface FoundCluster {
 
 export interface FindClusterOptions {
   readonly clock: Clock
-  readonly network: Pick<MemberNetwork, 'describeCluster'>
+  readonly network: Pick<MemberNetwork, 'describeCluster' | 'lookUp'>
   readonly tls: () => ConnectionOptions
   readonly signal: AbortSignal | undefined
   /** Default: 10,000 plus the time for which the replaced member must be unreachable. */
@@ -58,7 +58,11 @@ export async function findCluster(
         // A request that fails here may still be executed later. Tying it to the current members
         // keeps it from removing the one that a later request adds.
         const membershipId = replaces === '' ? 0n : membershipIdOf(await ask({}))
-        const cluster = await ask({ ...request, membershipId })
+        let cluster = await ask({ ...request, membershipId })
+        if (cluster.joiningId === 0n && replaces === '') {
+          const peerUrls = await addedUrls(cluster, ownUrls, (host) => network.lookUp(host, signal))
+          if (peerUrls !== undefined) cluster = await ask({ ...request, peerUrls })
+        }
         const { clusterId, joiningId: memberId } = cluster
         if (memberId !== 0n) {
           const founders = cluster.founders.map(clusterMember)
@@ -79,6 +83,19 @@ export async function findCluster(
     }
     await pause(clock, retryIntervalMs, signal ?? new CancelSource())
   }
+}
+
+/** Returns the URLs of a member that has not started yet, if they resolve as `ownUrls` do. */
+async function addedUrls(
+  { members }: PeerCluster,
+  ownUrls: readonly string[],
+  lookUp: MemberNetwork['lookUp'],
+): Promise<string[] | undefined> {
+  for (const { name, peerUrls } of members) {
+    if (name !== '') continue
+    if ((await comparePeerUrls(ownUrls, peerUrls, lookUp)) === 'same') return [...peerUrls]
+  }
+  return undefined
 }
 
 function membershipIdOf({ members }: PeerCluster): bigint {

@@ -5,7 +5,7 @@ import { findCluster } from '../../src/member/join.js'
 import { system } from '../../src/member/system/index.js'
 import { serveMember } from '../support/served-member.js'
 
-test("a member cannot join with another member's name", async () => {
+test("a member cannot join with another member's name, but can spell its URL differently", async () => {
   const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`)
   const [firstUrl = '', ownUrl = '', downUrl = ''] = urls
   await using first = await serveMember(
@@ -25,13 +25,13 @@ test("a member cannot join with another member's name", async () => {
       name,
       '--initial-cluster-state',
       'existing',
-      ...flags,
       '--listen-peer-urls',
       ownUrl,
       '--initial-advertise-peer-urls',
       ownUrl,
       '--initial-cluster',
       `first=${firstUrl},${name}=${ownUrl},last=${downUrl}`,
+      ...flags,
     ]
     const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
     if (invocation.kind !== 'serve') throw new Error('nothing to serve')
@@ -41,4 +41,6 @@ test("a member cannot join with another member's name", async () => {
   await expect(joinAs('a')).rejects.toThrow('is already named "a"')
   await expect(joinAs('a', '--replace', 'last')).rejects.toThrow('is already named "a"')
   expect((await joinAs('b')).identity.memberId).toBe(added.member?.id)
+  const byName = `first=${firstUrl},b=${ownUrl.replace('127.0.0.1', 'localhost')}`
+  expect((await joinAs('b', '--initial-cluster', byName)).identity.memberId).toBe(added.member?.id)
 })

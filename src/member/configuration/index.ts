@@ -11,7 +11,7 @@ export {
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
 export type { LogRotation } from './log-rotation.js'
-export { checkInitialCluster } from './peer-url-match.js'
+export { checkInitialCluster, comparePeerUrls } from './peer-url-match.js'
 export type { Setting } from './setting.js'
 export {
   type LogLevel,
