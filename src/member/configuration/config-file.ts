@@ -1,5 +1,6 @@
 // Maps the keys and values of etcd's configuration file to flags.
 
+import { types } from 'node:util'
 import { configurationError, messageOf } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import { readTextFile } from '../../base/text-file.js'
@@ -76,7 +77,7 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
   }
   const text = attempt('cannot be read: ', () => readFile(file.text))
   const { contents, warnings } = attempt('', () => parseYaml(text))
-  if (contents !== null && !(contents instanceof Map)) {
+  if (contents !== null && !isMap(contents)) {
     throw fail('must contain settings of the form "name: value"')
   }
   const reading = new FileReading(file.text)
@@ -122,7 +123,7 @@ class FileReading implements FileValues {
       } else if (name !== lowerCase && map.has(lowerCase)) {
         this.warn(() => `${origin} has no effect: ${lowerCase} is also set`)
       } else if (typeof target === 'string') this.#addValue(target, value, origin, parent !== '')
-      else if (value instanceof Map) this.add(value, target, `${parent}${name}.`)
+      else if (isMap(value)) this.add(value, target, `${parent}${name}.`)
       else if (value !== null) this.problems.push(`${origin}: must be a map of settings`)
     }
   }
@@ -151,6 +152,10 @@ class FileReading implements FileValues {
       this.warn(() => `${unused.origin} has no effect: ${used.origin} overrides it`)
     }
   }
+}
+
+function isMap(value: YamlValue): value is YamlMap {
+  return types.isMap(value)
 }
 
 function nameOf(key: unknown): string {
