@@ -15,11 +15,9 @@ import { containErrors } from '../../base/contain-errors.js'
 import { abridge, maxQuotedBytes } from '../../base/quoting.js'
 import { setImmediate } from '../../base/timers.js'
 import type { CallStatus, Peer } from './call-context.js'
+import { maxTimerMs } from './grpc-timeout.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'
-
-/** Node fires a longer timer immediately. */
-const maxTimerMs = 2 ** 31 - 1
 
 /** The placeholder returned to grpc-js for each call. It never starts. */
 const neverStarts: Responder = { start: ignore }
