@@ -21,6 +21,7 @@ import { type RecordsSummary, RestorePlan, SavedTopics } from '../topics/backup/
 import { configuredIdentity } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import {
+  buildingFolder,
   DataDirectory,
   directoryError,
   type MemberIdentity,
@@ -55,9 +56,6 @@ export function nameFile(path: string): (error: unknown) => never {
     throw new MetastoreError(code, `${path}: ${messageOf(error)}`, { cause: error })
   }
 }
-
-/** Staging directory, whose contents are moved into place when complete. */
-const buildingFolder = 'restoring'
 
 export interface RestoreOptions {
   /** Path to the snapshot file. */

@@ -45,8 +45,16 @@ const namesInNewDirectory: readonly string[] = [
   tlsFolderName,
   'lost+found',
 ]
+/** Where a restore builds the data. Any earlier contents are deleted. */
+export const buildingFolder = 'restoring'
 /** Names that a log directory inside the data directory cannot have. */
-const reservedNames = [...namesInNewDirectory, 'level', recordFileName, discardedName]
+const reservedNames = [
+  ...namesInNewDirectory,
+  'level',
+  recordFileName,
+  discardedName,
+  buildingFolder,
+]
 
 /**
  * A member's data directory, locked by one process at a time. It contains `member.json` (identity

@@ -183,9 +183,11 @@ describe('a separate log directory', () => {
     expect(await rejection({ walDirectory: root })).toBe(
       `log directory ${root}: must not be or contain the data directory`,
     )
-    expect(await rejection({ walDirectory: join(path, 'level') })).toBe(
-      `log directory ${join(path, 'level')}: the data directory uses "level"; choose another name`,
-    )
+    for (const name of ['level', 'restoring']) {
+      expect(await rejection({ walDirectory: join(path, name) })).toBe(
+        `log directory ${join(path, name)}: the data directory uses "${name}"; choose another name`,
+      )
+    }
     path = walPath
     expect(await rejection()).toBe(
       `data directory ${walPath}: contains only a member's write-ahead log (--wal-dir), not its data`,
