@@ -6,7 +6,8 @@ import type { FileSystem } from '../base/file-system.js'
 import type { Logger } from '../base/logger.js'
 import type { Random } from '../base/random.js'
 import type { NodeStorage } from '../consensus/driver/index.js'
-import type { PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
+import type { DescribeLimits, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
+import type { NameResolver } from '../net/dns/index.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
 import type { ReplaceableEngine } from '../store/engine/index.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -104,6 +105,8 @@ export interface MemberNetwork {
    * @throws MetastoreError `configuration-invalid`
    */
   openTls(configuration: MemberConfiguration, logger: Logger): Promise<MemberTls>
+  /** Called only if startup has names to resolve. The caller closes the resolver. */
+  openResolver(): MemberResolver
   /** Starts connecting to peers, but does not listen yet. */
   openPeers(options: PeerNetworkOptions, listener: ListenerOptions): PeerConnections
   /**
@@ -114,10 +117,13 @@ export interface MemberNetwork {
     url: string,
     request: PeerClusterRequest,
     tls: () => ConnectionOptions,
+    limits: DescribeLimits,
   ): Promise<PeerCluster>
   /** @throws MetastoreError `address-unusable` */
   listenForClients(options: ClientListenerOptions): Promise<ClientListener>
 }
+
+export type MemberResolver = Pick<NameResolver, 'addressesOf' | 'servicesOf' | 'close'>
 
 /** A member's TLS options. Each is undefined for plaintext. */
 export interface MemberTls {

@@ -3,6 +3,7 @@ import { CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { clusterIdOf } from '../base/ids.js'
+import { backedOffMs, maxTimeoutDoublings, peerTimeouts } from '../consensus/peers/index.js'
 import { type PeerCluster, type PeerClusterMember, PeerClusterRequest } from '../wire/index.js'
 import { comparePeerUrls, type MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
@@ -19,7 +20,7 @@ export interface FindClusterOptions {
   readonly network: Pick<MemberNetwork, 'describeCluster' | 'lookUp'>
   readonly tls: () => ConnectionOptions
   readonly signal: AbortSignal | undefined
-  /** Default: 10,000 plus the time for which the replaced member must be unreachable. */
+  /** Default: two request timeouts plus the time for which the replaced member must be unreachable. */
   readonly timeoutMs?: number
 }
 
@@ -33,27 +34,27 @@ const retryIntervalMs = 200
  */
 export async function findCluster(
   configuration: MemberConfiguration,
-  {
-    clock,
-    network,
-    tls,
-    signal,
-    timeoutMs = 10_000 + configuration.replaceAfterMs,
-  }: FindClusterOptions,
+  { clock, network, tls, signal, timeoutMs }: FindClusterOptions,
 ): Promise<FoundCluster> {
   const { name, engine, initialCluster, replacedMember: replaces, replaceAfterMs } = configuration
   const { initialAdvertisePeerUrls: ownUrls } = configuration
   const others = initialCluster.filter((member) => member.name !== name)
-  const endMs = clock.nowMs() + timeoutMs
+  const urls = others.flatMap(({ peerUrls }) => peerUrls)
+  const { requestTimeoutMs } = peerTimeouts(configuration.electionTimeoutMs)
+  const endMs = clock.nowMs() + (timeoutMs ?? 2 * requestTimeoutMs + replaceAfterMs)
+  let slowRounds = 0
   while (true) {
+    const limits = { timeoutMs: backedOffMs(requestTimeoutMs, slowRounds), signal }
+    let timeouts = 0
     // Report every error, so that an unreachable member does not hide why the others rejected the
     // request.
     const problems = new Set(others.length === 0 ? ['--initial-cluster lists no other member'] : [])
-    for (const url of others.flatMap(({ peerUrls }) => peerUrls)) {
+    for (const url of urls) {
       signal?.throwIfAborted()
+      const startMs = clock.nowMs()
       try {
         const ask = (request: Partial<PeerClusterRequest>) =>
-          network.describeCluster(url, PeerClusterRequest.create(request), tls)
+          network.describeCluster(url, PeerClusterRequest.create(request), tls, limits)
         const request = { name, peerUrls: [...ownUrls], replaces, silentMs: replaceAfterMs }
         // A request that fails here may still be executed later. Tying it to the current members
         // keeps it from removing the one that a later request adds.
@@ -75,9 +76,15 @@ export async function findCluster(
         )
       } catch (error) {
         problems.add(messageOf(error))
+        // Timers can fire up to a millisecond early.
+        if (clock.nowMs() - startMs >= limits.timeoutMs - 1) timeouts++
       }
     }
-    if (others.length === 0 || clock.nowMs() >= endMs) {
+    signal?.throwIfAborted()
+    if (timeouts > 0) slowRounds++
+    // No member has responded, but a longer timeout may still succeed.
+    const mayBeSlow = timeouts === urls.length && slowRounds <= maxTimeoutDoublings
+    if (others.length === 0 || (clock.nowMs() >= endMs && !mayBeSlow)) {
       const message = `cannot join a cluster: ${[...problems].join('; ')}`
       throw new MetastoreError('data-directory-unusable', message)
     }

@@ -2,8 +2,9 @@ import { WorkCounts } from '../api/http/index.js'
 import { toHexId } from '../base/ids.js'
 import type { ReplicatedStore } from '../store/index.js'
 import { Bootstrap } from './bootstrap.js'
-import { checkInitialCluster } from './configuration/index.js'
+import { checkInitialCluster, type MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, DataDirectory } from './data-directory/data-directory.js'
+import { withDiscoveredMembers } from './discovery.js'
 import type { MemberTls } from './environment.js'
 import { findCluster } from './join.js'
 import { migrateData } from './migrations/index.js'
@@ -20,17 +21,11 @@ export interface OpenedData extends MemberStoreOptions {
 }
 
 /** Establishes the member's identity, and opens its data directory, peer connections and store. */
-export async function openData(startup: Startup, discardsData: boolean): Promise<OpenedData> {
-  const { configuration, environment, cleanup, fatalErrors } = startup
-  const { clock, disk, network, logger, signal, tuning } = environment
-  await network.checkAddresses(configuration)
-  signal?.throwIfAborted()
-  const isJoining = discardsData || configuration.initialClusterState === 'existing'
-  await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
-  const found = await Bootstrap.inspect(configuration, disk, tuning?.release?.version)
-  if (discardsData || !found.hasData) {
-    await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
-  }
+export async function openData(given: Startup, discardsData: boolean): Promise<OpenedData> {
+  const { configuration, found } = await inspect(given, discardsData)
+  const startup = { ...given, configuration }
+  const { environment, cleanup, fatalErrors } = startup
+  const { clock, disk, logger, signal, tuning } = environment
   // Recovery and locking may need the reserves of an earlier run.
   if (found.hasData) await openSpace(startup)
   const tls = await openTls(startup)
@@ -84,6 +79,27 @@ export async function openData(startup: Startup, discardsData: boolean): Promise
   peers.serveFrom(store, statuses)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   return { ...storeOptions, store, statuses }
+}
+
+/** Finds the member's data or, if there is none, completes and checks the initial members. */
+async function inspect(
+  { configuration, environment }: Startup,
+  discardsData: boolean,
+): Promise<{ configuration: MemberConfiguration; found: Bootstrap }> {
+  const { clock, disk, network, logger, signal, tuning } = environment
+  await network.checkAddresses(configuration)
+  signal?.throwIfAborted()
+  const isJoining = discardsData || configuration.initialClusterState === 'existing'
+  await environment.importEtcdData?.({ configuration, isJoining, logger, signal })
+  const version = tuning?.release?.version
+  const found = await Bootstrap.inspect(configuration, disk, version)
+  if (found.hasData && !discardsData) return { configuration, found }
+  if (configuration.discovery === undefined) {
+    await checkInitialCluster(configuration, { clock, lookUp: network.lookUp, signal })
+    return { configuration, found }
+  }
+  const discovered = await withDiscoveredMembers(configuration, environment)
+  return { configuration: discovered, found: await Bootstrap.inspect(discovered, disk, version) }
 }
 
 async function openTls({ configuration, environment }: Startup): Promise<MemberTls> {

@@ -269,9 +269,10 @@ function haveSameUrls(left: readonly string[], right: readonly string[]): boolea
 
 /** Self-signed peer certificates cannot be verified. */
 export function peerConnectionOptions(
-  { peerTls }: MemberConfiguration,
+  { peerTls, peerServerName }: MemberConfiguration,
   { credentials, clients }: TlsServerOptions,
 ): ConnectionOptions {
   const options = connectionOptions(credentials, clients)
+  if (peerServerName !== undefined) options.servername = peerServerName
   return peerTls?.ownCertificate === undefined ? options : { ...options, rejectUnauthorized: false }
 }

@@ -28,8 +28,9 @@ export function replacingItself<C extends MemberConfiguration>(
   configuration: C,
   error: unknown,
 ): C | undefined {
-  const { name, initialCluster, autoReplace, autoReplaceAfterMs } = configuration
-  const isAlone = initialCluster.every((member) => member.name === name)
+  const { name, initialCluster, autoReplace, autoReplaceAfterMs, discovery } = configuration
+  const isAlone =
+    discovery?.kind !== 'srv' && initialCluster.every((member) => member.name === name)
   if (!autoReplace || isAlone || !isDataUnrecoverable(error)) return undefined
   const replaceAfterMs = hasCode(error, 'data-lost') ? autoReplaceAfterMs : 0
   return { ...configuration, replacedMember: name, replaceAfterMs }

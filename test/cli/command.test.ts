@@ -84,7 +84,9 @@ describe('immediate exits', () => {
     expect(await readdir(folder.path)).toEqual([])
     expect(await run('--discovery', 'x')).toEqual({
       code: 2,
-      output: 'metastore: --discovery: this etcd setting is not supported by metastore\n',
+      output: expect.stringContaining(
+        '--discovery: this etcd setting is not supported by metastore',
+      ),
     })
   })
 

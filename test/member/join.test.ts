@@ -3,6 +3,7 @@ import { readInvocation } from '../../src/cli/command-line.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { findCluster } from '../../src/member/join.js'
 import { system } from '../../src/member/system/index.js'
+import { FakeClock } from '../support/fake-clock.js'
 import { serveMember } from '../support/served-member.js'
 
 test("a member cannot join with another member's name, but can spell its URL differently", async () => {
@@ -43,4 +44,28 @@ test("a member cannot join with another member's name, but can spell its URL dif
   expect((await joinAs('b')).identity.memberId).toBe(added.member?.id)
   const byName = `first=${firstUrl},b=${ownUrl.replace('127.0.0.1', 'localhost')}`
   expect((await joinAs('b', '--initial-cluster', byName)).identity.memberId).toBe(added.member?.id)
+})
+
+test('a join outlasts its deadline while the timeout is still backing off', async () => {
+  const words = ['--election-timeout=2000', '--initial-cluster']
+  words.push('default=http://localhost:2380,far=http://far.test:2380')
+  const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
+  if (invocation.kind !== 'serve') throw new Error('nothing to serve')
+  const clock = new FakeClock()
+  const timeouts = []
+  const describeCluster = (_url, _request, _tls, { timeoutMs }) =>
+    new Promise<never>((_resolve, reject) => {
+      timeouts.push(timeoutMs)
+      clock.schedule(timeoutMs, () => reject(new Error('request timed out')))
+    })
+  const options = {
+    clock,
+    network: { ...system.network, describeCluster },
+    tls: () => ({}),
+    signal: undefined,
+  }
+  const failed = expect(findCluster(invocation.configuration, options)).rejects.toThrow('timed out')
+  await clock.advance(100_000)
+  await failed
+  expect(timeouts).toEqual([7000, 14_000, 28_000])
 })

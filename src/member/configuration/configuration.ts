@@ -9,6 +9,11 @@ import type {
   TlsProtocol,
 } from '../../net/tls/index.js'
 import type { CompactionRetention, MemberLimits } from '../../store/index.js'
+import {
+  type DiscoveryConfiguration,
+  discoveryConfiguration,
+  discoveryConflict,
+} from './discovery-settings.js'
 import { translateEtcdValues } from './etcd-values.js'
 import { type InitialClusterProblem, readInitialCluster } from './initial-cluster.js'
 import {
@@ -55,6 +60,10 @@ export interface Configuration extends ListenerConfiguration {
   readonly initialCluster: readonly InitialMember[]
   /** Set if {@link initialCluster} must be checked before a member without data uses it. */
   readonly initialClusterProblem: InitialClusterProblem | undefined
+  /** If set, replaces {@link initialCluster} when the member starts without data. */
+  readonly discovery: DiscoveryConfiguration | undefined
+  /** Set by discovery: the name that peer certificates must have, instead of the peer's host. */
+  readonly peerServerName?: string | undefined
   readonly initialClusterState: InitialClusterState
   readonly initialClusterToken: string
   /** Whether the member's identity was configured explicitly, so that a mismatch is worth a warning. */
@@ -307,6 +316,7 @@ type ClusterSettings = Pick<
   | 'listenPeerUrls'
   | 'initialAdvertisePeerUrls'
   | 'initialCluster'
+  | 'discovery'
   | 'initialClusterProblem'
   | 'initialClusterState'
   | 'replacedMember'
@@ -330,7 +340,10 @@ const identitySettings: readonly SettingName[] = [
 function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
   const { values } = checks
   const initial = readInitialCluster(values, checks.originOf('initial-cluster'))
+  checks.compare('discovery-srv', [], () => discoveryConflict(values))
+  const discovery = discoveryConfiguration(raw, values)
   return {
+    discovery,
     listenPeerUrls: values['listen-peer-urls'],
     initialAdvertisePeerUrls: initial.ownUrls,
     initialCluster: initial.members,
@@ -342,7 +355,7 @@ function clusterConfiguration(raw: RawValues, checks: Checks): ClusterSettings {
     autoReplaceAfterMs: values['auto-replace-after'],
     forceNewCluster: values['force-new-cluster'],
     initialClusterToken: values['initial-cluster-token'],
-    identityGiven: identitySettings.some((name) => raw.has(name)),
+    identityGiven: discovery === undefined && identitySettings.some((name) => raw.has(name)),
     initialElectionTickAdvance: values['initial-election-tick-advance'],
     memberLimits: {
       maxLearners: values['max-learners'],

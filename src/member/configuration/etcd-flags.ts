@@ -98,11 +98,6 @@ const droppedFeatures: ReadonlyMap<string, string> = new Map([
  * the feature.
  */
 export const unsupportedFlags: ReadonlyMap<string, readonly string[]> = new Map([
-  ['discovery', []],
-  ['discovery-endpoints', []],
-  ['discovery-srv', []],
-  ['discovery-srv-name', []],
-  ['discovery-token', []],
   ['proxy', ['off', 'false']],
 ])
 

@@ -25,6 +25,14 @@ const serving = new SettingGroup('Serving:')
 const features = new SettingGroup('Features:')
 const logging = new SettingGroup('Logging:')
 
+const discoveryServiceNote =
+  "For etcd's discovery service, which is not supported; ignored if the member already has data"
+
+function discoverySetting(placeholder: string, description: string): Setting<string> {
+  const schema = anyText()
+  return cluster.setting({ placeholder, description, defaultText: '', defaultNote: 'none', schema })
+}
+
 const memberName = v.pipe(
   v.string(),
   v.regex(/^[^,=\p{Cc}]+$/u, 'must not be empty or contain a comma or an equals sign'),
@@ -122,6 +130,14 @@ export const settings = {
     defaultText: 'etcd-cluster',
     schema: anyText(),
   }),
+  'discovery-srv': discoverySetting(
+    '<domain>',
+    'Domain whose SRV records list the initial members, instead of --initial-cluster',
+  ),
+  'discovery-srv-name': discoverySetting('<suffix>', 'Suffix of the SRV service name'),
+  discovery: discoverySetting('<url>', discoveryServiceNote),
+  'discovery-endpoints': { ...discoverySetting('<urls>', discoveryServiceNote), isList: true },
+  'discovery-token': discoverySetting('<text>', discoveryServiceNote),
   'initial-election-tick-advance': cluster.boolean(
     true,
     'At startup, start an election after one heartbeat interval instead of a full election timeout; the first member of a new cluster starts one immediately',

@@ -5,6 +5,7 @@ import {
   PeerNetwork,
   type PeerNetworkOptions,
 } from '../../consensus/peers/index.js'
+import { NameResolver } from '../../net/dns/index.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import type { ListenerOptions, MemberNetwork, PeerConnections } from '../environment.js'
 import { addressOf, bindUrl, checkAddresses } from './addresses.js'
@@ -21,8 +22,9 @@ export const systemNetwork: MemberNetwork = {
   lookUp,
   openTls,
   openPeers,
-  describeCluster: (url, request, tls) =>
-    describeCluster(url, request, { clock: systemClock, tls }),
+  openResolver: () => new NameResolver(systemClock),
+  describeCluster: (url, request, tls, limits) =>
+    describeCluster(url, request, { clock: systemClock, tls, ...limits }),
   listenForClients,
 }
 

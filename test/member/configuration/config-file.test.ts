@@ -87,6 +87,14 @@ client-transport-security: { cert-file: c, key-file: k, trusted-ca-file: ca, all
   })
 })
 
+test('the discovery service is recognized in its own section', () => {
+  const file = 'discovery-config: { client: { endpoints: [a] } }'
+  expect(setup({ file }).configuration.discovery).toEqual({
+    kind: 'service',
+    origin: 'discovery-config.client.endpoints in etcd.yaml',
+  })
+})
+
 test('warnings are limited', () => {
   const file = ['name: a', ...Array.from({ length: 99 }, (_, at) => `key${at}: 1`)].join('\n')
   expect(setup({ file }).warnings.slice(50)).toEqual(['etcd.yaml: further warnings are omitted'])
@@ -101,7 +109,6 @@ test.each([
   ['logger:\n  data-dir: /d', 'logger in etcd.yaml: must be a single value'],
   ['peer-cert-allowed-cn: [{ a: b }]', 'must be a list of values'],
   ['max-txn-ops: 1.5', 'not "1.5"'],
-  ['discovery-config: { client: { endpoints: [a] } }', 'discovery-config.client.endpoints in'],
   ['name: *missing', 'missing'],
   [`name: &a a\ncors: [${'*a,'.repeat(101)}]`, 'more than 100 YAML aliases'],
 ])('%j is rejected instead of misread', (file, problem) => {

@@ -134,11 +134,11 @@ describe('flags of unsupported features', () => {
     expect(invoke({ words: line.split(' ') })).toEqual(invoke({}))
   })
 
-  test('are all rejected in one error', () => {
-    const words = ['--proxy=on', '--discovery', 'x']
+  test('are rejected together with other problems', () => {
+    const words = ['--proxy=on', '--engine', 'x']
     expect(rejection({ words }).split('\n')).toEqual([
-      expect.stringMatching(/^--discovery: /),
       `--proxy: ${unsupported}; the v2 proxy was removed in etcd 3.6, so give clients the URLs of the members`,
+      expect.stringMatching(/^--engine: /),
     ])
   })
 })
@@ -184,11 +184,11 @@ engine: disk
 heartbeat-interval: fast
 election-timeout: 10
 auto-compaction-retention: much
-discovery: x
+proxy: on
 peer-transport-security: tls`
     expect(rejection({ words: fromFile, file }).split('\n')).toEqual([
       'peer-transport-security in etcd.yaml: must be a map of settings',
-      `discovery in etcd.yaml: ${unsupported}`,
+      expect.stringContaining(`proxy in etcd.yaml: ${unsupported}`),
       'engine in etcd.yaml: must be one of memory, level, not "disk"',
       'heartbeat-interval in etcd.yaml: must be an integer from 1 to 10000, not "fast"',
       'auto-compaction-retention in etcd.yaml: must be a duration, such as 30m or 8h, or a whole ' +

@@ -182,7 +182,6 @@ describe('reports the problem and its origin in one line', () => {
       '--auth-token jwt,sign-method=ES256,ttl=5',
       '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
     ],
-    ...['discovery'].map((flag) => [`--${flag} x`, `--${flag}: ${unsupported}`]),
     [
       '--enable-log-rotation --log-rotation-config-json {"maxage":"1d"}',
       '--log-rotation-config-json: "maxage" must be an integer',
@@ -257,9 +256,7 @@ describe('reports the problem and its origin in one line', () => {
     expect(rejection({ environment: { ETCD_MAX_TXN_OPS: 'x' } })).toBe(
       'ETCD_MAX_TXN_OPS: must be an integer from 1 to 1000000, not "x"',
     )
-    expect(rejection({ environment: { ETCD_DISCOVERY_SRV: 'x' } })).toBe(
-      `ETCD_DISCOVERY_SRV: ${unsupported}`,
-    )
+    expect(rejection({ environment: { ETCD_PROXY: 'on' } })).toContain(`ETCD_PROXY: ${unsupported}`)
     expect(rejection({ environment: { ETCD_CONFIG_FILE: 'x' } })).toBe(
       'ETCD_CONFIG_FILE x: cannot be read: no such file',
     )
@@ -272,7 +269,10 @@ describe('reports the problem and its origin in one line', () => {
       'nam: a',
       '--config-file etcd.yaml: contains no known setting; its first key is nam (did you mean name?)',
     ],
-    ['discovery-srv: a', `discovery-srv in etcd.yaml: ${unsupported}`],
+    [
+      'discovery-srv: a\ninitial-cluster: default=http://a:1',
+      'discovery-srv in etcd.yaml: multiple discovery or bootstrap flags are set; remove either this or --initial-cluster',
+    ],
     [
       'peer-transport-security:\n  cert-file: x',
       'peer-transport-security.cert-file in etcd.yaml: requires --peer-key-file',
