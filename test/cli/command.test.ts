@@ -82,12 +82,15 @@ describe('immediate exits', () => {
       output: 'metastore: --engine: must be one of memory, level, not "disk"\n',
     })
     expect(await readdir(folder.path)).toEqual([])
-    expect(await run('--discovery', 'x')).toEqual({
-      code: 2,
-      output: expect.stringContaining(
-        '--discovery: this etcd setting is not supported by metastore',
-      ),
+  })
+
+  test('discovery service without data: exit code 1, nothing created', async () => {
+    const flags = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
+    expect(await run('--discovery', 'x', ...flags)).toEqual({
+      code: 1,
+      output: expect.stringMatching(/^metastore: --discovery: .* not supported .*--discovery-srv/),
     })
+    expect(await readdir(folder.path)).toEqual([])
   })
 
   test('port in use: exit code 1, one line, nothing created', async () => {
