@@ -7,6 +7,7 @@ import { etcdApiVersion, metastoreVersion } from '../base/version.js'
 import type { Configuration, ServerSetup } from '../member/configuration/index.js'
 import { Member } from '../member/member.js'
 import { replacingItself } from '../member/self-replacement.js'
+import { chooseDefaultDirectory } from '../member/system/default-directory.js'
 import { system } from '../member/system/index.js'
 import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
 import { printProblem } from './printing.js'
@@ -37,7 +38,7 @@ const sameSignalMs = 500
  * Serves until a signal or a fatal error. Returns true after a signal, and false after a failure.
  */
 export async function serve(
-  { configuration, warnings }: ServerSetup,
+  { configuration, warnings, hasDefaultDataDirectory }: ServerSetup,
   process: CommandProcess,
 ): Promise<boolean> {
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
@@ -56,7 +57,11 @@ export async function serve(
   const serveAndFlush = async () => {
     let isClean = false
     try {
-      isClean = await serveUntil(stopRequest, configuration, logger, { env: process.env, stderr })
+      const dataDirectory = hasDefaultDataDirectory
+        ? await chooseDefaultDirectory(configuration, logger)
+        : configuration.dataDirectory
+      const chosen = { ...configuration, dataDirectory }
+      isClean = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
       return isClean
     } finally {
       await log.flush(isClean ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)

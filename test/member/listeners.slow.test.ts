@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { connect, createServer, Server, Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -158,4 +159,32 @@ test.each(['unix', 'unixs'])('a member joins and replicates over %s peer URLs', 
   const second = clientOf(await start('b', ...flagsOf(urls.b), ...joining))
   const { kvs } = await second.call(KvService.range, RangeRequest.create({ key }))
   expect(kvs).toHaveLength(1)
+})
+
+test('http and https share a port, where only TLS requires a certificate', async () => {
+  const authority = new Authority()
+  const identity = authority.issue({ commonName: 'own' })
+  const own = writeIdentity(folder.path, 'own', identity)
+  const ca = writeIdentity(folder.path, 'ca', authority.identity)
+  const tls = [`--cert-file=${own.cert}`, `--key-file=${own.key}`, `--trusted-ca-file=${ca.cert}`]
+  const port = await freePort()
+  const urlsOn = (host: string) => [`http://${host}:${port}`, `https://${host}:${port}`]
+  const startOn = (host: string) =>
+    start('a', `--listen-client-urls=${urlsOn(host).join()}`, ...tls)
+  await expect(startOn('0.0.0.0')).rejects.toThrow('would accept connections without a certificate')
+  const member = await startOn('127.0.0.1')
+  expect(member.clientUrls).toEqual(urlsOn('127.0.0.1'))
+  const silentClosed = once(connect(port, '127.0.0.1'), 'close')
+  await clientOf(member).call(KvService.put, PutRequest.create({ key, value: key }))
+  expect((await ask(port, { path: '/health' }, '')).status).toBe(200)
+  const version = (options: object) => {
+    const socket = connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options })
+    socket.write('GET /version HTTP/1.0\r\n\r\n')
+    return readAll(socket).catch(() => '')
+  }
+  const certified = { cert: readFileSync(own.cert), key: readFileSync(own.key) }
+  expect(await version(certified)).toContain('etcdserver')
+  expect(await version({})).toBe('')
+  await member.close()
+  await silentClosed
 })

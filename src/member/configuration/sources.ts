@@ -13,6 +13,8 @@ import { isSettingName, type RawValue, type SettingName, variableOf } from './se
 import { suggestion } from './suggestion.js'
 
 export interface ServerSetup {
+  /** Whether `--data-dir` is unset or empty. */
+  readonly hasDefaultDataDirectory: boolean
   readonly configuration: Configuration
   /** One line for each value that was given and has no effect. */
   readonly warnings: readonly string[]
@@ -71,6 +73,7 @@ function setupOf(source: Source, flags: GivenValues): ServerSetup {
   const resolved = resolveEtcdConfiguration(raw, allProblems)
   return {
     configuration: resolved.configuration,
+    hasDefaultDataDirectory: !raw.get('data-dir')?.text,
     warnings: [
       ...source.warnings,
       ...warnings,

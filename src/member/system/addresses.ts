@@ -24,7 +24,10 @@ type BindableUrl = Pick<HostUrl, 'host' | 'port' | 'isSecure'> | SocketUrl
 /** The client and peer URLs, which must be free before any data is modified. */
 function requiredUrls(configuration: MemberConfiguration): readonly ListenUrl[] {
   const { listenClientUrls, listenClientHttpUrls, listenPeerUrls = [] } = configuration
-  return [...listenClientUrls, ...listenClientHttpUrls, ...listenPeerUrls]
+  const clientUrls = [listenClientUrls, listenClientHttpUrls].flatMap((urls) =>
+    urls.filter((url) => url.isSecure || !sharesAddress(url, urls)),
+  )
+  return [...clientUrls, ...listenPeerUrls]
 }
 
 /**
@@ -51,9 +54,10 @@ export async function bindUrl(
   host: Host,
   url: BindableUrl,
   { configuration, tls }: Pick<ListenerOptions, 'configuration' | 'tls'>,
+  alsoPlain = false,
 ): Promise<{ readonly text: string; readonly port: number }> {
   invariant(!url.isSecure || tls !== undefined, 'https and unixs URLs have a certificate')
-  const security = url.isSecure ? tls : undefined
+  const security = url.isSecure && tls !== undefined ? { ...tls, alsoPlain } : undefined
   if ('path' in url) {
     await host.bindSocket(url.path, security)
     return { text: url.text, port: 0 }
@@ -61,6 +65,36 @@ export async function bindUrl(
   const port = await host.bind(boundAddressOf(url, configuration), url.port, security)
   const endpoint = endpointOf({ host: addressOf(url), port })
   return { text: `${url.isSecure ? 'https' : 'http'}://${endpoint}`, port }
+}
+
+/**
+ * Makes `host` listen on client URLs, and returns them with their bound ports. As in etcd, a plain
+ * and a secure URL with the same address share one listener.
+ * @throws MetastoreError `address-unusable`
+ */
+export async function bindClientUrls(
+  host: Host,
+  urls: readonly ListenUrl[],
+  options: Pick<ListenerOptions, 'configuration' | 'tls'>,
+): Promise<string[]> {
+  const bound: string[] = []
+  for (const url of urls) {
+    const isShared = sharesAddress(url, urls)
+    if (url.isSecure || !isShared) bound.push((await bindUrl(host, url, options, isShared)).text)
+    else if ('path' in url) bound.push(url.text)
+    else bound.push(`http://${endpointOf({ host: addressOf(url), port: url.port })}`)
+  }
+  return bound
+}
+
+/** Whether one of `urls` has the address of `url`, and only one of the two is secure. */
+function sharesAddress(url: ListenUrl, urls: readonly ListenUrl[]): boolean {
+  return urls.some((other) => {
+    if (other.isSecure === url.isSecure) return false
+    if ('path' in url) return 'path' in other && other.path === url.path
+    if ('path' in other || url.port === 0) return false
+    return other.port === url.port && addressOf(other) === addressOf(url)
+  })
 }
 
 /**

@@ -8,7 +8,7 @@ import { canReusePorts } from '../../net/rpc/listeners.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
 import type { ClientListener, ClientListenerOptions } from '../environment.js'
 import { versions } from '../process-statuses.js'
-import { bindUrl, reachableUrl } from './addresses.js'
+import { bindClientUrls, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
 
 type Served = Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>
@@ -56,9 +56,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const open = async (served: Served, urls: readonly ListenUrl[]) => {
     const host = await makeHost(configuration, logger, served)
     hosts.push(host)
-    const bound: string[] = []
-    for (const url of urls) bound.push((await bindUrl(host, url, options)).text)
-    return { host, bound }
+    return { host, bound: await bindClientUrls(host, urls, options) }
   }
   const webServer = (pages: SiteOptions['pages'], calls: CallStarter) =>
     new WebServer({ ...site, pages }, calls)

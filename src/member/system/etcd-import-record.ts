@@ -8,8 +8,8 @@ import {
   readWholeFile,
   replaceFile,
 } from '../../base/file-system.js'
-import { currentFormat } from '../../base/formats.js'
-import { systemCodeOf } from '../../base/io-errors.js'
+import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { directoryError } from '../data-directory/data-directory.js'
 import {
   etcdDatabasePath,
   etcdFolderName,
@@ -67,23 +67,34 @@ export interface ImportRecord {
   readonly wasCopied: boolean
 }
 
-/** Returns undefined if the record is missing or damaged. */
+const newerSchema = v.object({ formatVersion: v.pipe(v.number(), v.gtValue(formatVersion)) })
+
+/**
+ * Returns undefined if the record is missing or damaged.
+ * @throws MetastoreError `data-directory-unusable` if a newer release wrote it
+ */
 export async function readImportRecord(
   directory: string,
   etcd: EtcdFiles,
 ): Promise<ImportRecord | undefined> {
   const path = join(directory, importRecordName)
   if (!(await files.exists(path))) return undefined
+  const text = (await readWholeFile(files, path)).toString()
+  let record: unknown
   try {
-    const text = (await readWholeFile(files, path)).toString()
-    const { isComplete, digest, modifiedMs } = v.parse(recordSchema, JSON.parse(text))
-    const wasCopied = (await stat(path)).mtime.getTime() !== modifiedMs
-    const matches = digest === etcd.digest && (wasCopied || modifiedMs === etcd.modifiedMs)
-    return { isComplete, matches, wasCopied }
-  } catch (error) {
-    if (systemCodeOf(error) !== undefined) throw error
+    record = JSON.parse(text)
+  } catch {
     return undefined
   }
+  if (v.is(newerSchema, record)) {
+    const problem = newerFormatProblem(importRecordName, 'etcdImport', record.formatVersion)
+    throw directoryError(`data directory ${directory}: ${problem}`)
+  }
+  if (!v.is(recordSchema, record)) return undefined
+  const { isComplete, digest, modifiedMs } = record
+  const wasCopied = (await stat(path)).mtime.getTime() !== modifiedMs
+  const matches = digest === etcd.digest && (wasCopied || modifiedMs === etcd.modifiedMs)
+  return { isComplete, matches, wasCopied }
 }
 
 /** The record gets the database's modification time, so a copy that loses one loses both. */

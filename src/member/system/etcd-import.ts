@@ -1,4 +1,4 @@
-import { basename, dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { MetastoreError, messageOf } from '../../base/errors.js'
 import { systemFileSystem as files } from '../../base/file-system.js'
 import { toHexId } from '../../base/ids.js'
@@ -25,8 +25,7 @@ import {
 /** See {@link MemberEnvironment.importEtcdData}. */
 export async function importEtcdData(options: EtcdImportOptions): Promise<void> {
   const { dataDirectory } = options.configuration
-  if (dataDirectory === undefined) return
-  if (!(await hasEtcdData(dataDirectory))) return warnOfEtcdDefault(options, dataDirectory)
+  if (dataDirectory === undefined || !(await hasEtcdData(dataDirectory))) return
   try {
     await new EtcdImport(options, dataDirectory).run()
   } catch (error) {
@@ -38,18 +37,8 @@ export async function importEtcdData(options: EtcdImportOptions): Promise<void> 
 }
 
 /** An unusable path is reported when the data directory is opened. */
-function hasEtcdData(directory: string): Promise<boolean> {
+export function hasEtcdData(directory: string): Promise<boolean> {
   return files.exists(etcdDatabasePath(directory)).catch(() => false)
-}
-
-/** Without `--data-dir`, etcd uses `<name>.etcd` and metastore `<name>.metastore`. */
-async function warnOfEtcdDefault(
-  { configuration: { name }, logger }: EtcdImportOptions,
-  dataDirectory: string,
-): Promise<void> {
-  const directory = join(dirname(dataDirectory), `${name}.etcd`)
-  if (basename(dataDirectory) !== `${name}.metastore` || !(await hasEtcdData(directory))) return
-  logger.warn("etcd's default data directory is not used; pass it as --data-dir", { directory })
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   statusCodes,
 } from './call-context.js'
 import { CallCounts } from './call-counts.js'
-import { detectHttp1 } from './first-bytes.js'
+import { detectHttp1, detectTls } from './first-bytes.js'
 import type { InterceptedRoute, Interceptor } from './interceptor.js'
 import { Listeners } from './listeners.js'
 import type { MethodDescriptor, Route } from './method.js'
@@ -77,6 +77,11 @@ export interface CountedMethod {
   readonly counts: CallCounts
 }
 
+export interface ListenerTls extends TlsServerOptions {
+  /** Whether the listener also serves clients that do not use TLS. Default: false. */
+  readonly alsoPlain?: boolean
+}
+
 export interface CloseOptions {
   /** Grace period for unary calls. */
   readonly graceMs: number
@@ -92,15 +97,15 @@ export interface Host {
   readonly callStarter: CallStarter
   /**
    * Listens on an additional address and returns the port. Port 0 picks a free one. With `tls`,
-   * clients must use TLS.
+   * clients must use TLS, unless it sets `alsoPlain`.
    * @throws MetastoreError `address-unusable`, or `server-stopped` after {@link close}
    */
-  bind(host: string, port: number, tls?: TlsServerOptions): Promise<number>
+  bind(host: string, port: number, tls?: ListenerTls): Promise<number>
   /**
    * Listens on a Unix socket too. {@link close} removes its file.
    * @throws MetastoreError `address-unusable`, `server-stopped` after {@link close}
    */
-  bindSocket(path: string, tls?: TlsServerOptions): Promise<void>
+  bindSocket(path: string, tls?: ListenerTls): Promise<void>
   /**
    * Serves a connection that was accepted elsewhere and has not been read from. A TLS connection
    * that did not negotiate `h2` is closed, unless the host has a web handler.
@@ -129,6 +134,8 @@ export abstract class BaseHost implements Host {
   readonly #listeners: Listeners
   readonly #tlsServers: TlsServer[] = []
   readonly #sockets = new Set<Socket>()
+  /** Connections that have not yet shown whether they use TLS. */
+  readonly #undecided = new Set<Socket>()
   #closing: Promise<void> | undefined
   #idleListener: (() => void) | undefined
 
@@ -156,12 +163,12 @@ export abstract class BaseHost implements Host {
     return this.calls.size
   }
 
-  bind(host: string, port: number, tls?: TlsServerOptions): Promise<number> {
+  bind(host: string, port: number, tls?: ListenerTls): Promise<number> {
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
     return this.#listeners.listen(host, port, this.#acceptor(tls))
   }
 
-  bindSocket(path: string, tls?: TlsServerOptions): Promise<void> {
+  bindSocket(path: string, tls?: ListenerTls): Promise<void> {
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
     return this.#listeners.listenOnSocket(path, this.#acceptor(tls))
   }
@@ -206,16 +213,31 @@ export abstract class BaseHost implements Host {
   protected abstract release(): void
 
   /** Returns the connection handler for one listener. */
-  #acceptor(tls: TlsServerOptions | undefined): (socket: Socket) => void {
+  #acceptor(tls: ListenerTls | undefined): (socket: Socket) => void {
     if (tls === undefined) return (socket) => this.accept(socket)
     const options = { ...tls, alsoHttp1: this.web !== undefined }
     const server = new TlsServer(options, (socket) => this.accept(socket))
     this.#tlsServers.push(server)
-    return (socket) => server.accept(socket)
+    if (tls.alsoPlain !== true) return (socket) => server.accept(socket)
+    return (socket) => {
+      this.#undecided.add(socket)
+      socket.unref().once('close', () => this.#undecided.delete(socket))
+      detectTls(socket, (isTls) => {
+        this.#undecided.delete(socket)
+        try {
+          if (isTls) server.accept(socket)
+          else this.accept(socket)
+        } catch (error) {
+          socket.destroy()
+          this.onInternalError(error)
+        }
+      })
+    }
   }
 
   async #close(graceMs: number): Promise<void> {
     const listenersClosed = this.#listeners.close()
+    for (const socket of this.#undecided) socket.destroy()
     for (const server of this.#tlsServers) server.close()
     this.calls.abortStreams()
     this.drain()

@@ -1,10 +1,21 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { messageOf } from '../../../src/base/errors.js'
 import { clusterIdOf, initialMemberId } from '../../../src/base/ids.js'
+import { silentLogger } from '../../../src/base/logger.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
+import { chooseDefaultDirectory } from '../../../src/member/system/default-directory.js'
+import { invoke } from '../../member/configuration/invoke.js'
 import { filesIn } from '../../storage/file-kinds.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { entryPoint, startEtcd } from '../../support/member-process.js'
@@ -151,6 +162,49 @@ test('names a working command for a directory that etcd has run on', async () =>
   const message = await start(directory).then(() => '', messageOf)
   expect(readdirSync(directory)).toEqual(['member'])
   const words = /: metastore (snapshot restore .*)$/.exec(message)?.[1]
+  execFileSync('sh', ['-c', `"$0" "$1" ${words}`, process.execPath, entryPoint])
+  expect(await exchange('first', `${directory}.metastore`)).toBe('saved')
+})
+
+/** The directory of a member without `--data-dir` that starts in the test's folder. */
+async function defaultDirectory(warnings: string[] = []): Promise<string> {
+  const invocation = invoke({ words: [] })
+  if (invocation.kind !== 'serve') throw new Error('nothing to serve')
+  return chooseDefaultDirectory(
+    { ...invocation.configuration, dataDirectory: at('default.metastore') },
+    { ...silentLogger, warn: (message) => void warnings.push(message) },
+  )
+}
+
+test.each([
+  [[], true],
+  [['--data-dir='], true],
+  [['--data-dir=default.metastore'], false],
+])('with %j, the choice of a default directory is %s', (words, hasDefaultDataDirectory) => {
+  expect(invoke({ words })).toMatchObject({ hasDefaultDataDirectory })
+})
+
+test('uses a restored or imported NAME.etcd, unless NAME.metastore exists', async () => {
+  const [own, etcd] = [at('default.metastore'), at('default.etcd')]
+  expect(await defaultDirectory()).toBe(own)
+  restore(etcd)
+  expect(await exchange('first', await defaultDirectory())).toBe('saved')
+  expect(await defaultDirectory()).toBe(etcd)
+  rmSync(join(etcd, 'member'), { recursive: true })
+  expect(await exchange('second', await defaultDirectory())).toBe('first')
+  mkdirSync(own)
+  const warnings: string[] = []
+  expect(await defaultDirectory(warnings)).toBe(own)
+  expect(warnings).toEqual([expect.stringContaining('pass it as --data-dir')])
+})
+
+test('warns with a working command if etcd has run on NAME.etcd', async () => {
+  const directory = at('default.etcd')
+  restore(directory)
+  await (await startEtcd({ dataDirectory: directory })).process.stop()
+  const warnings: string[] = []
+  expect(await defaultDirectory(warnings)).toBe(at('default.metastore'))
+  const words = /: metastore (snapshot restore .*)$/.exec(warnings.join())?.[1]
   execFileSync('sh', ['-c', `"$0" "$1" ${words}`, process.execPath, entryPoint])
   expect(await exchange('first', `${directory}.metastore`)).toBe('saved')
 })
