@@ -38,7 +38,7 @@ afterEach(async () => {
 afterAll(() => folder.remove())
 
 /** Connects to the server and returns the failure reason. */
-async function failure(listening: Server): Promise<string> {
+async function failure(listening: Server, servername?: string): Promise<string> {
   server = listening
   await once(listening.listen(0, '127.0.0.1'), 'listening')
   const { port } = listening.address() as AddressInfo
@@ -49,7 +49,7 @@ async function failure(listening: Server): Promise<string> {
       clock: systemClock,
       pingIntervalMs: 1000,
       maxReceiveBytes: 1024,
-      tls: connectionOptions(credentials, { allowedCommonNames: ['test'] }),
+      tls: { ...connectionOptions(credentials, { allowedCommonNames: ['test'] }), servername },
       onConnected: () => {
         connection.destroy()
         reject(new Error('was connected'))
@@ -81,6 +81,11 @@ test.each<readonly [string, TlsOptions, string]>([
   ],
 ])('a server whose certificate %s is rejected with that reason', async (_, identity, reason) => {
   expect(await failure(secure(identity))).toBe(reason)
+})
+
+test('a given server name is checked instead of the host', async () => {
+  const reason = await failure(secure(authority.issue()), 'cluster.example')
+  expect(reason).toBe(`${ofServer} is not valid for this host`)
 })
 
 test('a plaintext server is reported as such', async () => {
