@@ -31,7 +31,7 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   }
   // Imported lazily because `--help` and `--version` do not need the server code.
   const { serve } = await import('./serve.js')
-  return (await serve(invocation, process)) ? exitCodes.ok : exitCodes.failed
+  return exitCodes[await serve(invocation, process)]
 }
 
 /** Loads only the code that the subcommand needs. */

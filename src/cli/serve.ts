@@ -34,20 +34,21 @@ const flushTimeoutMs = { afterSignal: 1000, afterFailure: 3000 } as const
  */
 const sameSignalMs = 500
 
-/**
- * Serves until a signal or a fatal error. Returns true after a signal, and false after a failure.
- */
+/** `ok` means that a signal stopped the server. */
+type Outcome = 'ok' | 'failed' | 'misconfigured'
+
+/** Serves until a signal or a fatal error. */
 export async function serve(
   { configuration, warnings, hasDefaultDataDirectory }: ServerSetup,
   process: CommandProcess,
-): Promise<boolean> {
+): Promise<Outcome> {
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
   let log: ProcessLogger
   try {
     log = await openLogger({ level, format, outputs, rotation: configuration.logRotation })
   } catch (error) {
     printProblem(process.stderr, describeFailure(error))
-    return false
+    return 'failed'
   }
   const logger = log.with({ caller: 'cli/serve.ts' })
   for (const warning of warnings) logger.warn(warning)
@@ -55,16 +56,16 @@ export async function serve(
   // A direct write to the real stderr could block, or be lost at exit.
   const stderr = process.stderr === globalThis.process.stderr ? log.stderr : process.stderr
   const serveAndFlush = async () => {
-    let isClean = false
+    let outcome: Outcome = 'failed'
     try {
       const dataDirectory = hasDefaultDataDirectory
         ? await chooseDefaultDirectory(configuration, logger)
         : configuration.dataDirectory
       const chosen = { ...configuration, dataDirectory }
-      isClean = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
-      return isClean
+      outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
+      return outcome
     } finally {
-      await log.flush(isClean ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
+      await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
     }
   }
   // A member's sockets and timers do not keep the process alive.
@@ -77,7 +78,7 @@ async function serveUntil(
   logger: Logger,
   process: { readonly env: NodeJS.ProcessEnv; readonly stderr: LogDestination },
   discardsData = false,
-): Promise<boolean> {
+): Promise<Outcome> {
   let member: Member
   try {
     const onFatal = (error: Error) => stopRequest.fail(error)
@@ -88,9 +89,11 @@ async function serveUntil(
       { discardsData },
     )
   } catch (error) {
-    if (stopRequest.signal.aborted) return true
+    if (stopRequest.signal.aborted) return 'ok'
     printProblem(process.stderr, describeFailure(error))
-    return false
+    // `--initial-cluster` is the one flag that can be judged only after reading the data directory.
+    const problem = configuration.initialClusterProblem
+    return problem && messageOf(error).startsWith(problem.message) ? 'misconfigured' : 'failed'
   }
   logger.info('ready to serve client requests', {
     listenClientUrls: member.clientUrls,
@@ -111,7 +114,7 @@ async function serveUntil(
     stopRequest.recover()
     return serveUntil(stopRequest, replacing, logger, process, true)
   }
-  return failure === undefined
+  return failure === undefined ? 'ok' : 'failed'
 }
 
 /** A request to stop the member, caused by a signal or a fatal error. */

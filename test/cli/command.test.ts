@@ -114,6 +114,15 @@ describe('immediate exits', () => {
     expect(await server.client.put('still', 'works')).toBe(2)
   })
 
+  test('an invalid --initial-cluster without data: exit code 2, nothing created', async () => {
+    const words = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
+    expect(await run(...words, '--initial-cluster', 'x')).toEqual({
+      code: 2,
+      output: 'metastore: --initial-cluster: must be of the form name=http://host:port, in "x"\n',
+    })
+    expect(await readdir(folder.path)).toEqual([])
+  })
+
   test('no cluster to join: exit code 1, one line, nothing created', async () => {
     const words = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
     expect(await run(...words, '--initial-cluster-state', 'existing')).toEqual({
