@@ -91,9 +91,7 @@ async function serveUntil(
   } catch (error) {
     if (stopRequest.signal.aborted) return 'ok'
     printProblem(process.stderr, describeFailure(error))
-    // `--initial-cluster` is the one flag that can be judged only after reading the data directory.
-    const problem = configuration.initialClusterProblem
-    return problem && messageOf(error).startsWith(problem.message) ? 'misconfigured' : 'failed'
+    return isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
   }
   logger.info('ready to serve client requests', {
     listenClientUrls: member.clientUrls,
@@ -115,6 +113,15 @@ async function serveUntil(
     return serveUntil(stopRequest, replacing, logger, process, true)
   }
   return failure === undefined ? 'ok' : 'failed'
+}
+
+/** The bootstrap flags can be judged only after reading the data directory. */
+function isBootstrapProblem(
+  error: unknown,
+  { initialClusterProblem, discovery }: Configuration,
+): boolean {
+  const start = discovery?.kind === 'service' ? discovery.origin : initialClusterProblem?.message
+  return start !== undefined && messageOf(error).startsWith(start)
 }
 
 /** A request to stop the member, caused by a signal or a fatal error. */

@@ -84,10 +84,10 @@ describe('immediate exits', () => {
     expect(await readdir(folder.path)).toEqual([])
   })
 
-  test('discovery service without data: exit code 1, nothing created', async () => {
+  test('discovery service without data: exit code 2, nothing created', async () => {
     const flags = ['--listen-client-urls', 'http://127.0.0.1:0', '--data-dir', dataDirectory]
     expect(await run('--discovery', 'x', ...flags)).toEqual({
-      code: 1,
+      code: 2,
       output: expect.stringMatching(/^metastore: --discovery: .* not supported .*--discovery-srv/),
     })
     expect(await readdir(folder.path)).toEqual([])
