@@ -69,6 +69,7 @@ export class FakeStore implements Store {
   /** Permits everything. */
   readonly auth: Store['auth'] = {
     identify: () => anonymous,
+    identifyStream: () => anonymous,
     catchUp: () => undefined,
     require: () => {},
     change: (request, options) =>
