@@ -1,8 +1,5 @@
-import { prefixRange, toByteString } from '../base/bytes.js'
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
-import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import type { ProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
 import {
   Compare,
@@ -11,28 +8,16 @@ import {
   DeleteRangeRequest,
   type Event,
   EventType,
-  type KeyValue,
   PutRequest,
   RequestOp,
   type ResponseHeader,
 } from '../wire/index.js'
 import { Ownership, readFirst, type StoreCalls, Watch, watchFirst } from './concurrency/index.js'
+import { type ClientConnection, ClientContext, type Entry } from './context.js'
+import type { KeyRange } from './keys.js'
 import { Leadership, Lock } from './lock.js'
-import {
-  byteValues,
-  checkOptions,
-  jsonValues,
-  textBytes,
-  textValues,
-  type ValueCodec,
-} from './values.js'
-
-/** A key, its value and the revision of its last modification. */
-export interface Entry<Value> {
-  readonly key: string
-  readonly value: Value
-  readonly revision: number
-}
+import { Subscription } from './subscription.js'
+import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
 
 /** A watch event. */
 export type Change<Value> =
@@ -89,16 +74,6 @@ export interface LockOptions {
   readonly signal?: CancelSignal | undefined
 }
 
-/** The dependencies of a {@link Client}. */
-export interface ClientConnection {
-  readonly calls: StoreCalls
-  readonly clock: Clock
-  /** Keeps the process alive while a request is in flight. */
-  readonly processRef: ProcessRef
-  /** Idempotent. */
-  close(): Promise<void>
-}
-
 const defaultTtlSeconds = 15
 
 /**
@@ -107,26 +82,32 @@ const defaultTtlSeconds = 15
  * `code`. Invalid arguments cause a TypeError.
  */
 export class Client<Value = string> implements AsyncDisposable {
-  readonly #connection: ClientConnection
+  readonly #context: ClientContext<Value>
   readonly #calls: StoreCalls
-  readonly #values: ValueCodec<Value>
 
-  constructor(connection: ClientConnection, values: ValueCodec<Value>) {
-    this.#connection = connection
-    this.#calls = connection.calls
-    this.#values = values
+  constructor(context: ClientContext<Value>) {
+    this.#context = context
+    this.#calls = context.calls
   }
 
   /**
    * Returns a view of this client that stores values as JSON. Values are not validated against `T`.
    */
   json<T = unknown>(): Client<T> {
-    return new Client(this.#connection, jsonValues<T>())
+    return new Client(this.#context.withValues(jsonValues<T>()))
   }
 
   /** Returns a view of this client for binary values. */
   bytes(): Client<Uint8Array> {
-    return new Client(this.#connection, byteValues)
+    return new Client(this.#context.withValues(byteValues))
+  }
+
+  /**
+   * Returns a view of this client that prepends `prefix` to every key, lock and election name, and
+   * removes it from the keys that it returns. Views can be nested, and share one connection.
+   */
+  namespace(prefix: string): Client<Value> {
+    return new Client(this.#context.within(prefix))
   }
 
   /** Returns the value of a key, or undefined if the key does not exist. */
@@ -139,8 +120,8 @@ export class Client<Value = string> implements AsyncDisposable {
    */
   async getEntry(key: string, options: ClientCallOptions = {}): Promise<Entry<Value> | undefined> {
     checkOptions(options, 'signal')
-    const { kvs } = await this.#calls.range({ key: textBytes(key, 'the key') }, options)
-    return kvs[0] === undefined ? undefined : this.#entryOf(kvs[0])
+    const { kvs } = await this.#calls.range({ key: this.#context.keys.encode(key) }, options)
+    return kvs[0] === undefined ? undefined : this.#context.entryOf(kvs[0])
   }
 
   /**
@@ -148,8 +129,8 @@ export class Client<Value = string> implements AsyncDisposable {
    */
   async list(prefix: string, options: ClientCallOptions = {}): Promise<Entry<Value>[]> {
     checkOptions(options, 'signal')
-    const { kvs } = await this.#calls.range(keysWith(prefix), options)
-    return kvs.map((keyValue) => this.#entryOf(keyValue))
+    const { kvs } = await this.#calls.range(this.#context.keys.range(prefix), options)
+    return kvs.map((keyValue) => this.#context.entryOf(keyValue))
   }
 
   /** Returns the new revision. */
@@ -157,8 +138,8 @@ export class Client<Value = string> implements AsyncDisposable {
     checkOptions(options, 'ttlSeconds', 'ifRevision', 'signal')
     const { ttlSeconds, signal } = options
     const request = PutRequest.create({
-      key: textBytes(key, 'the key'),
-      value: this.#values.encode(value),
+      key: this.#context.keys.encode(key),
+      value: this.#context.values.encode(value),
     })
     if (ttlSeconds === undefined) return this.#put(key, request, options)
     const { id } = await this.#calls.leaseGrant({ ttl: Math.ceil(ttlSeconds) }, { signal })
@@ -177,7 +158,7 @@ export class Client<Value = string> implements AsyncDisposable {
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkOptions(options, 'ifRevision', 'signal')
     const { signal, ifRevision } = options
-    const request = DeleteRangeRequest.create({ key: textBytes(key, 'the key') })
+    const request = DeleteRangeRequest.create({ key: this.#context.keys.encode(key) })
     if (ifRevision === undefined) {
       return (await this.#calls.deleteRange(request, { signal })).deleted > 0
     }
@@ -193,12 +174,12 @@ export class Client<Value = string> implements AsyncDisposable {
    * applies backpressure to the server.
    */
   watch(prefix: string, options?: WatchOptions): Subscription<Change<Value>> {
-    return this.#watch(keysWith(prefix), options)
+    return this.#watch(this.#context.keys.range(prefix), options)
   }
 
   /** Like {@link watch}, for a single key. */
   watchKey(key: string, options?: WatchOptions): Subscription<Change<Value>> {
-    return this.#watch({ key: textBytes(key, 'the key') }, options)
+    return this.#watch({ key: this.#context.keys.encode(key) }, options)
   }
 
   /**
@@ -207,7 +188,7 @@ export class Client<Value = string> implements AsyncDisposable {
    * and the Lock service.
    */
   async lock(name: string, options?: LockOptions): Promise<Lock> {
-    return new Lock(await this.#acquire(name, Buffer.alloc(0), options))
+    return new Lock(await this.#acquire(name, Buffer.alloc(0), options), this.#context.keys)
   }
 
   /**
@@ -215,15 +196,19 @@ export class Client<Value = string> implements AsyncDisposable {
    * {@link leader}.
    */
   async elect(name: string, value: Value, options?: LockOptions): Promise<Leadership<Value>> {
-    const ownership = await this.#acquire(name, this.#values.encode(value), options)
-    return new Leadership(ownership, this.#values)
+    const ownership = await this.#acquire(name, this.#context.values.encode(value), options)
+    return new Leadership(ownership, this.#context.values)
   }
 
   /** Returns the leader's value, or undefined if the election has no leader. */
   async leader(name: string, options: ClientCallOptions = {}): Promise<Value | undefined> {
     checkOptions(options, 'signal')
-    const { first } = await readFirst(this.#calls, textBytes(name, 'the name'), options)
-    return first === undefined ? undefined : this.#entryOf(first).value
+    const { first } = await readFirst(
+      this.#calls,
+      this.#context.keys.encode(name, 'the name'),
+      options,
+    )
+    return first === undefined ? undefined : this.#context.entryOf(first).value
   }
 
   /**
@@ -234,8 +219,10 @@ export class Client<Value = string> implements AsyncDisposable {
     checkOptions(options, 'signal')
     const { signal } = options
     const source = new CancelSource()
-    const first = watchFirst(this.#calls, textBytes(name, 'the name'), { signal: source })
-    const { processRef } = this.#connection
+    const first = watchFirst(this.#calls, this.#context.keys.encode(name, 'the name'), {
+      signal: source,
+    })
+    const { processRef } = this.#context.connection
     const stop = (): void => source.abort(undefined)
     return new Subscription(this.#valuesOf(first), { stop, processRef, signal })
   }
@@ -245,7 +232,7 @@ export class Client<Value = string> implements AsyncDisposable {
    * closes with the server. Idempotent.
    */
   close(): Promise<void> {
-    return this.#connection.close()
+    return this.#context.connection.close()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -256,7 +243,7 @@ export class Client<Value = string> implements AsyncDisposable {
     checkOptions(options, 'from', 'signal')
     const { from, signal } = options
     const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0 })
-    const { processRef } = this.#connection
+    const { processRef } = this.#context.connection
     const stop = (): void => watch.close()
     return new Subscription(this.#changesOf(watch), { stop, processRef, signal })
   }
@@ -268,14 +255,18 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   async *#valuesOf(firsts: ReturnType<typeof watchFirst>): AsyncGenerator<Value, void> {
-    for await (const { keyValue } of firsts) yield this.#entryOf(keyValue).value
+    for await (const { keyValue } of firsts) yield this.#context.entryOf(keyValue).value
   }
 
   #acquire(name: string, value: Buffer, options: LockOptions = {}): Promise<Ownership> {
     checkOptions(options, 'ttlSeconds', 'signal')
     const { ttlSeconds = defaultTtlSeconds, signal } = options
-    const { calls, clock, processRef } = this.#connection
-    const request = { name: textBytes(name, 'the name'), value, ttlSeconds: Math.ceil(ttlSeconds) }
+    const { calls, clock, processRef } = this.#context.connection
+    const request = {
+      name: this.#context.keys.encode(name, 'the name'),
+      value,
+      ttlSeconds: Math.ceil(ttlSeconds),
+    }
     return processRef.during(Ownership.acquire({ ...request, calls, clock, signal }))
   }
 
@@ -299,7 +290,7 @@ export class Client<Value = string> implements AsyncDisposable {
     signal: CancelSignal | undefined,
   ): Promise<ResponseHeader | undefined> {
     const unchanged = Compare.create({
-      key: textBytes(key, 'the key'),
+      key: this.#context.keys.encode(key),
       result: CompareResult.EQUAL,
       target: CompareTarget.MOD,
       modRevision: revision,
@@ -313,97 +304,14 @@ export class Client<Value = string> implements AsyncDisposable {
     )
   }
 
-  #entryOf(keyValue: KeyValue): Entry<Value> {
-    const key = keyValue.key.toString()
-    return { key, value: this.#valueOf(key, keyValue), revision: keyValue.modRevision }
-  }
-
   #changeOf({ type, kv }: Event): Change<Value> {
-    const key = kv.key.toString()
+    const key = this.#context.keys.decode(kv.key)
     const revision = kv.modRevision
     if (type !== EventType.PUT) return { type: 'delete', key, value: undefined, revision }
-    return { type: 'put', key, value: this.#valueOf(key, kv), revision }
-  }
-
-  #valueOf(key: string, { value }: KeyValue): Value {
-    try {
-      return this.#values.decode(value)
-    } catch (error) {
-      if (!hasCode(error, 'value-unreadable')) throw error
-      throw new MetastoreError(error.code, `${quote(key)}: ${error.message}`)
-    }
+    return { type: 'put', key, value: this.#context.entryOf(kv).value, revision }
   }
 }
 
 export function textClient(connection: ClientConnection): Client {
-  return new Client(connection, textValues)
-}
-
-interface KeyRange {
-  readonly key: Buffer
-  readonly rangeEnd?: Buffer
-}
-
-function keysWith(prefix: string): KeyRange {
-  return prefixRange(toByteString(textBytes(prefix, 'the prefix')))
-}
-
-export interface SubscriptionOptions {
-  /** Stops the item source. Idempotent. */
-  readonly stop: () => void
-  /** Keeps the process alive while waiting for the next item. */
-  readonly processRef: ProcessRef
-  readonly signal: CancelSignal | undefined
-}
-
-/** A stream of items for a `for await` loop. Exiting the loop closes the subscription. */
-export class Subscription<T> implements AsyncIterableIterator<T>, AsyncDisposable {
-  readonly #items: AsyncGenerator<T, undefined>
-  readonly #options: SubscriptionOptions
-  readonly #end = (): void => {
-    this.#isEnded = true
-    this.#options.signal?.removeEventListener('abort', this.#end)
-    this.#options.stop()
-  }
-  #isEnded = false
-
-  constructor(items: AsyncIterable<T>, options: SubscriptionOptions) {
-    this.#options = options
-    this.#items = this.#untilOver(items)
-    options.signal?.addEventListener('abort', this.#end)
-    if (options.signal?.aborted) this.#end()
-  }
-
-  next(): Promise<IteratorResult<T, undefined>> {
-    return this.#options.processRef.during(this.#items.next())
-  }
-
-  /** Closes the subscription and terminates any waiting loop. Idempotent. */
-  return(): Promise<IteratorResult<T, undefined>> {
-    this.#end()
-    return this.#items.return(undefined)
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return()
-  }
-
-  async *#untilOver(items: AsyncIterable<T>): AsyncGenerator<T, undefined> {
-    try {
-      for await (const item of items) {
-        if (this.#isEnded) break
-        yield item
-      }
-    } catch (error) {
-      // Closing the server, client or subscription terminates the loop normally.
-      if (!this.#isEnded && !hasCode(error, 'server-stopped', 'client-closed')) throw error
-    } finally {
-      this.#end()
-    }
-    return undefined
-  }
+  return new Client(new ClientContext(connection, textValues))
 }

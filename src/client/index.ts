@@ -2,16 +2,16 @@ export {
   type Change,
   type Client,
   type ClientCallOptions,
-  type Entry,
   type LockOptions,
   type PutOptions,
-  type Subscription,
   textClient,
   type WatchOptions,
   type WriteOptions,
 } from './client.js'
 export { type ClientTlsOptions, type ConnectOptions, connect, connectStore } from './connect.js'
+export type { Entry } from './context.js'
 export type { Leadership, Lock } from './lock.js'
 export { Mirror, type MirrorProgress } from './mirror.js'
 export type { RemoteStore } from './remote-store.js'
 export { readSnapshot } from './snapshot.js'
+export type { Subscription } from './subscription.js'

@@ -1,17 +1,20 @@
 import type { Ownership } from './concurrency/index.js'
+import type { KeyCodec } from './keys.js'
 import type { ValueCodec } from './values.js'
 
 /** A lock held by this client. */
 export class Lock implements AsyncDisposable {
   readonly #ownership: Ownership
+  readonly #keys: KeyCodec
 
-  constructor(ownership: Ownership) {
+  constructor(ownership: Ownership, keys: KeyCodec) {
+    this.#keys = keys
     this.#ownership = ownership
   }
 
   /** The lock's key, such as `jobs/694d8f1a2b3c4d5e`. */
   get key(): string {
-    return this.#ownership.key.toString()
+    return this.#keys.decode(this.#ownership.key)
   }
 
   /**
