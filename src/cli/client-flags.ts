@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
-import type { ConnectOptions } from '../client/index.js'
+import { ProcessRef } from '../base/process-ref.js'
+import { type ConnectOptions, connectStore, type RemoteStore } from '../client/index.js'
+import type { Subcommand } from './command-definition.js'
 import type { CommandProcess } from './serve.js'
 import { stopSignals } from './stop-signals.js'
 
@@ -53,6 +55,21 @@ export class ClientFlags {
       throw configurationError(`--${name}: ${messageOf(error)}`)
     }
   }
+}
+
+/** Connects as the command's flags say, and keeps the process alive until `work` is done. */
+export function withStore<T>(
+  command: Subcommand,
+  process: CommandProcess,
+  work: (store: RemoteStore, flags: ClientFlags) => Promise<T>,
+  defaultTimeoutMs?: number,
+): Promise<T> {
+  const flags = new ClientFlags(command.flags, process.env)
+  const store = connectStore(flags.endpoints(), {
+    ...(defaultTimeoutMs !== undefined && { timeoutMs: defaultTimeoutMs }),
+    ...flags.connectOptions(),
+  })
+  return new ProcessRef().during(work(store, flags)).finally(() => store.close())
 }
 
 /** Aborts when the process receives a shutdown signal. */

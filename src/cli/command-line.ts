@@ -8,19 +8,10 @@ import {
   readConfiguration,
   type ServerSetup,
 } from '../member/configuration/index.js'
+import type { CommandDefinition, Subcommand } from './command-definition.js'
 import { fromGoSyntax } from './go-flags.js'
 import { serverFlags } from './server-flags.js'
-import { type CommandDefinition, subcommands } from './subcommands.js'
-
-/** A parsed subcommand, such as `topic create orders --partitions 3`. */
-export interface Subcommand {
-  readonly kind: 'subcommand'
-  /** The command's words, such as `['topic', 'create']`. */
-  readonly path: readonly string[]
-  readonly operands: readonly string[]
-  /** Values by flag name. A flag without a value has `true`. */
-  readonly flags: ReadonlyMap<string, string>
-}
+import { definitionsOf, subcommands } from './subcommands.js'
 
 /** The action requested on the command line. */
 export type Invocation =
@@ -163,17 +154,21 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
       `${command.name()} ${excerpt(operands[0])}: unknown command (expected one of ${names})`,
     )
   }
-  const isTopic = path[0] === 'topic'
-  if (isTopic && expected[0]?.required && operands[0] === '') throw fail('missing topic name')
+  const definitions = definitionsOf(path)
+  const sharesArguments = definitions[0]?.sharesArguments === true
+  for (const [index, [, description, rule]] of (definitions.at(-1)?.operands ?? []).entries()) {
+    if (rule === 'not-empty' && operands[index] === '') {
+      throw fail(`missing ${description.toLowerCase()}`)
+    }
+  }
   const stray = expected.at(-1)?.variadic ? undefined : operands[expected.length]
-  if (stray !== undefined && !(isTopic && stray === '')) {
+  if (stray !== undefined && !(sharesArguments && stray === '')) {
     throw fail(`unexpected argument ${excerpt(stray)}`)
   }
   const parser = (path.length > 1 && command.parent) || command
   const flags = flagsOf(parser)
-  // Topic commands accept each other's flags, so that a script can pass the same ones to all.
   const foreign = [...flags.keys()].find((name) => !optionOf(command, `--${name}`))
-  if (foreign !== undefined && !isTopic) throw fail(`unexpected argument --${foreign}`)
+  if (foreign !== undefined && !sharesArguments) throw fail(`unexpected argument --${foreign}`)
   if (!takesServerFlags(command)) rejectFlagsAsValues(parser, beforeTerminator(words))
   return { kind: 'subcommand', path, operands, flags }
 }

@@ -1,8 +1,10 @@
 import { hasCode, messageOf } from '../base/errors.js'
 import { readConfigText } from '../member/configuration/index.js'
-import { type Invocation, readInvocation, type Subcommand } from './command-line.js'
+import type { Subcommand } from './command-definition.js'
+import { type Invocation, readInvocation } from './command-line.js'
 import { printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
+import { definitionsOf } from './subcommands.js'
 
 const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
 
@@ -16,10 +18,7 @@ export async function runCommand(process: CommandProcess): Promise<number> {
       environment: env,
       readFile: readConfigText,
     })
-    if (invocation.kind === 'subcommand') {
-      await runSubcommand(invocation, process)
-      return exitCodes.ok
-    }
+    if (invocation.kind === 'subcommand') return await runSubcommand(invocation, process)
   } catch (error) {
     printProblem(stderr, messageOf(error))
     const isMisconfigured = hasCode(error, 'configuration-invalid')
@@ -34,12 +33,10 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   return exitCodes[await serve(invocation, process)]
 }
 
-/** Loads only the code that the subcommand needs. */
-async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<void> {
-  const [group, verb] = command.path
-  if (group === 'topic') return (await import('./topic-command.js')).runTopic(command, process)
-  if (group === 'mirror') return (await import('./mirror-command.js')).runMirror(command, process)
-  if (verb === 'save') return (await import('./snapshot-save.js')).saveSnapshot(command, process)
-  const { printStatus, restoreSnapshot } = await import('./snapshot-command.js')
-  return verb === 'status' ? printStatus(command, process) : restoreSnapshot(command, process)
+async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {
+  const run = await definitionsOf(command.path)
+    .findLast(({ load }) => load !== undefined)
+    ?.load?.()
+  if (run === undefined) throw new Error(`${command.path.join(' ')} has no handler`)
+  return (await run(command, process)) ?? exitCodes.ok
 }

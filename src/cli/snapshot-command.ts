@@ -9,7 +9,7 @@ import { nameFile, restoreDataDirectory, withSnapshot } from '../member/restore.
 import { findRecords } from '../member/restore-topics.js'
 import { system } from '../member/system/index.js'
 import { recordsPathOf, SavedTopics } from '../topics/backup/index.js'
-import type { Subcommand } from './command-line.js'
+import type { Subcommand } from './command-definition.js'
 import { counted, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'

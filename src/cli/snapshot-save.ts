@@ -9,7 +9,7 @@ import {
   saveBackup,
 } from '../topics/backup/index.js'
 import { ClientFlags, stopSignal } from './client-flags.js'
-import type { Subcommand } from './command-line.js'
+import type { Subcommand } from './command-definition.js'
 import { counted, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'

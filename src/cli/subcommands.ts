@@ -1,36 +1,7 @@
 import { Option } from 'commander'
+import { type CommandDefinition, clientFlags, connectionFlags, flag } from './command-definition.js'
 import { serverFlags } from './server-flags.js'
-
-/** Defines a command for parsing, the help and the flag reference. */
-export interface CommandDefinition {
-  readonly name: string
-  readonly summary: string
-  /** Follows the summary in the command's own help. */
-  readonly details?: string
-  /** The syntax and description of each operand. */
-  readonly operands?: readonly (readonly [string, string])[]
-  readonly flags?: readonly Option[]
-  readonly commands?: readonly CommandDefinition[]
-}
-
-const flag = (syntax: string, description: string) => new Option(syntax, description)
-
-/** Returns etcdctl's connection flags with an optional prefix, such as `from-`. */
-function connectionFlags(heading: string, prefix = ''): Option[] {
-  return [
-    flag(`--${prefix}cacert <path>`, 'CA certificates (PEM) for verifying the server'),
-    flag(`--${prefix}cert <path>`, 'Client certificate (PEM)'),
-    flag(`--${prefix}key <path>`, 'Private key (PEM) of the client certificate'),
-    flag(`--${prefix}user <name:password>`, 'Credentials, if authentication is enabled'),
-    flag(`--${prefix}password <password>`, `Password, if --${prefix}user has only a name`),
-  ].map((option) => option.helpGroup(heading))
-}
-
-const connection = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
-const clientFlags = [
-  flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)').helpGroup(connection),
-  ...connectionFlags(connection),
-]
+import { topicCommands, topicName } from './topic-verbs.js'
 
 const file = ['<file>', 'File name'] as const
 const fileKinds =
@@ -43,6 +14,7 @@ const snapshot: CommandDefinition = {
   commands: [
     {
       name: 'save',
+      load: async () => (await import('./snapshot-save.js')).saveSnapshot,
       summary: 'Save a snapshot of a running server',
       details: 'Uses the first endpoint to respond. Authentication requires the root role.',
       operands: [file],
@@ -53,6 +25,7 @@ const snapshot: CommandDefinition = {
     },
     {
       name: 'status',
+      load: async () => (await import('./snapshot-command.js')).printStatus,
       summary: 'Verify a snapshot and print a summary',
       details: fileKinds,
       operands: [file],
@@ -60,6 +33,7 @@ const snapshot: CommandDefinition = {
     },
     {
       name: 'restore',
+      load: async () => (await import('./snapshot-command.js')).restoreSnapshot,
       summary: "Create a new member's data directory from a snapshot",
       details:
         `${fileKinds} To restore a cluster, restore every member from the same file. ` +
@@ -81,74 +55,10 @@ const snapshot: CommandDefinition = {
   ],
 }
 
-const topicName = ['<name>', 'Topic name'] as const
-const topicFlags = {
-  partitions: flag('--partitions <number>', 'Total number of partitions (default for create: 1)'),
-  replicas: flag('--replicas <number>', 'Replication factor (default: 1)'),
-  dryRun: flag('--dry-run', 'Validate the request without creating the topic'),
-  partition: flag('--partition <number>', 'Partition index (default: 0)'),
-  readPartition: flag('--partition <number>', 'Partition index (default: all partitions)'),
-  lostPartition: flag('--partition <number>', 'Index of the lost partition (required)'),
-  from: flag('--from <offset>', 'First offset to read in each partition (default: the oldest)'),
-  follow: flag('--follow', 'Keep printing new records until interrupted'),
-  cancel: flag('--cancel', 'Cancel the reassignment (omit the brokers)'),
-}
-
-const topicCommands = [
-  {
-    name: 'create',
-    summary: 'Create a topic',
-    flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun],
-  },
-  { name: 'list', summary: 'List topics', operands: [] },
-  { name: 'describe', summary: 'Show the leader, replicas and health of each partition' },
-  { name: 'delete', summary: 'Delete a topic and all its records' },
-  {
-    name: 'alter',
-    summary: "Change a topic's partition count or retention",
-    details:
-      'retention.ms=86400000 sets how long to retain records (-1 means forever), and ' +
-      'retention.bytes=1000000 how many bytes to retain per partition.',
-    operands: [topicName, ['[setting...]', 'Settings of the form NAME=VALUE']],
-    flags: [topicFlags.partitions],
-  },
-  {
-    name: 'append',
-    summary: 'Append the given records, or one per line of standard input',
-    operands: [topicName, ['[record...]', 'Records; put -- before any that start with a dash']],
-    flags: [topicFlags.partition],
-  },
-  {
-    name: 'read',
-    summary: 'Print records, one per line',
-    flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow],
-  },
-  {
-    name: 'reassign',
-    summary: 'Move a partition to other brokers',
-    operands: [topicName, ['[broker...]', 'Broker names; the first is the preferred leader']],
-    flags: [topicFlags.partition, topicFlags.cancel],
-  },
-  {
-    name: 'reassignments',
-    summary: 'List reassignments in progress',
-    operands: [['[name]', 'Topic name (default: all topics)']],
-  },
-  { name: 'elect', summary: "Elect each partition's preferred leader, if it is online" },
-  { name: 'quorum', summary: 'Show the offsets and lag of each replica' },
-  {
-    name: 'accept-loss',
-    summary: 'Restart a lost partition from the records that survive',
-    details:
-      'Only for a partition that cannot be rebuilt from other replicas. This cannot be undone.',
-    flags: [topicFlags.lostPartition],
-  },
-] as const satisfies readonly CommandDefinition[]
-
-export type TopicVerb = (typeof topicCommands)[number]['name']
-
 const topic: CommandDefinition = {
   name: 'topic',
+  load: async () => (await import('./topic-command.js')).runTopic,
+  sharesArguments: true,
   summary: 'Manage topics, and append and read records',
   commands: topicCommands.map((command: CommandDefinition) => ({
     operands: [topicName],
@@ -159,6 +69,7 @@ const topic: CommandDefinition = {
 
 const mirror: CommandDefinition = {
   name: 'mirror',
+  load: async () => (await import('./mirror-command.js')).runMirror,
   summary: 'Copy a running etcd or metastore cluster to another one',
   details:
     'Copies all keys, then replicates changes until interrupted. The destination assigns its own ' +
@@ -178,4 +89,14 @@ const mirror: CommandDefinition = {
   ],
 }
 
+/** Every top-level command, in the order of the help. */
 export const subcommands: readonly CommandDefinition[] = [snapshot, topic, mirror]
+
+/** Returns the definitions along a command's path, starting with the top-level one. */
+export function definitionsOf(
+  [name, ...rest]: readonly string[],
+  among = subcommands,
+): CommandDefinition[] {
+  const found = among.find((each) => each.name === name)
+  return found === undefined ? [] : [found, ...definitionsOf(rest, found.commands ?? [])]
+}

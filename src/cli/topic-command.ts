@@ -4,10 +4,9 @@ import { TopicsService } from '../api/grpc/index.js'
 import { acceptLossCommand } from '../base/accept-loss-command.js'
 import { configurationError } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
-import { ProcessRef } from '../base/process-ref.js'
 import { excerpt } from '../base/quoting.js'
 import { nextTurn } from '../base/timers.js'
-import { connectStore, type RemoteStore } from '../client/index.js'
+import type { RemoteStore } from '../client/index.js'
 import {
   Broker,
   type ImpairedReplica,
@@ -16,13 +15,13 @@ import {
   type Topic,
   TopicConfig,
 } from '../wire/index.js'
-import { ClientFlags, stopSignal } from './client-flags.js'
-import type { Subcommand } from './command-line.js'
+import { type ClientFlags, stopSignal, withStore } from './client-flags.js'
+import type { Subcommand } from './command-definition.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
 import type { CommandProcess } from './serve.js'
-import type { TopicVerb } from './subcommands.js'
 import { isLost, TopicReader } from './topic-reader.js'
+import type { TopicVerb } from './topic-verbs.js'
 
 /** Sized for topic creation, the slowest request. */
 const timeoutMs = 45_000
@@ -37,11 +36,12 @@ const maxBatchBytes = 1024 * 1024
 export async function runTopic(subcommand: Subcommand, process: CommandProcess): Promise<void> {
   const verb = subcommand.path[1] as TopicVerb
   const [name = '', ...operands] = subcommand.operands
-  const flags = new ClientFlags(subcommand.flags, process.env)
-  const store = connectStore(flags.endpoints(), { timeoutMs, ...flags.connectOptions() })
-  const command = new TopicCommand(store, flags, process, name)
-  // Client sockets do not keep the process alive.
-  await new ProcessRef().during(command.run(verb, operands)).finally(() => store.close())
+  await withStore(
+    subcommand,
+    process,
+    (store, flags) => new TopicCommand(store, flags, process, name).run(verb, operands),
+    timeoutMs,
+  )
   // A read has already drained its output, and must not block again after a signal.
   if (verb !== 'read') await drained(process.stdout)
 }

@@ -1,0 +1,59 @@
+import { Option } from 'commander'
+import type { CommandProcess } from './serve.js'
+
+/** A parsed subcommand, such as `topic create orders --partitions 3`. */
+export interface Subcommand {
+  readonly kind: 'subcommand'
+  /** The command's words, such as `['topic', 'create']`. */
+  readonly path: readonly string[]
+  readonly operands: readonly string[]
+  /** Values by flag name. A flag without a value has `true`. */
+  readonly flags: ReadonlyMap<string, string>
+}
+
+/**
+ * Runs a command, and resolves with its exit code or with nothing for 0. An error is printed and
+ * gives exit code 1, or 2 if it is `configuration-invalid`.
+ */
+type Handler = (command: Subcommand, process: CommandProcess) => Promise<number> | Promise<void>
+
+export type Operand = readonly [syntax: string, description: string, rule?: 'not-empty']
+
+/** Defines a command for parsing, running, the help and the flag reference. */
+export interface CommandDefinition {
+  readonly name: string
+  readonly summary: string
+  /** Follows the summary in the command's own help. */
+  readonly details?: string
+  readonly operands?: readonly Operand[]
+  readonly flags?: readonly Option[]
+  readonly commands?: readonly CommandDefinition[]
+  /**
+   * Whether the commands of this group ignore each other's flags and an empty extra operand, so
+   * that a script can pass the same arguments to all of them.
+   */
+  readonly sharesArguments?: boolean
+  /** Imports the handler, so that only the selected command's code is loaded. Defaults to the group's. */
+  readonly load?: () => Promise<Handler>
+}
+
+export const flag = (syntax: string, description: string) => new Option(syntax, description)
+
+/** Returns etcdctl's credential flags with an optional prefix, such as `from-`. */
+export function connectionFlags(heading: string, prefix = ''): Option[] {
+  return [
+    flag(`--${prefix}cacert <path>`, 'CA certificates (PEM) for verifying the server'),
+    flag(`--${prefix}cert <path>`, 'Client certificate (PEM)'),
+    flag(`--${prefix}key <path>`, 'Private key (PEM) of the client certificate'),
+    flag(`--${prefix}user <name:password>`, 'Credentials, if authentication is enabled'),
+    flag(`--${prefix}password <password>`, `Password, if --${prefix}user has only a name`),
+  ].map((option) => option.helpGroup(heading))
+}
+
+const connection = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
+
+/** The flags of every command that connects to one cluster. */
+export const clientFlags: readonly Option[] = [
+  flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)').helpGroup(connection),
+  ...connectionFlags(connection),
+]

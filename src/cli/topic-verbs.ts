@@ -1,0 +1,67 @@
+import { type CommandDefinition, flag, type Operand } from './command-definition.js'
+
+export const topicName: Operand = ['<name>', 'Topic name', 'not-empty']
+const topicFlags = {
+  partitions: flag('--partitions <number>', 'Total number of partitions (default for create: 1)'),
+  replicas: flag('--replicas <number>', 'Replication factor (default: 1)'),
+  dryRun: flag('--dry-run', 'Validate the request without creating the topic'),
+  partition: flag('--partition <number>', 'Partition index (default: 0)'),
+  readPartition: flag('--partition <number>', 'Partition index (default: all partitions)'),
+  lostPartition: flag('--partition <number>', 'Index of the lost partition (required)'),
+  from: flag('--from <offset>', 'First offset to read in each partition (default: the oldest)'),
+  follow: flag('--follow', 'Keep printing new records until interrupted'),
+  cancel: flag('--cancel', 'Cancel the reassignment (omit the brokers)'),
+}
+
+export const topicCommands = [
+  {
+    name: 'create',
+    summary: 'Create a topic',
+    flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun],
+  },
+  { name: 'list', summary: 'List topics', operands: [] },
+  { name: 'describe', summary: 'Show the leader, replicas and health of each partition' },
+  { name: 'delete', summary: 'Delete a topic and all its records' },
+  {
+    name: 'alter',
+    summary: "Change a topic's partition count or retention",
+    details:
+      'retention.ms=86400000 sets how long to retain records (-1 means forever), and ' +
+      'retention.bytes=1000000 how many bytes to retain per partition.',
+    operands: [topicName, ['[setting...]', 'Settings of the form NAME=VALUE']],
+    flags: [topicFlags.partitions],
+  },
+  {
+    name: 'append',
+    summary: 'Append the given records, or one per line of standard input',
+    operands: [topicName, ['[record...]', 'Records; put -- before any that start with a dash']],
+    flags: [topicFlags.partition],
+  },
+  {
+    name: 'read',
+    summary: 'Print records, one per line',
+    flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow],
+  },
+  {
+    name: 'reassign',
+    summary: 'Move a partition to other brokers',
+    operands: [topicName, ['[broker...]', 'Broker names; the first is the preferred leader']],
+    flags: [topicFlags.partition, topicFlags.cancel],
+  },
+  {
+    name: 'reassignments',
+    summary: 'List reassignments in progress',
+    operands: [['[name]', 'Topic name (default: all topics)']],
+  },
+  { name: 'elect', summary: "Elect each partition's preferred leader, if it is online" },
+  { name: 'quorum', summary: 'Show the offsets and lag of each replica' },
+  {
+    name: 'accept-loss',
+    summary: 'Restart a lost partition from the records that survive',
+    details:
+      'Only for a partition that cannot be rebuilt from other replicas. This cannot be undone.',
+    flags: [topicFlags.lostPartition],
+  },
+] as const satisfies readonly CommandDefinition[]
+
+export type TopicVerb = (typeof topicCommands)[number]['name']
