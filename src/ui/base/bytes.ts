@@ -49,3 +49,11 @@ export function prefixRange(prefix: Bytes): { key: string; range_end: string } {
       : kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1)
   return { key: toBase64(prefix || '\0'), range_end: toBase64(end) }
 }
+
+/** Formats at most `maxBytes` for display, without splitting a UTF-8 character. */
+export function excerpt(bytes: Bytes, maxBytes: number): string {
+  if (bytes.length <= maxBytes) return shown(bytes)
+  let end = maxBytes
+  while (end > maxBytes - 3 && (bytes.charCodeAt(end) & 0xc0) === 0x80) end--
+  return `${shown(bytes.slice(0, end))}…`
+}

@@ -36,3 +36,8 @@ export function formatSeconds(seconds: number): string {
   const shown = first < 0 ? parts.slice(-1) : parts.slice(first, first + 2)
   return shown.map(([value, unit]) => `${value} ${unit}`).join(' ')
 }
+
+/** Formats a count with a noun that has a regular plural, such as `1,200 keys`. */
+export function formatCounted(value: number, noun: string): string {
+  return `${formatCount(value)} ${noun}${value === 1 ? '' : 's'}`
+}

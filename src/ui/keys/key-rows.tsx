@@ -3,8 +3,8 @@ import { type Bytes, shown } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
+import { listMoves, type Moves, VirtualRows } from '../base/virtual-rows.js'
 import type { Row, Rows } from './key-tree.js'
-import { VirtualRows } from './virtual-rows.js'
 
 export interface KeyRowsProps {
   readonly rows: Rows
@@ -24,19 +24,15 @@ export function KeyRows({ rows, selected, siblingsOf, onToggle, onSeen }: KeyRow
     if (row.entry.count > 0) onToggle(row)
     else location.hash = linkToKey(row.entry.name)
   }
-  const onKeyDown = (event: KeyboardEvent) => {
-    const move = treeMoves({ rows, active, setActive, choose, onToggle })[event.key]
-    if (move === undefined || event.ctrlKey || event.metaKey || event.altKey) return
-    event.preventDefault()
-    move()
-  }
   return (
     <VirtualRows
+      role="tree"
+      idPrefix="row"
       label="Keys"
       count={rows.length}
       active={active}
       onFocus={(top) => active < 0 && setActive(top)}
-      onKeyDown={onKeyDown}
+      moves={treeMoves({ rows, active, setActive, choose, onToggle })}
       onSeen={onSeen}
       render={(index) => {
         const row = rows[index]
@@ -82,25 +78,17 @@ function useActiveRow(rows: Rows): [number, (index: number) => void] {
   return [active, (at) => setActive({ index: at, name: rows[at]?.entry.name })]
 }
 
-const rowsPerPage = 15
-
 interface TreeMovesOptions extends Pick<KeyRowsProps, 'rows' | 'onToggle'> {
   readonly active: number
   setActive(index: number): void
   choose(row: Row): void
 }
 
-/** Keyboard handlers by key name. */
-function treeMoves(options: TreeMovesOptions): Readonly<Record<string, () => void>> {
+function treeMoves(options: TreeMovesOptions): Moves {
   const { rows, active, setActive, choose, onToggle } = options
   const row = rows[active]
   return {
-    ArrowDown: () => setActive(Math.min(active + 1, rows.length - 1)),
-    ArrowUp: () => setActive(Math.max(active - 1, 0)),
-    Home: () => setActive(0),
-    End: () => setActive(rows.length - 1),
-    PageDown: () => setActive(Math.min(active + rowsPerPage, rows.length - 1)),
-    PageUp: () => setActive(Math.max(active - rowsPerPage, 0)),
+    ...listMoves(active, rows.length, setActive),
     Enter: () => row && choose(row),
     ' ': () => row && choose(row),
     ArrowRight: () => row && row.entry.count > 0 && !row.isOpen && onToggle(row),

@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks'
-import { formatCount, formatId } from '../base/format.js'
+import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { LatestRecords } from './latest-records.js'
 import {
   type Broker,
   type Partition,
@@ -51,11 +52,11 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
           <Icon name="right" />
           <strong>{name}</strong>
           <span class="quiet">
-            {`${formatCount(partitions)} ${partitions === 1 ? 'partition' : 'partitions'}, `}
-            {`${formatCount(replicas)} ${replicas === 1 ? 'replica' : 'replicas'} each`}
+            {`${formatCounted(partitions, 'partition')}, ${formatCounted(replicas, 'replica')} each`}
           </span>
         </summary>
         {isOpen && <Partitions topic={name} />}
+        {isOpen && <LatestRecords topic={name} partitionCount={partitions} />}
       </details>
     </li>
   )

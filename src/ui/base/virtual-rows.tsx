@@ -2,16 +2,40 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 
 export interface VirtualRowsProps {
+  readonly role: 'tree' | 'listbox'
+  /** Row `n` must have the ID `${idPrefix}-${n}`. */
+  readonly idPrefix: string
   readonly label: string
   readonly count: number
   /** The keyboard-active row. */
   readonly active: number
   readonly render: (index: number) => ComponentChildren
   /** Reports the visible rows. */
-  readonly onSeen: (first: number, last: number) => void
+  readonly onSeen?: (first: number, last: number) => void
   /** Called on keyboard focus with the top visible row. */
   readonly onFocus: (top: number) => void
-  readonly onKeyDown: (event: KeyboardEvent) => void
+  readonly moves: Moves
+}
+
+/** Keyboard handlers by key name. */
+export type Moves = Readonly<Record<string, () => void>>
+
+const rowsPerPage = 15
+
+export function listMoves(
+  active: number,
+  count: number,
+  setActive: (index: number) => void,
+): Moves {
+  const moveTo = (index: number) => () => setActive(Math.min(Math.max(index, 0), count - 1))
+  return {
+    ArrowDown: moveTo(active + 1),
+    ArrowUp: moveTo(active - 1),
+    Home: moveTo(0),
+    End: moveTo(count - 1),
+    PageDown: moveTo(active + rowsPerPage),
+    PageUp: moveTo(active - rowsPerPage),
+  }
 }
 
 /** Touch targets need taller rows. */
@@ -21,9 +45,15 @@ const spareRows = 12
 /** Browsers limit element height (px). Above this, scrolling is scaled. */
 const maxHeight = 15_000_000
 
-/** A virtualized tree that renders only visible rows. */
+/** A virtualized tree or list that renders only visible rows. */
 export function VirtualRows(props: VirtualRowsProps) {
-  const { label, count, active, render, onSeen, onFocus, onKeyDown } = props
+  const { role, idPrefix, label, count, active, render, onSeen, onFocus, moves } = props
+  const onKeyDown = (event: KeyboardEvent) => {
+    const move = moves[event.key]
+    if (move === undefined || event.ctrlKey || event.metaKey || event.altKey) return
+    event.preventDefault()
+    move()
+  }
   const box = useRef<HTMLDivElement>(null)
   const [window, setWindow] = useState({ top: 0, height: 600 })
   const height = count * rowHeight
@@ -45,7 +75,7 @@ export function VirtualRows(props: VirtualRowsProps) {
       current.removeEventListener('scroll', measure)
     }
   }, [])
-  useEffect(() => onSeen(first, last - 1), [first, last, count])
+  useEffect(() => onSeen?.(first, last - 1), [first, last, count])
   useEffect(() => {
     const { current } = box
     if (current === null || active < 0) return
@@ -56,12 +86,13 @@ export function VirtualRows(props: VirtualRowsProps) {
   }, [active])
   const indexes = Array.from({ length: Math.max(0, last - first) }, (_, offset) => first + offset)
   return (
+    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useAriaPropsSupportedByRole: both roles are interactive
     <div
       ref={box}
       class="rows"
-      role="tree"
+      role={role}
       aria-label={label}
-      aria-activedescendant={active >= first && active < last ? `row-${active}` : undefined}
+      aria-activedescendant={active >= first && active < last ? `${idPrefix}-${active}` : undefined}
       tabIndex={0}
       onFocus={({ currentTarget }) => {
         if (currentTarget.matches(':focus-visible')) onFocus(Math.ceil(top / rowHeight))

@@ -1,0 +1,103 @@
+import { useState } from 'preact/hooks'
+import { excerpt } from '../base/bytes.js'
+import { formatBytes, formatCount, formatCounted } from '../base/format.js'
+import { useLoaded, useSurroundings } from '../base/hooks.js'
+import {
+  maxPartitions,
+  type PartitionRecords,
+  readLatestRecords,
+  type TopicRecord,
+} from './record-store.js'
+
+const collapsedBytes = 200
+const expandedBytes = 16 * 1024
+
+export interface LatestRecordsProps {
+  readonly topic: string
+  readonly partitionCount: number
+}
+
+/** Records are grouped by partition, because they have no order across partitions. */
+export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
+  const { server } = useSurroundings()
+  const [chosen, setChosen] = useState('all')
+  const all = Array.from({ length: partitionCount }, (_, partition) => partition)
+  const partitions = chosen === 'all' ? all.slice(0, maxPartitions) : [Number(chosen)]
+  const { value, reload } = useLoaded(
+    () => readLatestRecords(server, topic, partitions),
+    [server, topic, chosen, partitionCount],
+  )
+  return (
+    <section class="records" aria-label={`Latest records of ${topic}`}>
+      <header>
+        <h2>Latest records</h2>
+        <select
+          aria-label="Partition"
+          value={chosen}
+          onChange={({ currentTarget }) => setChosen(currentTarget.value)}
+        >
+          <option value="all">
+            {partitionCount > maxPartitions
+              ? `First ${maxPartitions} partitions`
+              : 'All partitions'}
+          </option>
+          {all.map((partition) => (
+            <option key={partition} value={partition}>{`Partition ${partition}`}</option>
+          ))}
+        </select>
+        <button type="button" onClick={reload}>
+          Refresh
+        </button>
+      </header>
+      {value === undefined && <p class="quiet">Loading…</p>}
+      {value?.map((found) => (
+        <RecordList key={found.partition} {...found} />
+      ))}
+    </section>
+  )
+}
+
+function RecordList({ partition, records, total, problem }: PartitionRecords) {
+  const counted = formatCounted(total, 'record')
+  const summary = records.length < total ? `latest ${records.length} of ${counted}` : counted
+  return (
+    <>
+      <h3>
+        {`Partition ${partition} `}
+        <span class={problem === undefined ? 'quiet' : 'failure'}>{problem ?? summary}</span>
+      </h3>
+      {records.length > 0 && (
+        <ol aria-label={`Records of partition ${partition}`}>
+          {records.map((record) => (
+            <RecordRow key={record.offset} {...record} />
+          ))}
+        </ol>
+      )}
+    </>
+  )
+}
+
+function RecordRow({ offset, value }: TopicRecord) {
+  const [isExpanded, setIsExpanded] = useState(false)
+  return (
+    <li>
+      <span class="quiet" title="Offset">
+        {formatCount(offset)}
+      </span>
+      <span>
+        <bdi class="mono">{excerpt(value, isExpanded ? expandedBytes : collapsedBytes)}</bdi>{' '}
+        {value.length > collapsedBytes && (
+          <button
+            type="button"
+            class="link"
+            aria-expanded={isExpanded}
+            onClick={() => setIsExpanded(!isExpanded)}
+          >
+            {isExpanded ? 'Show less' : 'Show more'}
+          </button>
+        )}
+      </span>
+      <span class="quiet">{formatBytes(value.length)}</span>
+    </li>
+  )
+}
