@@ -16,6 +16,7 @@ import { fitted, indented } from './text.js'
  */
 const addedFields = new Set([
   'AddedMember.membershipId',
+  'AppendRequest.topicId',
   'BrokerRequest.roomBytes',
   'CommandHeader.requiredVersion',
   'Partition.impaired',
@@ -24,6 +25,7 @@ const addedFields = new Set([
   'PublishMember.apiVersion',
   'PublishMember.replacedId',
   'PublishMember.version',
+  'ReadRequest.topicId',
 ])
 
 /**

@@ -54,5 +54,8 @@ export function errorMapping(memberLogger: Logger): ErrorToStatus {
 
 function statusOf(error: MetastoreError): CallStatus {
   const name = sentAsUnknown.has(error.code) ? 'Unknown' : errorCatalogue[error.code].status
-  return { code: statusNumbers[name], message: error.message }
+  const status = { code: statusNumbers[name], message: error.message }
+  // A default message identifies its code, so etcd's errors are sent exactly as etcd sends them.
+  const isDefault = error.message === errorCatalogue[error.code].message
+  return isDefault ? status : { ...status, errorCode: error.code }
 }

@@ -122,8 +122,8 @@ class WebSocketExchange extends Exchange {
   }
 
   /** Fails the call without reading the rest of the current message. */
-  reject(error: CallStatus): void {
-    this.#webSocket.send(JSON.stringify({ error }))
+  reject({ code, message }: CallStatus): void {
+    this.#webSocket.send(JSON.stringify({ error: { code, message } }))
     this.#webSocket.close(closeCodes.policyViolation)
     this.#lose()
     this.#webSocket.pause()

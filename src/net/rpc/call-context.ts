@@ -56,7 +56,12 @@ export interface CallContext extends Delivery {
 export interface CallStatus {
   readonly code: number
   readonly message: string
+  /** The MetastoreError code, if the message does not identify it. See {@link errorCodeTrailer}. */
+  readonly errorCode?: string | undefined
 }
+
+/** The trailer that carries {@link CallStatus.errorCode}. */
+export const errorCodeTrailer = 'metastore-error-code'
 
 /** The request that an error belongs to. */
 export interface FailedCall {

@@ -2,7 +2,7 @@ import { constants, type Http2Server, type Http2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import {
   type ConnectionInjector,
-  type Metadata,
+  Metadata,
   type Responder,
   Server,
   ServerCredentials,
@@ -14,7 +14,7 @@ import {
 import { containErrors } from '../../base/contain-errors.js'
 import { abridge, maxQuotedBytes } from '../../base/quoting.js'
 import { setImmediate } from '../../base/timers.js'
-import type { CallStatus, Peer } from './call-context.js'
+import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
 import { maxTimerMs } from './grpc-timeout.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'
@@ -188,11 +188,13 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     return bytes.length
   }
 
-  sendStatus({ code, message }: CallStatus): void {
+  sendStatus({ code, message, errorCode }: CallStatus): void {
     // grpc-js percent-encodes the message, which throws on lone surrogates. The UTF-8 round trip
     // replaces them.
     const details = Buffer.from(message).toString()
-    this.#sendStatus.call(this.#inner, { code, details, metadata: null })
+    const metadata =
+      errorCode === undefined ? null : Metadata.fromHttp2Headers({ [errorCodeTrailer]: errorCode })
+    this.#sendStatus.call(this.#inner, { code, details, metadata })
   }
 
   /** grpc-js has no public API for resetting a stream, and its status would wait for the messages. */

@@ -13,7 +13,7 @@ import {
   type StreamListener,
 } from '../http2/index.js'
 import { type BodyHolder, evictedStatus } from './body-budget.js'
-import { type CallStatus, type Peer, statusCodes } from './call-context.js'
+import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
 import { maxTimerMs, parseTimeoutMs } from './grpc-timeout.js'
 import type { RouteTable } from './host.js'
 import type { InterceptedRoute } from './interceptor.js'
@@ -310,10 +310,14 @@ const responseHeaders = new PreparedHeaders([httpOk, contentType])
 const successTrailers = new PreparedHeaders([{ name: 'grpc-status', value: '0' }])
 
 function failureTrailers(status: CallStatus): OutgoingField[] {
-  return [
+  const fields: OutgoingField[] = [
     { name: 'grpc-status', value: String(status.code), indexing: 'none' },
     { name: 'grpc-message', value: percentEncode(status.message), indexing: 'none' },
   ]
+  if (status.errorCode !== undefined) {
+    fields.push({ name: errorCodeTrailer, value: status.errorCode, indexing: 'none' })
+  }
+  return fields
 }
 
 /** The response for a call that ends before its first message. */

@@ -52,8 +52,8 @@ interface PartitionName {
 }
 
 interface CalledPartition extends PartitionName {
-  /** Pinned on first lookup, so a request never continues on a re-created topic. */
-  topicId?: number
+  /** Given, or pinned on first lookup, so a request never continues on a re-created topic. */
+  topicId?: number | undefined
 }
 
 interface PartitionCallsParts {
@@ -79,8 +79,8 @@ export class PartitionCalls {
    * `leader-failed` (outcome unknown)
    */
   async append(request: AppendRequest, options: CallOptions): Promise<AppendResponse> {
-    const append = AppendRequest.create({ ...request, topic: '', partition: 0 })
-    const { topic, partition, producerId } = request
+    const append = AppendRequest.create({ ...request, topic: '', partition: 0, topicId: 0 })
+    const { producerId } = request
     let mayBeAppended = false
     const ask = async (leader: bigint, groupId: bigint, signal: CancelSignal) => {
       try {
@@ -92,7 +92,7 @@ export class PartitionCalls {
       }
     }
     try {
-      return AppendResponse.decode(await this.#askLeader({ topic, partition }, options, ask))
+      return AppendResponse.decode(await this.#askLeader(calledBy(request), options, ask))
     } catch (error) {
       throw mayBeAppended && hasCode(error, 'partition-leaderless', 'no-space')
         ? leaderFailed(request)
@@ -114,7 +114,7 @@ export class PartitionCalls {
   }
 
   #readsOf(request: ReadRequest, options: ReadCallOptions): BudgetedReads {
-    const called = { topic: request.topic, partition: request.partition }
+    const called = calledBy(request)
     const askLeader: AskLeader = (attempt, waitMs) => {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
         const send: SendRead = (read, roomBytes) =>
@@ -202,7 +202,8 @@ export class PartitionCalls {
     const { topic: name, partition } = called
     const { metadata } = this.#parts.broker
     const isKnown = () => (metadata.topics.get(name)?.partitions.length ?? 0) > partition
-    if (!isKnown()) await this.#parts.refresh(name, options)
+    const isOutdated = (metadata.topics.get(name)?.id ?? 0) < (called.topicId ?? 0)
+    if (isOutdated || !isKnown()) await this.#parts.refresh(name, options)
     const topic = metadata.topics.get(name)
     if (topic === undefined) throw topicNotFound(name)
     called.topicId ??= topic.id
@@ -212,6 +213,10 @@ export class PartitionCalls {
     const message = `topic ${excerpt(name)} has no partition ${partition} (valid range: 0 to ${last})`
     throw new MetastoreError('topic-not-found', message)
   }
+}
+
+function calledBy({ topic, partition, topicId }: AppendRequest | ReadRequest): CalledPartition {
+  return { topic, partition, topicId: topicId || undefined }
 }
 
 export function topicNotFound(name: string): MetastoreError {

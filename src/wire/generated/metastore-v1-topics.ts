@@ -2248,6 +2248,7 @@ export interface AppendRequest {
   records: readonly Buffer[]
   producerId: bigint
   sequence: number
+  topicId: number
 }
 
 export const AppendRequest: MessageCodec<AppendRequest> = {
@@ -2258,6 +2259,7 @@ export const AppendRequest: MessageCodec<AppendRequest> = {
     records: init.records ?? [],
     producerId: init.producerId ?? 0n,
     sequence: init.sequence ?? 0,
+    topicId: init.topicId ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -2275,6 +2277,7 @@ function readAppendRequest(reader: Reader): AppendRequest {
   const records: Buffer[] = []
   let producerId = 0n
   let sequence = 0
+  let topicId = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2293,6 +2296,9 @@ function readAppendRequest(reader: Reader): AppendRequest {
       case 40:
         sequence = reader.int64()
         break
+      case 48:
+        topicId = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -2303,10 +2309,12 @@ function readAppendRequest(reader: Reader): AppendRequest {
     records,
     producerId,
     sequence,
+    topicId,
   }
 }
 
 function writeAppendRequest(message: AppendRequest, writer: Writer): void {
+  if (message.topicId) writer.uint64(48, message.topicId)
   if (message.sequence !== 0) writer.int64(40, message.sequence)
   if (message.producerId !== 0n) writer.id(32, message.producerId)
   for (let index = message.records.length - 1; index >= 0; index--) {
@@ -2364,6 +2372,7 @@ export interface ReadRequest {
   maxBytes: number
   waitMs: number
   earliest: boolean
+  topicId: number
 }
 
 export const ReadRequest: MessageCodec<ReadRequest> = {
@@ -2376,6 +2385,7 @@ export const ReadRequest: MessageCodec<ReadRequest> = {
     maxBytes: init.maxBytes ?? 0,
     waitMs: init.waitMs ?? 0,
     earliest: init.earliest ?? false,
+    topicId: init.topicId ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -2395,6 +2405,7 @@ function readReadRequest(reader: Reader): ReadRequest {
   let maxBytes = 0
   let waitMs = 0
   let earliest = false
+  let topicId = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2419,6 +2430,9 @@ function readReadRequest(reader: Reader): ReadRequest {
       case 56:
         earliest = reader.bool()
         break
+      case 64:
+        topicId = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -2431,10 +2445,12 @@ function readReadRequest(reader: Reader): ReadRequest {
     maxBytes,
     waitMs,
     earliest,
+    topicId,
   }
 }
 
 function writeReadRequest(message: ReadRequest, writer: Writer): void {
+  if (message.topicId) writer.uint64(64, message.topicId)
   if (message.earliest) writer.bool(56, message.earliest)
   if (message.waitMs !== 0) writer.int32(48, message.waitMs)
   if (message.maxBytes !== 0) writer.int32(40, message.maxBytes)
