@@ -1,11 +1,11 @@
 import type { ConnectionOptions } from 'node:tls'
 import { type Address, endpointOf } from '../base/address.js'
-import { abortable, type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import { abortable, type CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
-import { type ErrorCode, errorCatalogue } from '../base/error-catalogue.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import { type CallEnd, ClientConnection } from '../net/rpc/client-connection.js'
+import { ClientConnection } from '../net/rpc/client-connection.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../wire/index.js'
+import { responseOf, type StartCall } from './open-call.js'
 
 /** Connection timeout, after which the next server is tried. */
 const connectTimeoutMs = 3000
@@ -166,7 +166,7 @@ async function logIn(connection: ClientConnection, { user, password }: Login): P
   try {
     const link = { connection, metadata: callMetadata }
     // Never canceled, because all users of the connection share this login.
-    const response = await callUnary(link, authenticatePath, request, new CancelSource())
+    const response = await responseOf(callOn(link, authenticatePath, request), undefined)
     const { token } = AuthenticateResponse.decode(response)
     return { connection, metadata: { ...callMetadata, token } }
   } catch (error) {
@@ -176,72 +176,21 @@ async function logIn(connection: ClientConnection, { user, password }: Login): P
   }
 }
 
-/**
- * @throws MetastoreError the server's error, `unreachable` if nothing was sent, `connection-lost`,
- * or the signal's reason
- */
-export function callUnary(
+/** Returns a function that sends `request` on the link. */
+export function callOn(
   { connection, metadata }: Link,
   path: string,
   request: Buffer,
-  signal: CancelSignal,
-): Promise<Buffer> {
-  if (signal.aborted) return Promise.reject(signal.reason)
-  return new Promise((resolve, reject) => {
-    let response: Buffer | undefined
-    const abort = (): void => {
-      call?.cancel()
-      reject(signal.reason)
-    }
-    const call = connection.call(path, metadata, {
-      onMessage: (bytes) => {
-        response ??= bytes
-      },
-      onDrain: () => {},
-      onEnd: (end) => {
-        signal.removeEventListener('abort', abort)
-        if (end.code === 0 && response !== undefined) resolve(response)
-        else reject(errorOf(end))
-      },
-    })
-    if (call === undefined) {
-      reject(new MetastoreError('unreachable'))
-      return
-    }
-    signal.addEventListener('abort', abort)
+  needsLeader = true,
+): StartCall {
+  return (receiver) => {
+    const headers = needsLeader ? metadata : { ...metadata, hasleader: 'false' }
+    const call = connection.call(path, headers, { ...receiver, onDrain: () => {} })
+    if (call === undefined) throw new MetastoreError('unreachable')
     call.send(request)
     call.halfClose()
-  })
-}
-
-/** etcd clients identify errors by message. */
-const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
-  Object.entries(errorCatalogue).map(([code, { message }]) => [
-    message as string,
-    code as ErrorCode,
-  ]),
-)
-
-/** Fallback by gRPC status code for unknown messages. */
-const codesByStatus: ReadonlyMap<number, ErrorCode> = new Map([
-  [1, 'request-canceled'],
-  [4, 'deadline-exceeded'],
-  [12, 'unimplemented'],
-  [14, 'connection-lost'],
-])
-
-export function errorOf({ code: status, message, refused }: CallEnd): MetastoreError {
-  if (refused) return new MetastoreError('unreachable', message)
-  if (status === 0)
-    return new MetastoreError('connection-lost', 'the server closed the stream without a response')
-  const code = codesByText.get(message) ?? codesByStatus.get(status) ?? 'server-failed'
-  return new MetastoreError(code, message)
-}
-
-/** Parses a watch cancel reason such as `rpc error: code = … desc = …`. */
-export function errorOfRejection(reason: string): MetastoreError {
-  const message = reason.replace(/^rpc error: code = \w+ desc = /, '')
-  return new MetastoreError(codesByText.get(message) ?? 'watch-canceled', message)
+    return call
+  }
 }
 
 /** Whether the request certainly had no effect, so that even a write can be sent again. */

@@ -6,6 +6,7 @@ import { quote } from '../base/quoting.js'
 import type { ServerAddress } from './channel.js'
 import { type Client, textClient } from './client.js'
 import { RemoteStore, type RemoteStoreOptions } from './remote-store.js'
+import { rpcWithProcessRef } from './rpc.js'
 import { checkOptions } from './values.js'
 
 export interface ConnectOptions {
@@ -58,6 +59,7 @@ export function connect(
   const close = async (): Promise<void> => store.close()
   return textClient({
     calls: withProcessRef(processRef, store),
+    rpc: rpcWithProcessRef(processRef, store),
     clock: systemClock,
     processRef,
     close,
@@ -81,7 +83,8 @@ export function remoteStoreOptions(
   checkOptions(options, 'timeoutMs', 'user', 'password', 'tls')
   const { timeoutMs = defaultTimeoutMs, user, password, tls } = options
   const connection = tls && readTls(tls)
-  const addresses = splitEndpoints(endpoints).map((endpoint) => parseEndpoint(endpoint, connection))
+  const names = splitEndpoints(endpoints)
+  const addresses = names.map((endpoint) => parseEndpoint(endpoint, connection))
   if (!(timeoutMs > 0)) {
     throw configurationError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
   }
@@ -90,6 +93,8 @@ export function remoteStoreOptions(
   }
   const login = user === undefined || password === undefined ? undefined : { user, password }
   return {
+    endpoints: names,
+    optionsFor: (endpoint) => remoteStoreOptions(endpoint, options),
     addresses,
     login,
     clock: systemClock,

@@ -5,6 +5,7 @@ import { quote } from '../base/quoting.js'
 import type { KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
+import type { Rpc } from './rpc.js'
 import type { ValueCodec } from './values.js'
 
 /** A key, its value and the revision of its last modification. */
@@ -17,6 +18,7 @@ export interface Entry<Value> {
 /** The dependencies of a client. */
 export interface ClientConnection {
   readonly calls: StoreCalls
+  readonly rpc: Rpc
   readonly clock: Clock
   /** Keeps the process alive while a request is in flight. */
   readonly processRef: ProcessRef

@@ -31,38 +31,41 @@ import {
 import {
   Channel,
   type ChannelOptions,
-  callUnary,
-  errorOf,
-  errorOfRejection,
+  callOn,
   hadNoEffect,
   isTemporary,
   type Link,
 } from './channel.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './concurrency/index.js'
+import { errorOf, errorOfRejection, responseOf, responsesOf } from './open-call.js'
+import type { Method, Rpc, RpcOptions } from './rpc.js'
 
 export interface RemoteStoreOptions extends ChannelOptions {
   /** Timeout for each request, including retries. */
   readonly timeoutMs: number
-}
-
-interface Method<Request, Response> {
-  readonly path: string
-  readonly request: MessageCodec<Request>
-  readonly response: MessageCodec<Response>
+  /** The addresses as the caller wrote them. */
+  readonly endpoints: readonly string[]
+  /** Returns the options for another endpoint, with the same credentials. */
+  readonly optionsFor: (endpoint: string) => RemoteStoreOptions
 }
 
 /**
  * Store operations over the network. Reads, and writes known to have had no effect, are retried on
  * the next server until they succeed or time out.
  */
-export class RemoteStore implements StoreCalls {
+export class RemoteStore implements StoreCalls, Rpc {
+  readonly endpoints: readonly string[]
+  readonly #optionsFor: RemoteStoreOptions['optionsFor']
   readonly #clock: Clock
   readonly #timeoutMs: number
   readonly #channel: Channel
   readonly #closing = new CancelSource()
+  readonly #pending = new Set<CancelSource>()
   readonly #watches = new Set<RemoteWatch>()
 
   constructor(options: RemoteStoreOptions) {
+    this.endpoints = options.endpoints
+    this.#optionsFor = options.optionsFor
     this.#clock = options.clock
     this.#timeoutMs = options.timeoutMs
     this.#channel = new Channel(options)
@@ -127,6 +130,7 @@ export class RemoteStore implements StoreCalls {
   close(): void {
     const error = new MetastoreError('client-closed')
     this.#closing.abort(error)
+    for (const source of [...this.#pending]) source.abort(error)
     for (const watch of [...this.#watches]) watch.end(error)
     this.#channel.close()
   }
@@ -143,34 +147,85 @@ export class RemoteStore implements StoreCalls {
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Partial<Request>,
-    options: CallOptions = {},
+    options: RpcOptions = {},
   ): Promise<Response> {
     return this.#call(method, request, options, writeCanceledError)
+  }
+
+  async *stream<Request, Response>(
+    method: Method<Request, Response>,
+    init: Partial<Request>,
+    { signal, needsLeader }: RpcOptions = {},
+  ): AsyncGenerator<Response, void> {
+    const request = method.request.encode(method.request.create(init))
+    const source = new CancelSource()
+    const unlink = this.#link(source, signal, readCanceledError)
+    const startMs = this.#clock.nowMs()
+    let hasResponded = false
+    try {
+      for (let failures = 1; ; failures++) {
+        let link: Link | undefined
+        try {
+          link = await this.#channel.connect(source)
+          const start = callOn(link, method.path, request, needsLeader)
+          for await (const bytes of responsesOf(start, source)) {
+            hasResponded = true
+            yield method.response.decode(bytes)
+          }
+          return
+        } catch (error) {
+          if (source.aborted) throw source.reason
+          if (link !== undefined) this.#failOver(link, error)
+          const isLate = this.#clock.nowMs() - startMs >= this.#timeoutMs
+          if (hasResponded || isLate || !this.#canBeSentAgain(error)) throw error
+          if (this.#channel.isHopeless(error, startMs)) throw error
+        }
+        await pause(this.#clock, this.#channel.retryDelayMs(failures), source)
+      }
+    } finally {
+      unlink()
+    }
+  }
+
+  at(endpoint: string): RemoteStore {
+    if (this.#closing.aborted) throw new MetastoreError('client-closed')
+    return new RemoteStore(this.#optionsFor(endpoint))
+  }
+
+  /** Aborts `source` when `signal` aborts or the store closes, until the result is called. */
+  #link(
+    source: CancelSource,
+    signal: CancelSignal | undefined,
+    errorOfAbort: (reason: unknown) => MetastoreError,
+  ): () => void {
+    const abort = (): void => source.abort(errorOfAbort(signal?.reason))
+    if (signal?.aborted) abort()
+    if (this.#closing.aborted) source.abort(this.#closing.reason)
+    signal?.addEventListener('abort', abort)
+    this.#pending.add(source)
+    return () => {
+      signal?.removeEventListener('abort', abort)
+      this.#pending.delete(source)
+    }
   }
 
   async #call<Request, Response>(
     method: Method<Request, Response>,
     init: Partial<Request>,
-    { signal, repeatable = false }: CallOptions,
+    options: RpcOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
   ): Promise<Response> {
     const request = method.request.encode(method.request.create(init))
     const source = new CancelSource()
-    const abort = (): void => source.abort(errorOfAbort(signal?.reason))
-    const close = (): void => source.abort(this.#closing.reason)
+    const unlink = this.#link(source, options.signal, errorOfAbort)
     const timer = this.#clock.schedule(this.#timeoutMs, () =>
       source.abort(errorOfAbort(new MetastoreError('deadline-exceeded'))),
     )
-    if (signal?.aborted) abort()
-    if (this.#closing.aborted) close()
-    signal?.addEventListener('abort', abort)
-    this.#closing.addEventListener('abort', close)
     try {
-      return method.response.decode(await this.#retry(method.path, request, source, repeatable))
+      return method.response.decode(await this.#retry(method.path, request, source, options))
     } finally {
       timer.cancel()
-      signal?.removeEventListener('abort', abort)
-      this.#closing.removeEventListener('abort', close)
+      unlink()
     }
   }
 
@@ -179,21 +234,22 @@ export class RemoteStore implements StoreCalls {
     path: string,
     request: Buffer,
     signal: CancelSignal,
-    repeatable: boolean,
+    { repeatable = false, needsLeader }: RpcOptions,
   ): Promise<Buffer> {
     const startMs = this.#clock.nowMs()
     let unreachable: MetastoreError | undefined
     for (let failures = 1; ; failures++) {
       if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
+      let link: Link | undefined
       try {
-        const link = await this.#connect(signal)
+        link = await this.#connect(signal)
         // From here on the request may take effect, so a timeout must not claim that it was never sent.
         unreachable = undefined
-        return await this.#send(link, path, request, signal)
+        return await responseOf(callOn(link, path, request, needsLeader), signal)
       } catch (error) {
+        if (link !== undefined) this.#failOver(link, error)
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
-        const canBeSentAgain = hadNoEffect(error) || this.#channel.needsLogin(error)
-        if (!(canBeSentAgain || (repeatable && isTemporary(error)))) throw error
+        if (!(this.#canBeSentAgain(error) || (repeatable && isTemporary(error)))) throw error
         if (this.#channel.isHopeless(error, startMs)) throw error
         unreachable = hasCode(error, 'unreachable') ? error : undefined
       }
@@ -209,15 +265,14 @@ export class RemoteStore implements StoreCalls {
     return this.#channel.connect(signal)
   }
 
-  async #send(link: Link, path: string, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    try {
-      return await callUnary(link, path, request, signal)
-    } catch (error) {
-      // Fail over if this server has no leader or is not responding.
-      const isOfNoUse = hasCode(error, 'no-leader', 'deadline-exceeded', 'request-timed-out')
-      if (isOfNoUse || this.#channel.needsLogin(error)) this.#channel.retire(link.connection)
-      throw error
-    }
+  #canBeSentAgain(error: unknown): boolean {
+    return hadNoEffect(error) || this.#channel.needsLogin(error)
+  }
+
+  /** Leaves a server that has no leader or is not responding. */
+  #failOver({ connection }: Link, error: unknown): void {
+    const isOfNoUse = hasCode(error, 'no-leader', 'deadline-exceeded', 'request-timed-out')
+    if (isOfNoUse || this.#channel.needsLogin(error)) this.#channel.retire(connection)
   }
 }
 

@@ -2,8 +2,9 @@ import { Readable } from 'node:stream'
 import { pause, systemClock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { SnapshotRequest, SnapshotResponse } from '../wire/index.js'
-import { Channel, errorOf, type Link } from './channel.js'
+import { Channel, type Link } from './channel.js'
 import { type ConnectOptions, remoteStoreOptions } from './connect.js'
+import { errorOf } from './open-call.js'
 
 const path = '/etcdserverpb.Maintenance/Snapshot'
 

@@ -6,7 +6,7 @@ import { systemClock } from '../base/clock.js'
 import { configurationError } from '../base/errors.js'
 import { isLoggerOption, type LoggerOption, toLogger } from '../base/logger-adapter.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
-import { type Client, textClient } from '../client/index.js'
+import { type Client, localRpc, rpcWithProcessRef, textClient } from '../client/index.js'
 import {
   deprecatedSettings,
   deprecationWarning,
@@ -305,14 +305,15 @@ export class Metastore implements AsyncDisposable {
     this.#seedData = seedData
     this.#processRef = processRef
     this.store = withProcessRef(processRef, store)
+    this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     const close = async (): Promise<void> => {}
     this.client = textClient({
       calls: withProcessRef(processRef, member.store),
+      rpc: rpcWithProcessRef(processRef, localRpc(member.callStarter, this.endpoints)),
       clock: systemClock,
       processRef,
       close,
     })
-    this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
   }
 
   /**

@@ -8,6 +8,7 @@ import type { Random } from '../base/random.js'
 import type { NodeStorage } from '../consensus/driver/index.js'
 import type { DescribeLimits, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
 import type { NameResolver } from '../net/dns/index.js'
+import type { CallStarter } from '../net/rpc/host.js'
 import type { TlsServerOptions } from '../net/tls/index.js'
 import type { ReplaceableEngine } from '../store/engine/index.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -164,6 +165,8 @@ export interface ClientListener {
   readonly advertisedUrls: readonly string[]
   /** URLs that serve only metrics and health. */
   readonly metricsUrls: readonly string[]
+  /** Runs the gRPC handlers in process. Unset if there are none, as in a simulation. */
+  readonly callStarter?: CallStarter
   /** Stops accepting connections and gives in-flight requests `graceMs` to finish. Idempotent. */
   close(graceMs: number): Promise<void>
   /** Drops all connections immediately. */

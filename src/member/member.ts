@@ -29,6 +29,7 @@ export class Member {
   readonly advertisedClientUrls: readonly string[]
   /** URLs that serve only metrics and health. */
   readonly metricsUrls: readonly string[]
+  readonly callStarter: ClientListener['callStarter']
   readonly #peers: PeerHost
   readonly #host: ClientListener
   readonly #cleanup: CleanupStack
@@ -38,6 +39,7 @@ export class Member {
     this.clientUrls = host.urls
     this.advertisedClientUrls = host.advertisedUrls
     this.metricsUrls = host.metricsUrls
+    this.callStarter = host.callStarter
     this.#peers = peers
     this.#host = host
     this.#cleanup = cleanup

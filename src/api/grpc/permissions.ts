@@ -1,4 +1,6 @@
+import { program } from '../../base/caller.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
+import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
 import type { Credentials, Store } from '../../store/index.js'
@@ -42,7 +44,8 @@ export function allowedCallers(path: string): (typeof allowedTo)[string] | undef
 export function identity({ auth }: Store): Interceptor {
   const identify = (context: CallContext, isStream: boolean): void => {
     const credentials = () => credentialsOf(context)
-    context.caller = isStream ? auth.identifyStream(credentials) : auth.identify(credentials)
+    if (context.peer === inProcessPeer) context.caller = program
+    else context.caller = isStream ? auth.identifyStream(credentials) : auth.identify(credentials)
   }
   return ({ kind }) => ({
     onCall(context) {

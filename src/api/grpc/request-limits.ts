@@ -1,6 +1,7 @@
 import type { Codec } from '../../base/bytes.js'
 import { MetastoreError } from '../../base/errors.js'
 import { BodyBudget } from '../../net/rpc/body-budget.js'
+import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { MethodDescriptor, Route } from '../../net/rpc/method.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
 import { maxTxnElements, type Store } from '../../store/index.js'
@@ -88,6 +89,7 @@ function senderLimits(
 }
 
 function authenticationError({ auth }: Store, sender: Sender): MetastoreError | undefined {
+  if (sender.peer === inProcessPeer) return undefined
   try {
     auth.require('user', { caller: auth.identify(() => credentialsOf(sender)) })
     return undefined

@@ -91,7 +91,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
         : await openWeb('monitoring', limitConnections('metrics', options).admit, listenMetricsUrls)
     const { advertiseClientUrls } = configuration
     const advertisedUrls = advertiseClientUrls ?? (await Promise.all(urls.map(reachableUrl)))
-    return { urls, advertisedUrls, metricsUrls, close, destroy }
+    return { urls, advertisedUrls, metricsUrls, callStarter: host.callStarter, close, destroy }
   } catch (error) {
     await close(0)
     throw error

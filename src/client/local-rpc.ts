@@ -1,0 +1,131 @@
+import { readCanceledError, writeCanceledError } from '../base/cancel-signal.js'
+import { type CallStatus, statusCodes } from '../net/rpc/call-context.js'
+import type { CallStarter } from '../net/rpc/host.js'
+import { inProcessPeer } from '../net/rpc/in-process-peer.js'
+import type { CallTransport, ServerCall } from '../net/rpc/server-call.js'
+import { connectStore } from './connect.js'
+import {
+  type CallReceiver,
+  type OpenCall,
+  responseOf,
+  responsesOf,
+  type StartCall,
+} from './open-call.js'
+import type { Method, Rpc } from './rpc.js'
+
+/** Runs an embedded server's handlers directly, with the permissions of the embedding program. */
+export function localRpc(starter: CallStarter | undefined, endpoints: readonly string[]): Rpc {
+  const startOf = <Request>(
+    method: Method<Request, unknown>,
+    init: Partial<Request>,
+  ): StartCall => {
+    const request = method.request.encode(method.request.create(init))
+    return (receiver) => new LocalCall(starter, method.path, request, receiver)
+  }
+  const rpc: Rpc = {
+    endpoints,
+    async call(method, request, { signal } = {}) {
+      try {
+        return method.response.decode(await responseOf(startOf(method, request), signal))
+      } catch (error) {
+        throw signal?.aborted ? writeCanceledError(signal.reason) : error
+      }
+    },
+    async *stream(method, request, { signal } = {}) {
+      try {
+        for await (const bytes of responsesOf(startOf(method, request), signal)) {
+          yield method.response.decode(bytes)
+        }
+      } catch (error) {
+        throw signal?.aborted ? readCanceledError(signal.reason) : error
+      }
+    },
+    // The embedding program has no credentials that another server would accept.
+    at: (endpoint) =>
+      endpoints.includes(endpoint.replace('http://', ''))
+        ? { ...rpc, close: () => {} }
+        : connectStore([endpoint], {}),
+  }
+  return rpc
+}
+
+/** Both ends of an in-process call. */
+class LocalCall implements CallTransport, OpenCall {
+  readonly timeoutMs = undefined
+  readonly peer = inProcessPeer
+  readonly #call: ServerCall | undefined
+  #receiver: CallReceiver | undefined
+  #request: Buffer | undefined
+  #isPaused = false
+  /** Response bytes that the server still counts as unsent. */
+  #heldBytes = 0
+
+  constructor(
+    starter: CallStarter | undefined,
+    path: string,
+    request: Buffer,
+    receiver: CallReceiver,
+  ) {
+    this.#receiver = receiver
+    this.#request = request
+    this.#call = starter?.add(path, this)
+    void Promise.resolve().then(() => {
+      if (this.#call !== undefined) this.#call.start()
+      else this.sendStatus({ code: statusCodes.unimplemented, message: `unknown method ${path}` })
+    })
+  }
+
+  metadata(): undefined {
+    return undefined
+  }
+
+  startRead(): void {
+    const request = this.#request
+    this.#request = undefined
+    if (request === undefined) this.#call?.onHalfClose()
+    else this.#call?.onMessage(request)
+  }
+
+  sendMessage(bytes: Buffer): number {
+    this.#receiver?.onMessage(bytes)
+    this.#heldBytes += bytes.length
+    if (!this.#isPaused) this.#release()
+    return bytes.length
+  }
+
+  sendMessageParts(parts: readonly Buffer[]): number {
+    return this.sendMessage(Buffer.concat(parts))
+  }
+
+  sendStatus(status: CallStatus): void {
+    const receiver = this.#receiver
+    this.#receiver = undefined
+    this.#release()
+    receiver?.onEnd({ ...status, refused: false })
+  }
+
+  reset(): void {
+    this.sendStatus({ code: statusCodes.unavailable, message: 'the server reset the stream' })
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#release()
+  }
+
+  cancel(): void {
+    if (this.#receiver === undefined) return
+    this.#receiver = undefined
+    this.#call?.onCancel()
+  }
+
+  #release(): void {
+    const bytes = this.#heldBytes
+    this.#heldBytes = 0
+    if (bytes > 0) this.#call?.onSent(bytes)
+  }
+}
