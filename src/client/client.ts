@@ -12,10 +12,19 @@ import {
   RequestOp,
   type ResponseHeader,
 } from '../wire/index.js'
-import { Ownership, readFirst, type StoreCalls, Watch, watchFirst } from './concurrency/index.js'
+import {
+  defaultTtlSeconds,
+  Ownership,
+  readFirst,
+  type StoreCalls,
+  Watch,
+  watchFirst,
+} from './concurrency/index.js'
 import { type ClientConnection, ClientContext, type Entry } from './context.js'
 import type { KeyRange } from './keys.js'
+import { grantLease, type Lease, type LeaseOptions, sessionOf, writeWithLease } from './lease.js'
 import { Leadership, Lock } from './lock.js'
+import { Registration } from './registration.js'
 import { Subscription } from './subscription.js'
 import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
 
@@ -55,6 +64,8 @@ export interface PutOptions extends WriteOptions {
    * seconds.
    */
   readonly ttlSeconds?: number | undefined
+  /** Deletes the key when this lease expires or is revoked. */
+  readonly lease?: Lease | undefined
 }
 
 export interface WatchOptions {
@@ -73,8 +84,6 @@ export interface LockOptions {
   /** Aborting cancels the wait. The caller has left the queue by the time the call rejects. */
   readonly signal?: CancelSignal | undefined
 }
-
-const defaultTtlSeconds = 15
 
 /**
  * A small client with the same API for embedded and remote stores. Keys are strings, and so are
@@ -135,12 +144,18 @@ export class Client<Value = string> implements AsyncDisposable {
 
   /** Returns the new revision. */
   async put(key: string, value: Value, options: PutOptions = {}): Promise<number> {
-    checkOptions(options, 'ttlSeconds', 'ifRevision', 'signal')
-    const { ttlSeconds, signal } = options
+    checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'signal')
+    const { ttlSeconds, lease, signal } = options
     const request = PutRequest.create({
       key: this.#context.keys.encode(key),
       value: this.#context.values.encode(value),
     })
+    if (lease !== undefined) {
+      if (ttlSeconds !== undefined) throw new TypeError('pass either lease or ttlSeconds, not both')
+      return writeWithLease(sessionOf(lease), (id) =>
+        this.#put(key, { ...request, lease: id }, options),
+      )
+    }
     if (ttlSeconds === undefined) return this.#put(key, request, options)
     const { id } = await this.#calls.leaseGrant({ ttl: Math.ceil(ttlSeconds) }, { signal })
     try {
@@ -180,6 +195,19 @@ export class Client<Value = string> implements AsyncDisposable {
   /** Like {@link watch}, for a single key. */
   watchKey(key: string, options?: WatchOptions): Subscription<Change<Value>> {
     return this.#watch({ key: this.#context.keys.encode(key) }, options)
+  }
+
+  /** Grants a lease and keeps it alive until it is revoked or lost. */
+  lease(options?: LeaseOptions): Promise<Lease> {
+    return grantLease(this.#context.connection, options)
+  }
+
+  /**
+   * Writes a key with its own lease, and writes it again whenever the lease was lost or the key was
+   * deleted. The key disappears when the registration is closed, or `ttlSeconds` after a crash.
+   */
+  register(key: string, value: Value, options?: LeaseOptions): Promise<Registration<Value>> {
+    return Registration.open(this.#context, key, value, options)
   }
 
   /**

@@ -1,5 +1,5 @@
 export { LocalQueues } from './local-queues.js'
 export { dequeue, proclaim, type QueueKey, readFirst, watchFirst } from './queue.js'
-export { Ownership } from './session.js'
+export { defaultTtlSeconds, Ownership, Session } from './session.js'
 export type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 export { Watch } from './watch.js'

@@ -14,8 +14,15 @@ interface SessionOptions {
   readonly signal: CancelSignal | undefined
 }
 
+/** The default TTL of leases, locks, elections and registrations. */
+export const defaultTtlSeconds = 15
+/** Node fires a timer with a longer delay immediately. */
+const maxTimerMs = 2 ** 31 - 1
+const minRenewalTimeoutMs = 1000
+const renewalRetryMs = 250
+
 /** A lease that is kept alive until {@link close}, as in etcd's Go client. */
-class Session {
+export class Session {
   readonly lease: bigint
   readonly #calls: StoreCalls
   readonly #clock: Clock
@@ -44,6 +51,16 @@ class Session {
   /** Aborts when the lease has or may have expired, but not on {@link close}. */
   get lost(): AbortSignal {
     return this.#lost.signal
+  }
+
+  /** Whether the session was lost or closed. */
+  get isEnded(): boolean {
+    return this.#ended.signal.aborted
+  }
+
+  /** The granted TTL, capped at the longest timer delay. */
+  get ttlMs(): number {
+    return this.#ttlMs
   }
 
   /** Marks the session as lost because its lease or key is gone. */
@@ -75,7 +92,7 @@ class Session {
 
   /** Measured from the send time, so the lease expires locally before it does on the server. */
   #renewed(sentAtMs: number, ttlSeconds: number): void {
-    this.#ttlMs = ttlSeconds * 1000
+    this.#ttlMs = Math.min(ttlSeconds * 1000, maxTimerMs)
     this.#expiry?.cancel()
     this.#expiry = this.#clock.schedule(sentAtMs + this.#ttlMs - this.#clock.nowMs(), () =>
       this.lose('the lease could not be renewed in time'),
@@ -84,19 +101,36 @@ class Session {
 
   async #keepAlive(): Promise<void> {
     const { signal } = this.#ended
+    let delayMs = this.#ttlMs / 3
     for (;;) {
-      await pause(this.#clock, this.#ttlMs / 3, signal)
+      await pause(this.#clock, delayMs, signal)
       if (signal.aborted) return
       const sentAtMs = this.#clock.nowMs()
       try {
-        const { ttl } = await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })
+        const ttl = await this.#renew()
         if (signal.aborted) return
         if (ttl > 0) this.#renewed(sentAtMs, ttl)
         else this.lose('the lease expired or was revoked')
+        delayMs = this.#ttlMs / 3
       } catch {
         // The next renewal may succeed before the lease expires.
+        delayMs = renewalRetryMs
       }
     }
+  }
+
+  /** Times out early, so that a member that hangs leaves time to renew at another one. */
+  #renew(): Promise<number> {
+    return withLinkedSource(this.#ended.signal, async (signal) => {
+      const timer = this.#clock.schedule(Math.max(this.#ttlMs / 3, minRenewalTimeoutMs), () =>
+        signal.abort(new MetastoreError('deadline-exceeded')),
+      )
+      try {
+        return (await this.#calls.leaseKeepAlive({ id: this.lease }, { signal })).ttl
+      } finally {
+        timer.cancel()
+      }
+    })
   }
 }
 
