@@ -1,0 +1,116 @@
+// Reads the files that list complete keys: our exports and the output of `etcdctl get -w json`.
+
+import { quote } from '../base/quoting.js'
+import { exportMarker, exportVersion } from './export-file.js'
+import { type FileEntry, ImportError } from './file-entry.js'
+import type { ByteString } from './stored-entry.js'
+import { decodeBase64, encodeText, type Mapping, type Scalar, type Tree } from './tree.js'
+import { quoteKey } from './utf8.js'
+
+export interface Dump {
+  readonly entries: Iterable<FileEntry>
+  /** The exported prefix, which every key starts with. etcdctl does not record it. */
+  readonly prefix?: ByteString
+  /** How many keys were attached to a lease. */
+  readonly leased: number
+  /** Whether the file says that it omits some keys of its range. */
+  readonly isPartial: boolean
+}
+
+const exportFields = [exportMarker, 'prefix', 'prefixBase64', 'revision', 'entries', 'complete']
+const entryFields = ['key', 'keyBase64', 'value', 'valueBase64', 'leased']
+const etcdctlFields = ['header', 'kvs', 'more', 'count']
+
+/** Returns undefined for any other document. */
+export function readDump(root: Mapping, lastLine: () => number): Dump | undefined {
+  if (root.fields.has(exportMarker)) return readExport(root, lastLine)
+  const header = root.fields.get('header')?.value
+  const isEtcdctl =
+    header?.kind === 'mapping' &&
+    ['cluster_id', 'revision'].some((name) => header.fields.has(name)) &&
+    (root.fields.has('kvs') || header.fields.has('raft_term')) &&
+    [...root.fields.keys()].every((name) => etcdctlFields.includes(name))
+  return isEtcdctl ? readEtcdctl(root) : undefined
+}
+
+function readExport(root: Mapping, lastLine: () => number): Dump {
+  const version = scalar(root, exportMarker)
+  if (version?.text !== String(exportVersion)) {
+    throw new ImportError(
+      `unsupported export version ${quote(version?.text ?? '')}; use a newer metastore`,
+      version?.line,
+    )
+  }
+  if (scalar(root, 'complete')?.text !== 'true') {
+    throw new ImportError('the export is truncated: "complete": true is missing', lastLine())
+  }
+  checkFields(root, exportFields)
+  if (!root.fields.has('entries')) throw new ImportError('"entries" is missing', root.line)
+  const prefix = bytes(root, 'prefix')
+  const items = mappings(root, 'entries')
+  function* entries(): Generator<FileEntry> {
+    for (const item of items) {
+      checkFields(item, entryFields)
+      const key = bytes(item, 'key')
+      if (!key.startsWith(prefix)) {
+        const problem = `the key ${quoteKey(key)} is outside the exported prefix ${quoteKey(prefix)}`
+        throw new ImportError(problem, item.line)
+      }
+      yield { key, value: bytes(item, 'value'), line: item.line }
+    }
+  }
+  const leased = items.filter((item) => scalar(item, 'leased')?.text === 'true').length
+  return { entries: entries(), prefix, leased, isPartial: false }
+}
+
+function readEtcdctl(root: Mapping): Dump {
+  const items = mappings(root, 'kvs')
+  // etcdctl omits empty values, so only their total absence reveals --keys-only.
+  if (items.length > 1 && !items.some(({ fields }) => fields.has('value'))) {
+    throw new ImportError('no key has a value; run etcdctl get without --keys-only', root.line)
+  }
+  function* entries(): Generator<FileEntry> {
+    for (const item of items) {
+      const [key, value] = [scalar(item, 'key'), scalar(item, 'value')]
+      if (key === undefined) throw new ImportError('"key" is missing', item.line)
+      yield { key: decodeBase64(key), value: value ? decodeBase64(value) : '', line: item.line }
+    }
+  }
+  return {
+    entries: entries(),
+    leased: items.filter((item) => (scalar(item, 'lease')?.text ?? '0') !== '0').length,
+    isPartial:
+      scalar(root, 'more')?.text === 'true' || Number(scalar(root, 'count')?.text) > items.length,
+  }
+}
+
+function checkFields({ fields }: Mapping, known: readonly string[]): void {
+  for (const [name, { line }] of fields) {
+    if (known.includes(name)) continue
+    throw new ImportError(`unknown field ${quote(name)}; expected ${known.join(', ')}`, line)
+  }
+}
+
+function scalar({ fields }: Mapping, name: string): Scalar | undefined {
+  const field = fields.get(name)
+  if (field === undefined) return undefined
+  if (field.value.kind === 'string' || field.value.kind === 'literal') return field.value
+  throw new ImportError(`"${name}" must be a string`, field.line)
+}
+
+function mappings({ fields }: Mapping, name: string): Mapping[] {
+  const list = fields.get(name)?.value
+  if (list === undefined) return []
+  const reject = ({ line }: Tree): never => {
+    throw new ImportError(`"${name}" must be an array of objects`, line)
+  }
+  if (list.kind !== 'list') return reject(list)
+  return list.items.map((item) => (item.kind === 'mapping' ? item : reject(item)))
+}
+
+function bytes(mapping: Mapping, name: string): ByteString {
+  const [text, base64] = [scalar(mapping, name), scalar(mapping, `${name}Base64`)]
+  if (text !== undefined && base64 === undefined) return encodeText(text.text, text.line)
+  if (base64 !== undefined && text === undefined) return decodeBase64(base64)
+  throw new ImportError(`expected either "${name}" or "${name}Base64"`, mapping.line)
+}

@@ -1,0 +1,63 @@
+// Parses .env files. dotenv and util.parseEnv skip malformed lines and report no positions.
+
+import { quote } from '../base/quoting.js'
+import { type FileEntry, ImportError } from './file-entry.js'
+import { encodeText } from './tree.js'
+
+const assignment = /^\s*(?:export\s+)?([\p{L}\p{N}_./-]+)\s*=/u
+const blank = /^\s*(?:#|$)/
+const escapes: Record<string, string> = { n: '\n', r: '\r', t: '\t', '\n': '' }
+
+export function isAssignment(line: string): boolean {
+  return assignment.test(line)
+}
+
+/** Yields the variables in order. References such as `$HOME` are not expanded. */
+export function* envEntries(text: string): Generator<FileEntry> {
+  const endOfLine = (from: number) => {
+    const end = text.indexOf('\n', from)
+    return end < 0 ? text.length : end
+  }
+  for (let start = 0, line = 1; start < text.length; line++) {
+    let end = endOfLine(start)
+    const content = text.slice(start, end)
+    if (!blank.test(content)) {
+      const [head, name] = assignment.exec(content) ?? []
+      if (head === undefined || name === undefined) {
+        throw new ImportError(`expected NAME=value, found ${quote(content)}`, line)
+      }
+      const firstLine = line
+      const rest = content.slice(head.length)
+      let value: string
+      if (/^\s*["'`]/.test(rest)) {
+        const open = end - rest.trimStart().length
+        const close = closingQuote(text, open)
+        if (close < 0) throw new ImportError(`the quote after ${quote(head)} is never closed`, line)
+        value = text.slice(open + 1, close)
+        for (let at = end; at < close; at = endOfLine(at + 1)) line++
+        end = endOfLine(close)
+        if (!blank.test(text.slice(close + 1, end))) {
+          const problem = `the value of ${quote(name)} has text after its closing quote at line ${line}`
+          throw new ImportError(problem, firstLine)
+        }
+        if (text[open] === '"') {
+          value = value.replace(/\\([nrt\n"\\$`])/g, (_, code: string) => escapes[code] ?? code)
+        }
+      } else {
+        const comment = rest.search(/\s#/)
+        value = (comment < 0 ? rest : rest.slice(0, comment)).trim()
+      }
+      yield { key: encodeText(name, line), value: encodeText(value, line), line: firstLine }
+    }
+    start = end + 1
+  }
+}
+
+function closingQuote(text: string, open: number): number {
+  const mark = text[open]
+  for (let at = open + 1; at < text.length; at++) {
+    if (text[at] === mark) return at
+    if (mark === '"' && text[at] === '\\') at++
+  }
+  return -1
+}

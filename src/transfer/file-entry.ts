@@ -1,0 +1,49 @@
+import type { ByteString } from './stored-entry.js'
+
+export interface FileEntry {
+  readonly key: ByteString
+  readonly value: ByteString
+  /** Where the file defines the key, counted from 1. */
+  readonly line: number
+}
+
+/** Rejects a file. The message starts with the line, if the problem has one. */
+export class ImportError extends Error {
+  override readonly name = 'ImportError'
+  readonly line: number | undefined
+
+  constructor(problem: string, line?: number) {
+    super(line === undefined ? problem : `line ${line}: ${problem}`)
+    this.line = line
+  }
+}
+
+export const importLimits = {
+  /** Applies to the file, and to its keys and values once nesting and aliases are expanded. */
+  bytes: 256 * 1024 ** 2,
+  /** The YAML parser needs far more memory per byte than the others. */
+  yamlBytes: 16 * 1024 ** 2,
+  yamlTokens: 3_000_000,
+  keys: 1_000_000,
+  /** Scalars, objects and arrays, with aliases expanded. An exported key takes up to four. */
+  nodes: 5_000_000,
+  depth: 64,
+} as const
+
+/** Counts something in a file and rejects the file at the limit. */
+export class Allowance {
+  readonly #limit: number
+  readonly #unit: string
+  #used = 0
+
+  constructor(limit: number, unit: string) {
+    this.#limit = limit
+    this.#unit = unit
+  }
+
+  use(amount: number, line: number): void {
+    this.#used += amount
+    if (this.#used <= this.#limit) return
+    throw new ImportError(`the file exceeds the limit of ${this.#limit} ${this.#unit}`, line)
+  }
+}

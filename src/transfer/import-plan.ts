@@ -1,0 +1,114 @@
+import { ImportError } from './file-entry.js'
+import type { ImportFile } from './import-file.js'
+import { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+import { quoteKey } from './utf8.js'
+
+/**
+ * One line of a diff. To apply it, require the key's mod revision to equal `before.modRevision`
+ * (0 for an addition), and put with `ignoreLease` if `before.isLeased`.
+ */
+export interface Change {
+  readonly key: ByteString
+  /** Undefined if the key is added. */
+  readonly before: StoredEntry | undefined
+  /** Undefined if the key is deleted. */
+  readonly after: ByteString | undefined
+}
+
+export interface TransactionLimits {
+  readonly maxOperations: number
+  readonly maxBytes: number
+}
+
+export interface ImportPlan {
+  /** In key order. */
+  readonly changes: readonly Change[]
+  readonly unchanged: number
+  /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
+  readonly batches: readonly (readonly Change[])[]
+}
+
+/** The defaults of both metastore and etcd. */
+export const defaultTransactionLimits: TransactionLimits = {
+  maxOperations: 128,
+  maxBytes: 1.5 * 1024 ** 2,
+}
+
+/** Upper bounds for the protobuf framing of a compare with its operation, and of a request. */
+const changeOverheadBytes = 40
+const requestOverheadBytes = 256
+
+/**
+ * Compares a file with the store.
+ * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
+ * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
+ */
+export function planImport(
+  file: ImportFile,
+  current: Iterable<StoredEntry>,
+  options: { readonly prune?: boolean; readonly limits?: TransactionLimits } = {},
+): ImportPlan {
+  const { prune = false, limits = defaultTransactionLimits } = options
+  const scope = prune ? pruningPrefix(file) : undefined
+  const remaining = new Map<ByteString, StoredEntry>()
+  for (const entry of current) remaining.set(entry.key, entry)
+  const changes: Change[] = []
+  const add = (change: Change, line?: number): void => {
+    const bytes = sizeOf(change) + requestOverheadBytes
+    if (bytes > limits.maxBytes) {
+      throw new ImportError(
+        `${quoteKey(change.key)} needs a request of ${bytes} bytes, over the limit of ${limits.maxBytes}`,
+        line,
+      )
+    }
+    changes.push(change)
+  }
+  for (const { key, value, line } of file.entries) {
+    const before = remaining.get(key)
+    remaining.delete(key)
+    if (before?.value !== value) add({ key, before, after: value }, line)
+  }
+  const unchanged = file.entries.length - changes.length
+  for (const [key, before] of remaining) {
+    if (scope !== undefined && key.startsWith(scope) && isTransferred(key, scope)) {
+      add({ key, before, after: undefined })
+    }
+  }
+  changes.sort((left, right) => (left.key < right.key ? -1 : 1))
+  return { changes, unchanged, batches: batchesOf(changes, limits) }
+}
+
+/**
+ * Returns the prefix to prune.
+ * @throws ImportError if pruning is likely to delete keys by accident
+ */
+export function pruningPrefix({ prefix, entries, isPartial }: ImportFile): ByteString {
+  if (prefix === undefined) throw new ImportError('cannot prune without a prefix')
+  if (isPartial) throw new ImportError('cannot prune, because the file holds only part of its range')
+  if (entries.length > 0) return prefix
+  throw new ImportError(
+    `the file has no keys, so pruning would delete everything under ${quoteKey(prefix)}`,
+  )
+}
+
+function batchesOf(changes: readonly Change[], limits: TransactionLimits): Change[][] {
+  const puts = changes.filter(({ after }) => after !== undefined)
+  const deletions = changes.filter(({ after }) => after === undefined)
+  const batches: Change[][] = []
+  let batch: Change[] = []
+  let freeBytes = 0
+  for (const change of puts.concat(deletions)) {
+    if (batch.length === limits.maxOperations || sizeOf(change) > freeBytes) {
+      batch = []
+      batches.push(batch)
+      freeBytes = limits.maxBytes - requestOverheadBytes
+    }
+    batch.push(change)
+    freeBytes -= sizeOf(change)
+  }
+  return batches
+}
+
+function sizeOf({ key, after = '' }: Change): number {
+  return changeOverheadBytes + 2 * key.length + after.length
+}

@@ -1,0 +1,16 @@
+// Export files, import files and import plans. The command line and the web UI share this module,
+// so it uses nothing from Node.
+
+export { type ExportFormat, ExportWriter } from './export-file.js'
+export { type FileEntry, ImportError, importLimits } from './file-entry.js'
+export { type ImportFile, type ImportFormat, readImportFile } from './import-file.js'
+export {
+  type Change,
+  defaultTransactionLimits,
+  type ImportPlan,
+  planImport,
+  pruningPrefix,
+  type TransactionLimits,
+} from './import-plan.js'
+export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+export { fromText, toText } from './utf8.js'

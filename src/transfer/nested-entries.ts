@@ -1,0 +1,62 @@
+import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
+import type { ByteString } from './stored-entry.js'
+import { checkDepth, decodeBase64, encodeText, type Mapping, type Tree } from './tree.js'
+
+/** Yields one entry per leaf, joining names with `/`. Arrays and empty objects become JSON text. */
+export function nestedEntries(root: Mapping): Generator<FileEntry> {
+  return new Flattener().entries(root, '', 1)
+}
+
+/** Checks the limits again, because aliases are expanded here. */
+class Flattener {
+  readonly #nodes = new Allowance(importLimits.nodes, 'values')
+  readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values');
+
+  *entries({ fields }: Mapping, path: ByteString, depth: number): Generator<FileEntry> {
+    for (const [name, { value, line }] of fields) {
+      this.#nodes.use(1, line)
+      checkDepth(depth, line)
+      const key = path + encodeText(name, line)
+      if (value.kind === 'mapping' && value.fields.size > 0) {
+        yield* this.entries(value, `${key}/`, depth + 1)
+      } else yield { key, value: this.#value(value, depth + 1, line), line }
+    }
+  }
+
+  #value(tree: Tree, depth: number, line: number): ByteString {
+    if (tree.kind === 'null') return ''
+    if (tree.kind === 'binary') return decodeBase64(tree)
+    if (tree.kind !== 'list' && tree.kind !== 'mapping') return encodeText(tree.text, tree.line)
+    return encodeText(this.#json(tree, depth, line), line)
+  }
+
+  #json(tree: Tree, depth: number, line: number): string {
+    this.#nodes.use(1, line)
+    const counted = (text: string): string => {
+      this.#arrayBytes.use(text.length, line)
+      return text
+    }
+    const inner = (child: Tree): string => {
+      checkDepth(depth, line)
+      return this.#json(child, depth + 1, line)
+    }
+    switch (tree.kind) {
+      case 'null':
+        return 'null'
+      case 'literal':
+        return counted(tree.text)
+      case 'string':
+        return counted(JSON.stringify(tree.text))
+      case 'binary':
+        throw new ImportError('an array is stored as JSON, which cannot hold !!binary', tree.line)
+      case 'list':
+        return `[${tree.items.map(inner).join(',')}]`
+      case 'mapping': {
+        const fields = [...tree.fields].map(
+          ([name, { value }]) => `${counted(JSON.stringify(name))}:${inner(value)}`,
+        )
+        return `{${fields.join(',')}}`
+      }
+    }
+  }
+}

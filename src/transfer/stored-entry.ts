@@ -1,0 +1,16 @@
+import { reservedPrefix } from '../base/reserved-prefix.js'
+
+/** Bytes as code units 0 to 255, which is what `atob` returns. Sorts in key order. */
+export type ByteString = string
+
+export interface StoredEntry {
+  readonly key: ByteString
+  readonly value: ByteString
+  readonly modRevision: number
+  readonly isLeased: boolean
+}
+
+/** Topic metadata belongs to one cluster, so it is transferred only if the prefix asks for it. */
+export function isTransferred(key: ByteString, prefix: ByteString): boolean {
+  return !key.startsWith(reservedPrefix) || prefix.startsWith(reservedPrefix)
+}

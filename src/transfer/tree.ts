@@ -1,0 +1,67 @@
+// The syntax tree that JSON and YAML are parsed into. Scalars keep their spelling.
+
+import { quote } from '../base/quoting.js'
+import { ImportError, importLimits } from './file-entry.js'
+import type { ByteString } from './stored-entry.js'
+import { fromText } from './utf8.js'
+
+export interface Scalar {
+  /** A `literal` is a number or boolean in JSON's syntax. The text of `binary` is base64. */
+  readonly kind: 'string' | 'literal' | 'null' | 'binary'
+  readonly text: string
+  readonly line: number
+}
+
+export interface List {
+  readonly kind: 'list'
+  readonly items: Tree[]
+  readonly line: number
+}
+
+export interface Mapping {
+  readonly kind: 'mapping'
+  readonly fields: Map<string, Field>
+  readonly line: number
+}
+
+export interface Field {
+  readonly value: Tree
+  /** The line of the field's name. */
+  readonly line: number
+}
+
+export type Tree = Scalar | List | Mapping
+
+export function addField({ fields }: Mapping, name: string, field: Field): void {
+  const first = fields.get(name)
+  if (first !== undefined) {
+    throw new ImportError(
+      `duplicate key ${quote(name)}, first set at line ${first.line}`,
+      field.line,
+    )
+  }
+  fields.set(name, field)
+}
+
+export function checkDepth(depth: number, line: number): void {
+  if (depth <= importLimits.depth) return
+  throw new ImportError(`nesting exceeds the limit of ${importLimits.depth} levels`, line)
+}
+
+/** Encodes text as UTF-8. An escape such as `\ud800` has no encoding. */
+export function encodeText(text: string, line: number): ByteString {
+  if (!/\p{Surrogate}/u.test(text)) return fromText(text)
+  throw new ImportError(`${quote(text)} contains an unpaired surrogate`, line)
+}
+
+export function decodeBase64({ text, line }: Scalar): ByteString {
+  // atob accepts missing padding, which would hide a value that was cut short.
+  if (text.replace(/\s+/g, '').length % 4 === 0) {
+    try {
+      return atob(text)
+    } catch {
+      // Reported below.
+    }
+  }
+  throw new ImportError(`${quote(text)} is not valid base64`, line)
+}

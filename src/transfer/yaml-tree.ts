@@ -1,0 +1,142 @@
+import {
+  Composer,
+  type CST,
+  isAlias,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  type Scalar as YamlScalar,
+  type YAMLMap,
+} from 'yaml'
+import { excerpt } from '../base/quoting.js'
+import { Allowance, ImportError, importLimits } from './file-entry.js'
+import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tree.js'
+
+const knownTag = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|binary|map|seq|merge)$/
+const jsonLiteral = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
+const nullSpelling = /^(?:|~|null|Null|NULL)$/
+
+/** Parses one YAML document without interpreting scalars. Returns undefined if there is none. */
+export function parseYamlTree(text: string): Tree | undefined {
+  const lines = new LineCounter()
+  const lineAt = (offset: number) => lines.linePos(Math.min(offset, text.length - 1)).line
+  // The library's check for duplicate keys is quadratic, so addField does it instead.
+  const composer = new Composer({ schema: 'failsafe', uniqueKeys: false })
+  let root: Tree | undefined
+  for (const { errors, contents } of composer.compose(tokensOf(text, lines), true, text.length)) {
+    const [error] = errors
+    if (error !== undefined) {
+      throw new ImportError(`invalid YAML: ${excerpt(error.message)}`, lineAt(error.pos[0]))
+    }
+    if (contents === null) continue
+    const tree = new Converter(lineAt).convert(contents, 1)
+    if (tree.kind === 'null') continue
+    if (root !== undefined) {
+      throw new ImportError('a second YAML document starts here; import each separately', tree.line)
+    }
+    root = tree
+  }
+  return root
+}
+
+/** Parses within the limits, before the library recurses into the result. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine)
+  const tokens = new Allowance(importLimits.yamlTokens, 'YAML tokens; use JSON')
+  lines.addNewLine(0)
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      yield token
+      // Only the first error is reported, and each costs a stack trace.
+      if (token.type === 'error') return
+    }
+    tokens.use(1, lines.lineStarts.length)
+    // The stack also holds the document and the current scalar.
+    checkDepth(parser.stack.length - 2, lines.lineStarts.length)
+  }
+  yield* parser.end()
+}
+
+/** Converts one document. An alias shares its anchor's tree, so nothing is expanded here. */
+class Converter {
+  readonly #lineAt: (offset: number) => number
+  /** Undefined while the anchored node is being converted. */
+  readonly #anchors = new Map<string, Tree | undefined>()
+  readonly #merged = new Allowance(importLimits.keys, 'merged keys')
+
+  constructor(lineAt: (offset: number) => number) {
+    this.#lineAt = lineAt
+  }
+
+  convert(node: ParsedNode, depth: number): Tree {
+    const line = this.#lineAt(node.range[0])
+    if (isAlias(node)) {
+      const target = this.#anchors.get(node.source)
+      if (target !== undefined) return target
+      const problem = this.#anchors.has(node.source)
+        ? 'refers to itself'
+        : 'has no anchor before it; quote a value that starts with "*"'
+      throw new ImportError(`the alias *${excerpt(node.source)} ${problem}`, line)
+    }
+    if (node.tag !== undefined && !knownTag.test(node.tag)) {
+      throw new ImportError(
+        `unsupported YAML tag ${excerpt(node.tag)}; quote a value that starts with "!"`,
+        line,
+      )
+    }
+    if (node.anchor) this.#anchors.set(node.anchor, undefined)
+    let tree: Tree
+    if (isScalar(node)) tree = scalarOf(node, line)
+    else if (isSeq(node)) {
+      checkDepth(depth, line)
+      tree = { kind: 'list', items: node.items.map((item) => this.convert(item, depth + 1)), line }
+    } else tree = this.#mapping(node, depth, line)
+    if (node.anchor) this.#anchors.set(node.anchor, tree)
+    return tree
+  }
+
+  #mapping({ items }: YAMLMap.Parsed, depth: number, start: number): Mapping {
+    checkDepth(depth, start)
+    const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: start }
+    const merges: { source: Tree; line: number }[] = []
+    for (const pair of items) {
+      const line = this.#lineAt(pair.key.range[0])
+      const name = this.convert(pair.key, depth + 1)
+      if (name.kind === 'list' || name.kind === 'mapping' || name.kind === 'binary') {
+        throw new ImportError('a key must be text; quote a value such as "{{ name }}"', line)
+      }
+      if (pair.value === null) {
+        throw new ImportError(`expected ": " and a value after ${excerpt(name.text)}`, line)
+      }
+      const value = this.convert(pair.value, depth + 1)
+      if (name.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {
+        for (const source of value.kind === 'list' ? value.items : [value]) {
+          this.#merged.use(1, line)
+          merges.push({ source, line })
+        }
+      } else addField(mapping, name.text, { value, line })
+    }
+    for (const { source, line } of merges) {
+      if (source.kind !== 'mapping') throw new ImportError('"<<" can only merge mappings', line)
+      this.#merged.use(source.fields.size, line)
+      for (const [name, field] of source.fields) {
+        if (!mapping.fields.has(name)) mapping.fields.set(name, field)
+      }
+    }
+    return mapping
+  }
+}
+
+function scalarOf({ source: text, type, tag, anchor }: YamlScalar.Parsed, line: number): Scalar {
+  if (tag?.endsWith(':binary')) return { kind: 'binary', text, line }
+  if (type !== 'PLAIN' || tag?.endsWith(':str')) return { kind: 'string', text, line }
+  if (anchor && text === '') {
+    // Far more likely a password than an anchor for null.
+    throw new ImportError('an anchor has no value; quote a value that starts with "&"', line)
+  }
+  if (nullSpelling.test(text)) return { kind: 'null', text, line }
+  return { kind: jsonLiteral.test(text) ? 'literal' : 'string', text, line }
+}
