@@ -42,15 +42,20 @@ export function quote(text: string): string {
 export function abridge(text: string, maxBytes = maxMessageBytes): string {
   // A UTF-16 code unit takes at most three bytes.
   if (text.length * 3 <= maxBytes) return text
-  if (text.length <= maxBytes && Buffer.byteLength(text) <= maxBytes) return text
+  if (text.length <= maxBytes && utf8Length(text) <= maxBytes) return text
   const tailBytes = Math.floor(maxBytes / 4)
-  const head = Buffer.from(text.slice(0, maxBytes))
-  const tail = Buffer.from(text.slice(-maxBytes))
-  let headEnd = maxBytes - tailBytes - ellipsis.length
-  let tailStart = tail.length - tailBytes
-  while (isContinuationByte(head[headEnd])) headEnd--
-  while (isContinuationByte(tail[tailStart])) tailStart++
-  return `${head.toString('utf8', 0, headEnd)}${ellipsis}${tail.toString('utf8', tailStart)}`
+  const head = fitting([...text.slice(0, maxBytes)], maxBytes - tailBytes - ellipsis.length)
+  const tail = fitting([...text.slice(-maxBytes)].reverse(), tailBytes).reverse()
+  return `${head.join('')}${ellipsis}${tail.join('')}`
+}
+
+/** Returns the leading characters that fit in `maxBytes`. */
+function fitting(characters: readonly string[], maxBytes: number): string[] {
+  let bytes = 0
+  return characters.filter((character) => {
+    bytes += utf8Length(character)
+    return bytes <= maxBytes
+  })
 }
 
 function escapedPrefix(text: string, escapeCharacter: (character: string) => string): string {
@@ -58,13 +63,19 @@ function escapedPrefix(text: string, escapeCharacter: (character: string) => str
   let bytes = 0
   for (const character of text) {
     const escaped = escapeCharacter(character)
-    bytes += Buffer.byteLength(escaped)
+    bytes += utf8Length(escaped)
     if (bytes > maxQuotedBytes) return `${prefix}${ellipsis}`
     prefix += escaped
   }
   return prefix
 }
 
-function isContinuationByte(byte = 0): boolean {
-  return (byte & 0xc0) === 0x80
+/** The web UI shares this module, so it cannot use Buffer. */
+function utf8Length(text: string): number {
+  let bytes = 0
+  for (const character of text) {
+    const code = character.codePointAt(0) ?? 0
+    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x1_0000 ? 3 : 4
+  }
+  return bytes
 }

@@ -1,10 +1,5 @@
-import { type ByteString, fromByteString, prefixEnd, toByteString } from './bytes.js'
-
-/**
- * The prefix of topic metadata keys. Once a cluster has had a broker or a topic, only
- * metastore.v1.Topics changes keys there. Until then, they are ordinary keys.
- */
-export const reservedPrefix: ByteString = '__metastore/'
+import { fromByteString, prefixEnd, toByteString } from './bytes.js'
+import { reservedPrefix } from './reserved-prefix.js'
 
 const start = fromByteString(reservedPrefix)
 const end = fromByteString(prefixEnd(reservedPrefix) ?? '')

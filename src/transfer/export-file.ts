@@ -35,7 +35,9 @@ export class ExportWriter {
     if (isLeased) fields.push(this.#field('leased', true))
     const comma = this.#isEmpty ? '' : ','
     this.#isEmpty = false
-    return this.#isJson ? `${comma}\n    { ${fields.join(', ')} }` : `\n  - ${fields.join('\n    ')}`
+    return this.#isJson
+      ? `${comma}\n    { ${fields.join(', ')} }`
+      : `\n  - ${fields.join('\n    ')}`
   }
 
   /** A truncated YAML file is often still valid, so the last line marks the end. */

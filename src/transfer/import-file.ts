@@ -99,7 +99,8 @@ function formatOfContent(firstLine: string): ImportFormat {
 
 function placeRelative(entries: Iterable<FileEntry>, prefix: ByteString | undefined): ImportFile {
   const file = place(entries, '', prefix)
-  if (prefix === undefined || !/[a-z\d]$/i.test(prefix) || file.entries[0] === undefined) return file
+  if (prefix === undefined || !/[a-z\d]$/i.test(prefix) || file.entries[0] === undefined)
+    return file
   const warning = `the prefix does not end with "/", so keys look like ${quoteKey(file.entries[0].key)}`
   return { ...file, warnings: [...file.warnings, warning] }
 }

@@ -84,7 +84,8 @@ export function planImport(
  */
 export function pruningPrefix({ prefix, entries, isPartial }: ImportFile): ByteString {
   if (prefix === undefined) throw new ImportError('cannot prune without a prefix')
-  if (isPartial) throw new ImportError('cannot prune, because the file holds only part of its range')
+  if (isPartial)
+    throw new ImportError('cannot prune, because the file holds only part of its range')
   if (entries.length > 0) return prefix
   throw new ImportError(
     `the file has no keys, so pruning would delete everything under ${quoteKey(prefix)}`,

@@ -8,8 +8,8 @@ import {
   LineCounter,
   type ParsedNode,
   Parser,
-  type Scalar as YamlScalar,
   type YAMLMap,
+  type Scalar as YamlScalar,
 } from 'yaml'
 import { excerpt } from '../base/quoting.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { decodeText, readTextFile, undecodable } from '../../src/base/text-file.js'
+import { decodeText, undecodable } from '../../src/base/text-decoding.js'
+import { readTextFile } from '../../src/base/text-file.js'
 
 const text = 'name: é€😀\n'
 

@@ -8,6 +8,7 @@ import { unusedExports } from './unused-exports.js'
 const mayImport: Record<string, readonly string[]> = {
   base: [],
   wire: [],
+  transfer: [],
   'net/dns': [],
   'net/http2': [],
   'net/tls': [],
@@ -63,10 +64,10 @@ const mayImport: Record<string, readonly string[]> = {
   ],
   embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
   'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
-  cli: ['member', 'api/grpc', 'topics/backup', 'client', 'wire'],
-  ui: [],
+  cli: ['member', 'transfer', 'api/grpc', 'topics/backup', 'client', 'wire'],
+  ui: ['transfer'],
 }
-const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch']
+const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer']
 const impureNames = [
   'Date',
   'performance',
@@ -88,7 +89,7 @@ describe('the source tree', () => {
     const wrong = sources.flatMap((source) => {
       const module = moduleOf(source.path)
       if (module === undefined) return []
-      const allowed = module === 'ui' ? [] : ['base', ...(mayImport[module] ?? [])]
+      const allowed = [...(module === 'ui' ? [] : ['base']), ...(mayImport[module] ?? [])]
       return source.imports
         .map(({ from }) => moduleOf(from ?? ''))
         .filter((other) => other !== undefined && other !== module && !allowed.includes(other))

@@ -3,7 +3,7 @@
 import { createRequire } from 'node:module'
 import type { Document, LineCounter } from 'yaml'
 import { excerpt } from '../../base/quoting.js'
-import { undecodable } from '../../base/text-file.js'
+import { undecodable } from '../../base/text-decoding.js'
 
 /** Scalars keep their source text, so that `007` and `no` can be names. Null is a missing value. */
 export type YamlValue = string | null | readonly YamlValue[] | YamlMap

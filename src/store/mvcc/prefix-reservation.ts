@@ -1,6 +1,7 @@
 import { type ByteString, prefixRange, toByteString } from '../../base/bytes.js'
 import { excerpt } from '../../base/quoting.js'
-import { isReservedKey, reservedPrefix, reservedSpan } from '../../base/reserved-keys.js'
+import { isReservedKey, reservedSpan } from '../../base/reserved-keys.js'
+import { reservedPrefix } from '../../base/reserved-prefix.js'
 import type { Command } from '../../wire/index.js'
 import type { KeyIndex } from './key-index/key-index.js'
 import { spanOf } from './reads/key-reader.js'

@@ -1,5 +1,5 @@
 import { toHexId } from '../../base/ids.js'
-import { reservedPrefix } from '../../base/reserved-keys.js'
+import { reservedPrefix } from '../../base/reserved-prefix.js'
 import type { KeyValue } from '../../wire/index.js'
 
 /** Key prefixes for each kind of metadata. */
