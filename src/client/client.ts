@@ -23,6 +23,7 @@ import {
 import { type ClientConnection, ClientContext, type Entry } from './context.js'
 import type { KeyRange } from './keys.js'
 import { grantLease, type Lease, type LeaseOptions, sessionOf, writeWithLease } from './lease.js'
+import { LiveMap, type LiveOptions } from './live.js'
 import { Leadership, Lock } from './lock.js'
 import { Registration } from './registration.js'
 import { Subscription } from './subscription.js'
@@ -208,6 +209,14 @@ export class Client<Value = string> implements AsyncDisposable {
    */
   register(key: string, value: Value, options?: LeaseOptions): Promise<Registration<Value>> {
     return Registration.open(this.#context, key, value, options)
+  }
+
+  /**
+   * Loads all keys that start with `prefix` into a local map, and keeps it current across
+   * reconnects, leader changes, compactions and restores until it is closed.
+   */
+  live(prefix: string, options?: LiveOptions): Promise<LiveMap<Value>> {
+    return LiveMap.open(this.#context, prefix, options)
   }
 
   /**

@@ -1,12 +1,11 @@
 import type { Clock } from '../base/clock.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { hasCode } from '../base/errors.js'
 import type { ProcessRef } from '../base/process-ref.js'
-import { quote } from '../base/quoting.js'
 import type { KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
 import type { Rpc } from './rpc.js'
-import type { ValueCodec } from './values.js'
+import { UnreadableValueError, type ValueCodec } from './values.js'
 
 /** A key, its value and the revision of its last modification. */
 export interface Entry<Value> {
@@ -57,7 +56,7 @@ export class ClientContext<Value> {
       return { key, value: this.values.decode(keyValue.value), revision: keyValue.modRevision }
     } catch (error) {
       if (!hasCode(error, 'value-unreadable')) throw error
-      throw new MetastoreError(error.code, `${quote(key)}: ${error.message}`)
+      throw new UnreadableValueError(key, keyValue.modRevision, error.message)
     }
   }
 }

@@ -345,6 +345,10 @@ class RemoteWatch implements WatchControl {
     this.#call?.resume()
   }
 
+  requestProgress(): void {
+    this.#call?.send(WatchRequest.encode(WatchRequest.create({ progressRequest: {} })))
+  }
+
   /** Idempotent. */
   close(): void {
     if (this.#closed.aborted) return
@@ -376,6 +380,7 @@ class RemoteWatch implements WatchControl {
         return
       }
       this.#failures++
+      this.#options.listener.interrupted?.()
       await pause(clock, channel.retryDelayMs(this.#failures), this.#closed)
     }
   }

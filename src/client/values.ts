@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { excerpt } from '../base/quoting.js'
+import { excerpt, quote } from '../base/quoting.js'
 import { isUint8Array } from '../base/realm.js'
 
 /** Encodes and decodes client values. */
@@ -10,6 +10,18 @@ export interface ValueCodec<Value> {
   encode(value: Value): Buffer
   /** @throws MetastoreError `value-unreadable` when the bytes are not of this type */
   decode(bytes: Buffer): Value
+}
+
+/** A `value-unreadable` error for one version of a key. */
+export class UnreadableValueError extends MetastoreError {
+  readonly key: string
+  readonly revision: number
+
+  constructor(key: string, revision: number, reason: string, options?: { cause?: unknown }) {
+    super('value-unreadable', `${quote(key)}: ${reason}`, options)
+    this.key = key
+    this.revision = revision
+  }
 }
 
 export const textValues: ValueCodec<string> = {
@@ -60,6 +72,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   ifRevision: ['a revision or 0', (value) => isWhole(value, 0)],
   from: ['a revision', (value) => isWhole(value, 1)],
   signal: ['an AbortSignal', isSignal],
+  onError: ['a function', (value) => typeof value === 'function'],
 }
 
 function isWhole(value: unknown, least: number): boolean {

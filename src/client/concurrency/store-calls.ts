@@ -34,6 +34,8 @@ export interface CallOptions {
 export interface WatchListener {
   /** Returns false if the sender has to wait until {@link WatchControl.drained} is called. */
   send(response: WatchResponse): boolean
+  /** Called when a remote watch has lost its stream, before it tries to resume. */
+  interrupted?(): void
   /** Called when the watch terminates. No responses follow. */
   ended(error: MetastoreError): void
 }
@@ -43,6 +45,8 @@ export interface WatchControl {
   /** Called once. */
   create(request: Partial<WatchCreateRequest>): void
   drained(): void
+  /** Asks for a progress notification. There may be none, for example during a disconnect. */
+  requestProgress(): void
   close(): void
 }
 

@@ -5,7 +5,7 @@ import type { Event, WatchCreateRequest, WatchResponse } from '../../wire/index.
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'
 
 /** Buffer limit, above which backpressure is applied. */
-const maxWaitingBytes = 1024 * 1024
+export const maxWaitingBytes = 1024 * 1024
 
 /** A pull-based watch with a single reader. The owner must close it. */
 export class Watch implements WatchListener {
@@ -78,7 +78,7 @@ export class Watch implements WatchListener {
 
   send(response: WatchResponse): boolean {
     if (response.canceled) {
-      this.ended(this.#reasonOf(response))
+      this.ended(errorOfCancel(response, this.#request.key))
     } else if (response.events.length > 0) {
       this.#waiting.push(response.events)
       this.#waitingBytes += sizeOf(response.events)
@@ -95,19 +95,21 @@ export class Watch implements WatchListener {
     this.#isEnded = true
     this.#wake()
   }
-
-  #reasonOf({ compactRevision, cancelReason }: WatchResponse): MetastoreError {
-    if (compactRevision === 0)
-      return new MetastoreError('watch-canceled', cancelReason || undefined)
-    const key = this.#request.key?.toString() ?? ''
-    return new MetastoreError(
-      'compacted',
-      `the watch on ${quote(key)} needs history that has been compacted up to revision ${compactRevision}: ` +
-        'read the keys again and watch from the current revision',
-    )
-  }
 }
 
-function sizeOf(events: readonly Event[]): number {
+/** Returns the reason why the server canceled the watch on `key`. */
+export function errorOfCancel(
+  { compactRevision, cancelReason }: WatchResponse,
+  key: Buffer | undefined,
+): MetastoreError {
+  if (compactRevision === 0) return new MetastoreError('watch-canceled', cancelReason || undefined)
+  return new MetastoreError(
+    'compacted',
+    `the watch on ${quote(key?.toString() ?? '')} needs history that has been compacted up to revision ${compactRevision}: ` +
+      'read the keys again and watch from the current revision',
+  )
+}
+
+export function sizeOf(events: readonly Event[]): number {
   return events.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }

@@ -1,0 +1,135 @@
+import { keyAfter } from '../base/bytes.js'
+import { abortable, type CancelSource } from '../base/cancel-signal.js'
+import { type Clock, pause } from '../base/clock.js'
+import { MetastoreError } from '../base/errors.js'
+import type { Event, KeyValue } from '../wire/index.js'
+import type { StoreCalls } from './concurrency/index.js'
+import type { KeyRange } from './keys.js'
+import { LiveFeed } from './live-feed.js'
+
+const pageKeys = 1000
+const checkIntervalMs = 2000
+/** How long the cluster may take to confirm its revision, and then the watch to reach it. */
+const maxLagMs = 2000
+const progressIntervalMs = 100
+
+export interface LiveSessionOptions {
+  readonly calls: StoreCalls
+  readonly clock: Clock
+  readonly range: KeyRange
+  /** Stops the session. The session aborts it with the reason when it fails. */
+  readonly source: CancelSource
+  /** Receives all keys, as of `revision`. */
+  replace(keyValues: readonly KeyValue[], revision: number): Promise<void>
+  /** Receives the events of one revision. */
+  apply(events: readonly Event[], revision: number): Promise<void>
+  setInSync(inSync: boolean): void
+}
+
+/** Loads a key range and follows it for as long as one watch stream lasts and keeps up. */
+export class LiveSession {
+  readonly #options: LiveSessionOptions
+  readonly #source: CancelSource
+  /** All changes up to this revision have been applied. */
+  #reached = 0
+
+  constructor(options: LiveSessionOptions) {
+    this.#options = options
+    this.#source = options.source
+  }
+
+  /**
+   * Resolves with the reason why the session stopped.
+   * @throws MetastoreError if the store or client is closed
+   */
+  async run(): Promise<unknown> {
+    const { calls, range } = this.#options
+    const source = this.#source
+    // The watch comes first, so that a disconnect between two pages also fails the session.
+    const feed = new LiveFeed(calls, range, (error) => source.abort(error))
+    const reason = await abortable(this.#follow(feed), source).catch((error: unknown) => error)
+    source.abort(reason)
+    feed.close()
+    return source.reason
+  }
+
+  async #follow(feed: LiveFeed): Promise<void> {
+    const source = this.#source
+    // A watch waits for a server indefinitely, whereas a read times out.
+    await Promise.all([feed.next(), this.#readRevision()])
+    const loaded = await this.#load()
+    this.#reached = loaded
+    this.#setInSync(true)
+    this.#checkRegularly(feed).catch((error) => source.abort(error))
+    while (!source.aborted) {
+      const { events, revision } = await feed.next()
+      for (const [at, group] of byRevision(events)) {
+        if (at > loaded && !source.aborted) await this.#options.apply(group, at)
+      }
+      this.#reached = Math.max(this.#reached, revision)
+    }
+  }
+
+  /** Returns the revision of the loaded keys. */
+  async #load(): Promise<number> {
+    const { calls, range } = this.#options
+    const pages: (readonly KeyValue[])[] = []
+    let revision = 0
+    for (let key: Buffer | undefined = range.key; key !== undefined; ) {
+      const request = { ...range, key, revision, limit: pageKeys }
+      const { kvs, more, header } = await calls.range(request, { signal: this.#source })
+      const last: KeyValue | undefined = kvs.at(-1)
+      revision ||= header?.revision ?? 0
+      pages.push(kvs)
+      key = more && last !== undefined ? keyAfter(last.key) : undefined
+    }
+    if (!this.#source.aborted) await this.#options.replace(pages.flat(), revision)
+    return revision
+  }
+
+  /** A silent watch looks the same on an idle cluster as on a partitioned or lagging member. */
+  async #checkRegularly(feed: LiveFeed): Promise<void> {
+    const { clock } = this.#options
+    for (;;) {
+      await pause(clock, checkIntervalMs, this.#source)
+      if (this.#source.aborted) return
+      // The read is left to time out, which is what makes the client fail over.
+      const late = clock.schedule(maxLagMs, () => this.#setInSync(false))
+      const reached = this.#reached
+      const revision = await this.#readRevision().finally(() => late.cancel())
+      if (revision < reached) throw new MetastoreError('future-revision')
+      await this.#catchUp(feed, revision)
+      this.#setInSync(true)
+    }
+  }
+
+  async #catchUp(feed: LiveFeed, revision: number): Promise<void> {
+    for (let waitedMs = 0; this.#reached < revision; waitedMs += progressIntervalMs) {
+      if (this.#source.aborted) return
+      if (waitedMs >= maxLagMs) throw new MetastoreError('deadline-exceeded')
+      feed.requestProgress()
+      await pause(this.#options.clock, progressIntervalMs, this.#source)
+    }
+  }
+
+  /** Returns the cluster's revision, confirmed by a quorum. */
+  async #readRevision(): Promise<number> {
+    const { calls, range } = this.#options
+    const request = { key: range.key, countOnly: true }
+    return (await calls.range(request, { signal: this.#source })).header?.revision ?? 0
+  }
+
+  #setInSync(inSync: boolean): void {
+    if (!this.#source.aborted) this.#options.setInSync(inSync)
+  }
+}
+
+function byRevision(events: readonly Event[]): Map<number, Event[]> {
+  const groups = new Map<number, Event[]>()
+  for (const event of events) {
+    const group = groups.get(event.kv.modRevision)
+    if (group === undefined) groups.set(event.kv.modRevision, [event])
+    else group.push(event)
+  }
+  return groups
+}

@@ -1,0 +1,255 @@
+import { inspect } from 'node:util'
+import {
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+  withLinkedSource,
+} from '../base/cancel-signal.js'
+import { pause } from '../base/clock.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import { isError } from '../base/realm.js'
+import type { ClientContext, Entry } from './context.js'
+import type { KeyRange } from './keys.js'
+import { callListener, warn } from './listeners.js'
+import { type LiveChange, LiveCopy, type Update } from './live-copy.js'
+import { LiveSession } from './live-session.js'
+import { checkOptions, type UnreadableValueError } from './values.js'
+
+const firstRetryDelayMs = 50
+const maxRetryDelayMs = 2000
+/** Attempts at a first load that is interrupted by a disconnect or a compaction. */
+const maxFirstLoads = 5
+
+export interface LiveOptions {
+  /** Aborting cancels the first load, or closes the map. */
+  readonly signal?: CancelSignal | undefined
+  /** An `error` listener that also hears of malformed values in the first load. */
+  readonly onError?: ((error: Error) => unknown) | undefined
+}
+
+/** The events of a {@link LiveMap}, and what their listeners receive. */
+export interface LiveEvents<Value> {
+  /** All changes of one revision or one reload. The map already contains them. */
+  change: readonly LiveChange<Value>[]
+  /** The new value of `inSync`. */
+  sync: boolean
+  /**
+   * A malformed value, a listener's exception, or a rejected reload. None of them stops the map.
+   * Without a listener, it becomes a process warning.
+   */
+  error: Error
+}
+
+type Listeners<Events> = { readonly [Name in keyof Events]: Set<(value: Events[Name]) => unknown> }
+
+/**
+ * A read-only local copy of the keys with a prefix, which follows the cluster until it is closed.
+ * It stays readable during an outage, and does not keep the process alive.
+ */
+export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposable {
+  readonly #context: ClientContext<Value>
+  readonly #range: KeyRange
+  readonly #copy: LiveCopy<Value>
+  readonly #closed = new CancelSource()
+  readonly #listeners: Listeners<LiveEvents<Value>> = {
+    change: new Set(),
+    sync: new Set(),
+    error: new Set(),
+  }
+  #inSync = false
+
+  private constructor(context: ClientContext<Value>, range: KeyRange) {
+    this.#context = context
+    this.#range = range
+    this.#copy = new LiveCopy(context)
+  }
+
+  /** Resolves after the first load. Use `client.live`. */
+  static async open<Value>(
+    context: ClientContext<Value>,
+    prefix: string,
+    options: LiveOptions = {},
+  ): Promise<LiveMap<Value>> {
+    checkOptions(options, 'signal', 'onError')
+    const { signal, onError } = options
+    const map = new LiveMap(context, context.keys.range(prefix))
+    if (onError !== undefined) map.on('error', onError)
+    const abort = (): void => map.#stop(readCanceledError(signal?.reason))
+    map.#closed.addEventListener('abort', () => signal?.removeEventListener('abort', abort))
+    signal?.addEventListener('abort', abort)
+    const loaded = new Promise<void>((resolve, reject) => {
+      map.#closed.addEventListener('abort', () => reject(map.#closed.reason))
+      if (signal?.aborted) abort()
+      map.#follow(resolve).catch((error) => map.#stop(error))
+    })
+    await context.connection.processRef.during(loaded)
+    return map
+  }
+
+  /** False from when a disconnect, partition or lag is noticed until the map has caught up. */
+  get inSync(): boolean {
+    return this.#inSync
+  }
+
+  /** The revision of the last change or load. It decreases if the cluster is restored. */
+  get revision(): number {
+    return this.#copy.revision
+  }
+
+  /** The keys whose stored value is malformed. The map keeps their last good value, if any. */
+  get errors(): ReadonlyMap<string, UnreadableValueError> {
+    return this.#copy.errors
+  }
+
+  get size(): number {
+    return this.#copy.entries.size
+  }
+
+  /** `key` includes the prefix. */
+  get(key: string): Value | undefined {
+    return this.getEntry(key)?.value
+  }
+
+  getEntry(key: string): Entry<Value> | undefined {
+    return this.#copy.entries.get(key)
+  }
+
+  has(key: string): boolean {
+    return this.#copy.entries.has(key)
+  }
+
+  keys(): IterableIterator<string> {
+    return this.#copy.entries.keys()
+  }
+
+  *values(): IterableIterator<Value> {
+    for (const { value } of this.#copy.entries.values()) yield value
+  }
+
+  *entries(): IterableIterator<[string, Value]> {
+    for (const { key, value } of this.#copy.entries.values()) yield [key, value]
+  }
+
+  [Symbol.iterator](): IterableIterator<[string, Value]> {
+    return this.entries()
+  }
+
+  forEach(callback: (value: Value, key: string, map: this) => void): void {
+    for (const [key, value] of this) callback(value, key, this)
+  }
+
+  on<Name extends keyof LiveEvents<Value>>(
+    name: Name,
+    listener: (value: LiveEvents<Value>[Name]) => unknown,
+  ): this {
+    if (!Object.hasOwn(this.#listeners, name)) {
+      throw new TypeError('the event must be "change", "sync" or "error"')
+    }
+    if (typeof listener !== 'function') throw new TypeError('the listener must be a function')
+    this.#listeners[name].add(listener)
+    return this
+  }
+
+  off<Name extends keyof LiveEvents<Value>>(
+    name: Name,
+    listener: (value: LiveEvents<Value>[Name]) => unknown,
+  ): this {
+    this.#listeners[name].delete(listener)
+    return this
+  }
+
+  /** Stops following the cluster. The last values stay readable. Idempotent. */
+  async close(): Promise<void> {
+    this.#stop(undefined)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /**
+   * Runs one session after another until the map is closed.
+   * @throws MetastoreError if the first load fails, or the client or embedded server is closed
+   */
+  async #follow(onLoaded: () => void): Promise<void> {
+    const { clock } = this.#context.connection
+    let reported: string | undefined
+    for (let failures = 0; !this.#closed.aborted; failures++) {
+      const startMs = clock.nowMs()
+      const error = await this.#runSession(() => {
+        reported = undefined
+        onLoaded()
+      })
+      if (this.#closed.aborted) return
+      if (this.#isFinal(error, failures + 1)) throw error
+      this.#setInSync(false)
+      if (!isOutage(error) && String(error) !== reported) this.#report(error)
+      reported = String(error)
+      if (this.revision > 0 && clock.nowMs() - startMs > maxRetryDelayMs) failures = 0
+      await pause(clock, Math.min(firstRetryDelayMs * 2 ** failures, maxRetryDelayMs), this.#closed)
+    }
+  }
+
+  #isFinal(error: unknown, attempts: number): boolean {
+    if (hasCode(error, 'client-closed')) return true
+    if (this.revision > 0) return false
+    return attempts >= maxFirstLoads || !hasCode(error, 'compacted', 'connection-lost')
+  }
+
+  #runSession(onInSync: () => void): Promise<unknown> {
+    const { calls, clock } = this.#context.connection
+    const copy = this.#copy
+    return withLinkedSource(this.#closed, (source) => {
+      const commit = (updates: readonly Update<Value>[], revision: number): void => {
+        if (!source.aborted) this.#commit(updates, revision)
+      }
+      return new LiveSession({
+        calls,
+        clock,
+        source,
+        range: this.#range,
+        replace: async (keyValues, revision) => commit(await copy.diff(keyValues), revision),
+        apply: async (events, revision) => commit(await copy.decode(events), revision),
+        setInSync: (inSync) => {
+          this.#setInSync(inSync)
+          if (inSync) onInSync()
+        },
+      }).run()
+    })
+  }
+
+  #commit(updates: readonly Update<Value>[], revision: number): void {
+    const changes = this.#copy.commit(updates, revision)
+    if (changes.length > 0) this.#emit('change', changes)
+    for (const update of updates) if (update.type === 'unreadable') this.#report(update.error)
+  }
+
+  #stop(reason: unknown): void {
+    this.#closed.abort(reason)
+    this.#setInSync(false)
+  }
+
+  #setInSync(inSync: boolean): void {
+    if (this.#inSync === inSync) return
+    this.#inSync = inSync
+    this.#emit('sync', inSync)
+  }
+
+  #emit<Name extends 'change' | 'sync'>(name: Name, value: LiveEvents<Value>[Name]): void {
+    for (const listener of [...this.#listeners[name]]) {
+      callListener(listener, value, (error) => this.#report(error))
+    }
+  }
+
+  #report(thrown: unknown): void {
+    const error = isError(thrown) ? thrown : new Error(inspect(thrown), { cause: thrown })
+    if (this.#listeners.error.size === 0) warn(error)
+    for (const listener of [...this.#listeners.error]) callListener(listener, error)
+  }
+}
+
+/** Whether a reload is expected to cure `error`, so that `inSync` says all there is to say. */
+function isOutage(error: unknown): boolean {
+  if (error instanceof MetastoreError && error.status === 'Unavailable') return true
+  return hasCode(error, 'compacted', 'future-revision', 'deadline-exceeded', 'request-canceled')
+}
