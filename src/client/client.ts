@@ -12,6 +12,7 @@ import {
   RequestOp,
   type ResponseHeader,
 } from '../wire/index.js'
+import type { ClusterStatus } from './cluster-status.js'
 import {
   defaultTtlSeconds,
   Ownership,
@@ -26,6 +27,7 @@ import { grantLease, type Lease, type LeaseOptions, sessionOf, writeWithLease } 
 import { LiveMap, type LiveOptions } from './live.js'
 import { Leadership, Lock } from './lock.js'
 import { Registration } from './registration.js'
+import { readStatus, type StatusOptions } from './status.js'
 import { Subscription } from './subscription.js'
 import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
 
@@ -262,6 +264,14 @@ export class Client<Value = string> implements AsyncDisposable {
     const { processRef } = this.#context.connection
     const stop = (): void => source.abort(undefined)
     return new Subscription(this.#valuesOf(first), { stop, processRef, signal })
+  }
+
+  /**
+   * Returns each member's Raft status and whether the cluster is healthy. It needs no leader, and
+   * reports unreachable members. It fails only if no endpoint returns the member list.
+   */
+  status(options?: StatusOptions): Promise<ClusterStatus> {
+    return readStatus(this.#context.connection, options)
   }
 
   /**

@@ -15,6 +15,8 @@ export interface ConnectOptions {
    * 10,000, or about 3,000 if no server has ever been reached.
    */
   readonly timeoutMs?: number
+  /** How long calls wait if no server has ever been reached. At most {@link timeoutMs} for a call. */
+  readonly dialTimeoutMs?: number
   /**
    * The user to authenticate as. Requires {@link password}. Defaults to the client certificate's
    * common name, if any.
@@ -32,6 +34,8 @@ export interface ClientTlsOptions {
   /** The client certificate for mutual TLS. Requires {@link key}. */
   readonly cert?: string | Buffer
   readonly key?: string | Buffer
+  /** Accepts any server certificate, which lets others intercept the connection. For tests only. */
+  readonly insecureSkipVerify?: boolean
 }
 
 const defaultTimeoutMs = 10_000
@@ -80,13 +84,17 @@ export function remoteStoreOptions(
   endpoints: string | readonly string[] | undefined,
   options: ConnectOptions,
 ): RemoteStoreOptions {
-  checkOptions(options, 'timeoutMs', 'user', 'password', 'tls')
+  checkOptions(options, 'timeoutMs', 'user', 'password', 'tls', 'dialTimeoutMs')
   const { timeoutMs = defaultTimeoutMs, user, password, tls } = options
   const connection = tls && readTls(tls)
   const names = splitEndpoints(endpoints)
   const addresses = names.map((endpoint) => parseEndpoint(endpoint, connection))
   if (!(timeoutMs > 0)) {
     throw configurationError(`timeoutMs must be greater than 0, got ${timeoutMs}`)
+  }
+  const { dialTimeoutMs = options.timeoutMs ?? defaultFirstContactTimeoutMs } = options
+  if (!(dialTimeoutMs > 0)) {
+    throw configurationError(`dialTimeoutMs must be greater than 0, got ${dialTimeoutMs}`)
   }
   if ((user === undefined) !== (password === undefined)) {
     throw configurationError('user and password must be set together')
@@ -99,16 +107,19 @@ export function remoteStoreOptions(
     login,
     clock: systemClock,
     timeoutMs,
-    firstContactTimeoutMs: options.timeoutMs ?? defaultFirstContactTimeoutMs,
+    firstContactTimeoutMs: dialTimeoutMs,
   }
 }
 
 /** @throws MetastoreError `configuration-invalid` */
-function readTls({ ca, cert, key }: ClientTlsOptions): ConnectionOptions {
+function readTls({ ca, cert, key, insecureSkipVerify }: ClientTlsOptions): ConnectionOptions {
   try {
     // As in Go, an intermediate CA is a trust anchor without its root.
     const allowPartialTrustChain = ca !== undefined
-    return { secureContext: createSecureContext({ ca, cert, key, allowPartialTrustChain }) }
+    return {
+      secureContext: createSecureContext({ ca, cert, key, allowPartialTrustChain }),
+      ...(insecureSkipVerify === true && { rejectUnauthorized: false }),
+    }
   } catch (error) {
     throw configurationError(`tls: ${messageOf(error)}`, error)
   }

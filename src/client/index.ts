@@ -8,6 +8,7 @@ export {
   type WatchOptions,
   type WriteOptions,
 } from './client.js'
+export type { ClusterStatus, MemberStatus } from './cluster-status.js'
 export { type ClientTlsOptions, type ConnectOptions, connect, connectStore } from './connect.js'
 export type { Entry } from './context.js'
 export type { Lease, LeaseOptions } from './lease.js'
@@ -20,5 +21,6 @@ export type { Registration } from './registration.js'
 export type { RemoteStore } from './remote-store.js'
 export { rpcWithProcessRef } from './rpc.js'
 export { readSnapshot } from './snapshot.js'
+export { readStatus, type StatusOptions } from './status.js'
 export type { Subscription } from './subscription.js'
 export type { UnreadableValueError } from './values.js'
