@@ -1,17 +1,5 @@
 import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
-import { quote } from '../base/quoting.js'
-import {
-  Compare,
-  CompareResult,
-  CompareTarget,
-  DeleteRangeRequest,
-  type Event,
-  EventType,
-  PutRequest,
-  RequestOp,
-  type ResponseHeader,
-} from '../wire/index.js'
+import { type Event, EventType } from '../wire/index.js'
 import type { ClusterStatus } from './cluster-status.js'
 import {
   defaultTtlSeconds,
@@ -21,15 +9,41 @@ import {
   Watch,
   watchFirst,
 } from './concurrency/index.js'
-import { type ClientConnection, ClientContext, type Entry } from './context.js'
+import {
+  type ClientCallOptions,
+  type ClientConnection,
+  ClientContext,
+  type Entry,
+} from './context.js'
 import type { KeyRange } from './keys.js'
-import { grantLease, type Lease, type LeaseOptions, sessionOf, writeWithLease } from './lease.js'
+import { grantLease, type Lease, type LeaseOptions } from './lease.js'
 import { LiveMap, type LiveOptions } from './live.js'
 import { Leadership, Lock } from './lock.js'
+import {
+  type RangeOptions,
+  type RangeResult,
+  type ReadOptions,
+  rangeAfter,
+  readRange,
+  type ScanOptions,
+  scan,
+} from './reads.js'
 import { Registration } from './registration.js'
 import { readStatus, type StatusOptions } from './status.js'
 import { Subscription } from './subscription.js'
+import { type Transaction, type TransactOptions, transact } from './transaction.js'
 import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
+import {
+  type DeletePrefixResult,
+  type DeleteResult,
+  deleteKey,
+  deletePrefix,
+  type PutOptions,
+  type PutResult,
+  putKey,
+  type WithPrevious,
+  type WriteOptions,
+} from './writes.js'
 
 /** A watch event. */
 export type Change<Value> =
@@ -46,30 +60,6 @@ export type Change<Value> =
       readonly value: undefined
       readonly revision: number
     }
-
-export interface ClientCallOptions {
-  /** Aborting rejects the call. A write that was already sent may still be applied. */
-  readonly signal?: CancelSignal | undefined
-}
-
-export interface WriteOptions extends ClientCallOptions {
-  /**
-   * Write only if the key still has this revision, as returned by `getEntry`. Use 0 to require that
-   * the key does not exist. Otherwise the call fails with `revision-mismatch` and nothing is
-   * written.
-   */
-  readonly ifRevision?: number | undefined
-}
-
-export interface PutOptions extends WriteOptions {
-  /**
-   * Deletes the key after this time unless it is written again. The server enforces a minimum of 2
-   * seconds.
-   */
-  readonly ttlSeconds?: number | undefined
-  /** Deletes the key when this lease expires or is revoked. */
-  readonly lease?: Lease | undefined
-}
 
 export interface WatchOptions {
   /** The revision to start from, which can be a past one. Defaults to the next revision. */
@@ -123,65 +113,85 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   /** Returns the value of a key, or undefined if the key does not exist. */
-  async get(key: string, options?: ClientCallOptions): Promise<Value | undefined> {
+  async get(key: string, options?: ReadOptions): Promise<Value | undefined> {
     return (await this.getEntry(key, options))?.value
   }
 
   /**
    * Returns a key with its revision, which {@link put} and {@link delete} accept as `ifRevision`.
    */
-  async getEntry(key: string, options: ClientCallOptions = {}): Promise<Entry<Value> | undefined> {
-    checkOptions(options, 'signal')
-    const { kvs } = await this.#calls.range({ key: this.#context.keys.encode(key) }, options)
-    return kvs[0] === undefined ? undefined : this.#context.entryOf(kvs[0])
+  async getEntry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
+    checkOptions(options, 'revision', 'signal')
+    const range = { key: this.#context.keys.encode(key) }
+    return (await readRange(this.#context, range, options)).entries[0]
   }
 
   /**
    * Returns all keys that start with `prefix`, in byte order. An empty prefix matches every key.
    */
-  async list(prefix: string, options: ClientCallOptions = {}): Promise<Entry<Value>[]> {
-    checkOptions(options, 'signal')
-    const { kvs } = await this.#calls.range(this.#context.keys.range(prefix), options)
-    return kvs.map((keyValue) => this.#context.entryOf(keyValue))
+  async list(prefix: string, options: ReadOptions = {}): Promise<Entry<Value>[]> {
+    checkOptions(options, 'revision', 'signal')
+    return (await readRange(this.#context, this.#context.keys.range(prefix), options)).entries
   }
 
+  /** Like {@link list}, for one page, with the revision that was read and the number of keys. */
+  async range(prefix: string, options: RangeOptions = {}): Promise<RangeResult<Value>> {
+    checkOptions(options, 'limit', 'after', 'revision', 'signal')
+    return readRange(this.#context, rangeAfter(this.#context.keys, prefix, options.after), options)
+  }
+
+  /**
+   * Yields all keys that start with `prefix`, in byte order. They are read page by page, all at the
+   * revision of the first page. The loop throws `compacted` if that revision is compacted meanwhile.
+   */
+  scan(prefix: string, options: ScanOptions = {}): AsyncIterableIterator<Entry<Value>> {
+    return scan(this.#context, prefix, options)
+  }
+
+  /** Returns the new revision and the replaced entry. */
+  put(key: string, value: Value, options: PutOptions & WithPrevious): Promise<PutResult<Value>>
   /** Returns the new revision. */
-  async put(key: string, value: Value, options: PutOptions = {}): Promise<number> {
-    checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'signal')
-    const { ttlSeconds, lease, signal } = options
-    const request = PutRequest.create({
-      key: this.#context.keys.encode(key),
-      value: this.#context.values.encode(value),
-    })
-    if (lease !== undefined) {
-      if (ttlSeconds !== undefined) throw new TypeError('pass either lease or ttlSeconds, not both')
-      return writeWithLease(sessionOf(lease), (id) =>
-        this.#put(key, { ...request, lease: id }, options),
-      )
-    }
-    if (ttlSeconds === undefined) return this.#put(key, request, options)
-    const { id } = await this.#calls.leaseGrant({ ttl: Math.ceil(ttlSeconds) }, { signal })
-    try {
-      return await this.#put(key, { ...request, lease: id }, options)
-    } catch (error) {
-      // After any other error the key may have been written, so keep its lease.
-      if (hasCode(error, 'revision-mismatch', 'key-not-provided', 'request-too-large')) {
-        await this.#calls.leaseRevoke({ id }, { signal })
-      }
-      throw error
-    }
+  put(key: string, value: Value, options?: PutOptions): Promise<number>
+  put(key: string, value: Value, options: PutOptions = {}): Promise<number | PutResult<Value>> {
+    return putKey(this.#context, key, value, options)
   }
 
+  /** Returns whether the key existed, and the deleted entry. */
+  delete(key: string, options: WriteOptions & WithPrevious): Promise<DeleteResult<Value>>
   /** Returns whether the key existed. */
-  async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
-    checkOptions(options, 'ifRevision', 'signal')
-    const { signal, ifRevision } = options
-    const request = DeleteRangeRequest.create({ key: this.#context.keys.encode(key) })
-    if (ifRevision === undefined) {
-      return (await this.#calls.deleteRange(request, { signal })).deleted > 0
-    }
-    await this.#writeIf(key, ifRevision, { requestDeleteRange: request }, signal)
-    return ifRevision > 0
+  delete(key: string, options?: WriteOptions): Promise<boolean>
+  delete(key: string, options: WriteOptions = {}): Promise<boolean | DeleteResult<Value>> {
+    return deleteKey(this.#context, key, options)
+  }
+
+  /** Atomically deletes all keys that start with `prefix`, and returns their entries. */
+  deletePrefix(
+    prefix: string,
+    options: ClientCallOptions & WithPrevious,
+  ): Promise<DeletePrefixResult<Value>>
+  /**
+   * Atomically deletes all keys that start with `prefix`, and returns their number. An empty prefix
+   * matches every key.
+   */
+  deletePrefix(prefix: string, options?: ClientCallOptions): Promise<number>
+  deletePrefix(
+    prefix: string,
+    options: ClientCallOptions = {},
+  ): Promise<number | DeletePrefixResult<Value>> {
+    return deletePrefix(this.#context, prefix, options)
+  }
+
+  /**
+   * Runs `work` as a serializable transaction and returns its result. If a key that it read changes
+   * before the commit, `work` runs again, so it should have no other side effects. If it throws,
+   * nothing is written. A commit with an unknown outcome is reported, and never retried.
+   * @throws MetastoreError `revision-mismatch` after `maxAttempts` conflicts
+   */
+  transact<Result>(
+    work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+    options: TransactOptions = {},
+  ): Promise<Result> {
+    return transact(this.#context, work, options)
   }
 
   /**
@@ -315,40 +325,6 @@ export class Client<Value = string> implements AsyncDisposable {
       ttlSeconds: Math.ceil(ttlSeconds),
     }
     return processRef.during(Ownership.acquire({ ...request, calls, clock, signal }))
-  }
-
-  async #put(
-    key: string,
-    request: PutRequest,
-    { signal, ifRevision }: WriteOptions,
-  ): Promise<number> {
-    const header =
-      ifRevision === undefined
-        ? (await this.#calls.put(request, { signal })).header
-        : await this.#writeIf(key, ifRevision, { requestPut: request }, signal)
-    return header?.revision ?? 0
-  }
-
-  /** @throws MetastoreError `revision-mismatch` */
-  async #writeIf(
-    key: string,
-    revision: number,
-    write: Partial<RequestOp>,
-    signal: CancelSignal | undefined,
-  ): Promise<ResponseHeader | undefined> {
-    const unchanged = Compare.create({
-      key: this.#context.keys.encode(key),
-      result: CompareResult.EQUAL,
-      target: CompareTarget.MOD,
-      modRevision: revision,
-    })
-    const request = { compare: [unchanged], success: [RequestOp.create(write)] }
-    const { succeeded, header } = await this.#calls.txn(request, { signal })
-    if (succeeded) return header
-    throw new MetastoreError(
-      'revision-mismatch',
-      `${quote(key)} is no longer at revision ${revision}`,
-    )
   }
 
   #changeOf({ type, kv }: Event): Change<Value> {

@@ -1,3 +1,4 @@
+import type { CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode } from '../base/errors.js'
 import type { ProcessRef } from '../base/process-ref.js'
@@ -12,6 +13,11 @@ export interface Entry<Value> {
   readonly key: string
   readonly value: Value
   readonly revision: number
+}
+
+export interface ClientCallOptions {
+  /** Aborting rejects the call. A write that was already sent may still be applied. */
+  readonly signal?: CancelSignal | undefined
 }
 
 /** The dependencies of a client. */

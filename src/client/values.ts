@@ -64,6 +64,8 @@ export function jsonValues<Value>(): ValueCodec<Value> {
 
 type OptionRule = readonly [expected: string, holds: (value: unknown) => boolean]
 
+const positiveInteger: OptionRule = ['an integer greater than 0', (value) => isWhole(value, 1)]
+
 const optionRules: Readonly<Record<string, OptionRule>> = {
   ttlSeconds: [
     'a number greater than 0',
@@ -71,6 +73,11 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   ],
   ifRevision: ['a revision or 0', (value) => isWhole(value, 0)],
   from: ['a revision', (value) => isWhole(value, 1)],
+  revision: ['a revision', (value) => isWhole(value, 1)],
+  limit: positiveInteger,
+  pageSize: positiveInteger,
+  maxAttempts: positiveInteger,
+  previous: ['a boolean', (value) => typeof value === 'boolean'],
   signal: ['an AbortSignal', isSignal],
   onError: ['a function', (value) => typeof value === 'function'],
 }

@@ -1,0 +1,199 @@
+import { type ByteString, toByteString } from '../base/bytes.js'
+import {
+  abortable,
+  type CancelSignal,
+  CancelSource,
+  readCanceledError,
+} from '../base/cancel-signal.js'
+import { pause } from '../base/clock.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import { SystemRandom } from '../base/random.js'
+import { DeleteRangeRequest, PutRequest, RequestOp } from '../wire/index.js'
+import type { ClientCallOptions, ClientContext, Entry } from './context.js'
+import type { KeyRange } from './keys.js'
+import { type Lease, sessionOf } from './lease.js'
+import { ReadSet } from './read-set.js'
+import { checkOptions } from './values.js'
+
+export interface TransactOptions extends ClientCallOptions {
+  /** How often the callback may run before the call fails with `revision-mismatch`. Defaults to 100. */
+  readonly maxAttempts?: number | undefined
+}
+
+export interface TransactionPutOptions {
+  /** Deletes the key when this lease expires or is revoked. */
+  readonly lease?: Lease | undefined
+}
+
+/**
+ * Reads see one revision of the store, plus this transaction's own writes. Writes are buffered until
+ * the callback returns. After that, every method fails with a TypeError.
+ */
+export interface Transaction<Value = string> {
+  get(key: string): Promise<Value | undefined>
+  /** The revision of a key that this transaction has written is 0. */
+  getEntry(key: string): Promise<Entry<Value> | undefined>
+  /** Creating, changing or deleting a key with this prefix conflicts with the transaction. */
+  list(prefix: string): Promise<Entry<Value>[]>
+  put(key: string, value: Value, options?: TransactionPutOptions): void
+  delete(key: string): void
+}
+
+const defaultMaxAttempts = 100
+const firstBackoffMs = 4
+const maxBackoffMs = 250
+const random = new SystemRandom()
+
+/** Runs `work` with optimistic concurrency control. Only a definite conflict is retried. */
+export async function transact<Value, Result>(
+  context: ClientContext<Value>,
+  work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+  options: TransactOptions,
+): Promise<Result> {
+  if (typeof work !== 'function') throw new TypeError('transact needs a function')
+  checkOptions(options, 'maxAttempts', 'signal')
+  const { maxAttempts = defaultMaxAttempts, signal } = options
+  const { clock, processRef } = context.connection
+  for (let attempts = 1; ; attempts++) {
+    if (signal?.aborted) throw readCanceledError(signal.reason)
+    const outcome = await Attempt.run(context, work, signal)
+    if (outcome !== undefined) return outcome.result
+    if (attempts === maxAttempts) {
+      throw new MetastoreError(
+        'revision-mismatch',
+        `the transaction conflicted with other writes in every attempt (maxAttempts is ${maxAttempts}); nothing was written`,
+      )
+    }
+    const delayMs = random.below(Math.min(firstBackoffMs * 2 ** (attempts - 1), maxBackoffMs))
+    await processRef.during(pause(clock, delayMs, signal ?? new CancelSource()))
+  }
+}
+
+interface Write {
+  readonly key: Buffer
+  /** Undefined for a deletion. */
+  readonly put: PutRequest | undefined
+}
+
+/** One run of the callback. */
+class Attempt<Value> implements Transaction<Value> {
+  readonly #context: ClientContext<Value>
+  readonly #reads: ReadSet
+  /** The last write of each key, because a request can modify a key only once. */
+  readonly #writes = new Map<ByteString, Write>()
+  #pendingReads = 0
+  #isOver = false
+
+  /** Returns undefined after a conflict. */
+  static async run<Value, Result>(
+    context: ClientContext<Value>,
+    work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+    signal: CancelSignal | undefined,
+  ): Promise<{ readonly result: Result } | undefined> {
+    const attempt = new Attempt(context, new ReadSet(context.calls, signal))
+    let result: Result
+    try {
+      result = await abortable(Promise.resolve(work(attempt)), signal, readCanceledError)
+    } catch (error) {
+      if (attempt.#reads.isCompacted) return undefined
+      throw error
+    } finally {
+      attempt.#isOver = true
+    }
+    return (await attempt.#commit(signal)) ? { result } : undefined
+  }
+
+  constructor(context: ClientContext<Value>, reads: ReadSet) {
+    this.#context = context
+    this.#reads = reads
+  }
+
+  async get(key: string): Promise<Value | undefined> {
+    return (await this.getEntry(key))?.value
+  }
+
+  async getEntry(key: string): Promise<Entry<Value> | undefined> {
+    this.#checkOpen()
+    const stored = this.#context.keys.encode(key)
+    const write = this.#writes.get(toByteString(stored))
+    const [found] = write === undefined ? await this.#read({ key: stored }) : versionsOf(write)
+    return found && this.#context.entryOf(found)
+  }
+
+  async list(prefix: string): Promise<Entry<Value>[]> {
+    this.#checkOpen()
+    const range = this.#context.keys.range(prefix)
+    const start = toByteString(this.#context.keys.encode(prefix))
+    const writes = new Map([...this.#writes].filter(([key]) => key.startsWith(start)))
+    const unwritten = (await this.#read(range)).filter(({ key }) => !writes.has(toByteString(key)))
+    return [...unwritten, ...Array.from(writes.values(), versionsOf).flat()]
+      .sort((left, right) => left.key.compare(right.key))
+      .map((version) => this.#context.entryOf(version))
+  }
+
+  put(key: string, value: Value, options: TransactionPutOptions = {}): void {
+    this.#checkOpen()
+    checkOptions(options, 'lease')
+    const session = options.lease === undefined ? undefined : sessionOf(options.lease)
+    if (session?.isEnded) throw new MetastoreError('lease-not-found')
+    const put = PutRequest.create({
+      key: this.#context.keys.encode(key),
+      value: this.#context.values.encode(value),
+      lease: session?.lease ?? 0n,
+    })
+    this.#writes.set(toByteString(put.key), { key: put.key, put })
+  }
+
+  delete(key: string): void {
+    this.#checkOpen()
+    const stored = this.#context.keys.encode(key)
+    this.#writes.set(toByteString(stored), { key: stored, put: undefined })
+  }
+
+  #checkOpen(): void {
+    if (this.#isOver) throw new TypeError('the transaction is over: use it only in its callback')
+  }
+
+  async #read(range: KeyRange): ReturnType<ReadSet['read']> {
+    this.#pendingReads++
+    try {
+      return await this.#reads.read(range)
+    } finally {
+      this.#pendingReads--
+    }
+  }
+
+  /** Returns false after a conflict. */
+  async #commit(signal: CancelSignal | undefined): Promise<boolean> {
+    // The callback may have caught the error, and drawn the wrong conclusion from it.
+    if (this.#reads.isCompacted) return false
+    // Reads of one revision are serializable without validation.
+    if (this.#writes.size === 0) return true
+    if (this.#pendingReads > 0) {
+      // Writes that depend on those reads would be missing from the commit.
+      throw new TypeError('the callback returned without awaiting its reads; nothing was written')
+    }
+    const compare = this.#reads.guards
+    const success = Array.from(this.#writes.values(), operationOf)
+    try {
+      return (await this.#context.calls.txn({ compare, success }, { signal })).succeeded
+    } catch (error) {
+      if (!hasCode(error, 'too-many-operations')) throw error
+      throw new MetastoreError(
+        error.code,
+        `the transaction reads ${compare.length} keys and prefixes and writes ${success.length} keys, ` +
+          "but the server's --max-txn-ops (128 by default) limits both; nothing was written",
+      )
+    }
+  }
+}
+
+/** Returns what a read of the key sees after the write: one version, or none. */
+function versionsOf({ key, put }: Write): { key: Buffer; value: Buffer; modRevision: number }[] {
+  return put === undefined ? [] : [{ key, value: put.value, modRevision: 0 }]
+}
+
+function operationOf({ key, put }: Write): RequestOp {
+  if (put !== undefined) return RequestOp.create({ requestPut: put })
+  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
+}

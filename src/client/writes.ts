@@ -1,0 +1,163 @@
+import type { CancelSignal } from '../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import { quote } from '../base/quoting.js'
+import {
+  DeleteRangeRequest,
+  type KeyValue,
+  PutRequest,
+  RequestOp,
+  type TxnResponse,
+} from '../wire/index.js'
+import type { ClientCallOptions, ClientContext, Entry } from './context.js'
+import { type Lease, sessionOf, writeWithLease } from './lease.js'
+import { isAtRevision } from './read-set.js'
+import { checkOptions } from './values.js'
+
+export interface WriteOptions extends ClientCallOptions {
+  /**
+   * Write only if the key still has this revision, as returned by `getEntry`. Use 0 to require that
+   * the key does not exist. Otherwise the call fails with `revision-mismatch` and nothing is
+   * written.
+   */
+  readonly ifRevision?: number | undefined
+}
+
+export interface PutOptions extends WriteOptions {
+  /**
+   * Deletes the key after this time unless it is written again. The server enforces a minimum of 2
+   * seconds.
+   */
+  readonly ttlSeconds?: number | undefined
+  /** Deletes the key when this lease expires or is revoked. */
+  readonly lease?: Lease | undefined
+}
+
+/** Asks for the entries that a write replaces or deletes. */
+export interface WithPrevious {
+  readonly previous: true
+}
+
+export interface PutResult<Value> {
+  /** The new revision. */
+  readonly revision: number
+  /** Undefined if the key did not exist. */
+  readonly previous: Entry<Value> | undefined
+}
+
+export interface DeleteResult<Value> {
+  readonly deleted: boolean
+  readonly previous: Entry<Value> | undefined
+}
+
+export interface DeletePrefixResult<Value> {
+  /** The number of deleted keys. */
+  readonly deleted: number
+  readonly previous: Entry<Value>[]
+}
+
+export async function putKey<Value>(
+  context: ClientContext<Value>,
+  key: string,
+  value: Value,
+  options: PutOptions & Partial<WithPrevious>,
+): Promise<number | PutResult<Value>> {
+  checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'previous', 'signal')
+  const { ifRevision, previous = false, signal } = options
+  const request = PutRequest.create({
+    key: context.keys.encode(key),
+    value: context.values.encode(value),
+    prevKv: previous,
+  })
+  const { header, prevKv } = await withLease(context, options, async (lease) => {
+    const requestPut = { ...request, lease }
+    if (ifRevision === undefined) return context.calls.put(requestPut, { signal })
+    const { header, responses } = await writeIf(context, key, ifRevision, { requestPut }, signal)
+    return { header, prevKv: responses[0]?.responsePut?.prevKv }
+  })
+  const revision = header?.revision ?? 0
+  return previous ? { revision, previous: prevKv && previousOf(context, prevKv) } : revision
+}
+
+export async function deleteKey<Value>(
+  context: ClientContext<Value>,
+  key: string,
+  options: WriteOptions & Partial<WithPrevious>,
+): Promise<boolean | DeleteResult<Value>> {
+  checkOptions(options, 'ifRevision', 'previous', 'signal')
+  const { ifRevision, previous = false, signal } = options
+  const request = DeleteRangeRequest.create({ key: context.keys.encode(key), prevKv: previous })
+  const response =
+    ifRevision === undefined
+      ? await context.calls.deleteRange(request, { signal })
+      : (await writeIf(context, key, ifRevision, { requestDeleteRange: request }, signal))
+          .responses[0]?.responseDeleteRange
+  const deleted = (response?.deleted ?? 0) > 0
+  const last = response?.prevKvs[0]
+  return previous ? { deleted, previous: last && previousOf(context, last) } : deleted
+}
+
+export async function deletePrefix<Value>(
+  context: ClientContext<Value>,
+  prefix: string,
+  options: ClientCallOptions & Partial<WithPrevious>,
+): Promise<number | DeletePrefixResult<Value>> {
+  checkOptions(options, 'previous', 'signal')
+  const { previous = false, signal } = options
+  const request = { ...context.keys.range(prefix), prevKv: previous }
+  const { deleted, prevKvs } = await context.calls.deleteRange(request, { signal })
+  if (!previous) return deleted
+  return { deleted, previous: prevKvs.map((last) => previousOf(context, last)) }
+}
+
+/** Calls `write` with the ID of the lease that the options ask for, or 0. */
+async function withLease<Value, Result>(
+  { calls }: ClientContext<Value>,
+  { ttlSeconds, lease, signal }: PutOptions,
+  write: (lease: bigint) => Promise<Result>,
+): Promise<Result> {
+  if (lease !== undefined) {
+    if (ttlSeconds !== undefined) throw new TypeError('pass either lease or ttlSeconds, not both')
+    return writeWithLease(sessionOf(lease), write)
+  }
+  if (ttlSeconds === undefined) return write(0n)
+  const { id } = await calls.leaseGrant({ ttl: Math.ceil(ttlSeconds) }, { signal })
+  try {
+    return await write(id)
+  } catch (error) {
+    // After any other error the key may have been written, so keep its lease.
+    if (hasCode(error, 'revision-mismatch', 'key-not-provided', 'request-too-large')) {
+      await calls.leaseRevoke({ id }, { signal })
+    }
+    throw error
+  }
+}
+
+/** @throws MetastoreError `revision-mismatch` */
+async function writeIf<Value>(
+  { calls, keys }: ClientContext<Value>,
+  key: string,
+  revision: number,
+  write: Partial<RequestOp>,
+  signal: CancelSignal | undefined,
+): Promise<TxnResponse> {
+  const compare = [isAtRevision(keys.encode(key), revision)]
+  const response = await calls.txn({ compare, success: [RequestOp.create(write)] }, { signal })
+  if (response.succeeded) return response
+  throw new MetastoreError(
+    'revision-mismatch',
+    `${quote(key)} is no longer at revision ${revision}`,
+  )
+}
+
+/** @throws MetastoreError `value-unreadable` */
+function previousOf<Value>(context: ClientContext<Value>, keyValue: KeyValue): Entry<Value> {
+  try {
+    return context.entryOf(keyValue)
+  } catch (error) {
+    if (!hasCode(error, 'value-unreadable')) throw error
+    throw new MetastoreError(
+      error.code,
+      `the write was applied, but the previous value is unreadable: ${error.message}`,
+    )
+  }
+}
