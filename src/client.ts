@@ -37,3 +37,20 @@ export type {
   WithPrevious,
   WriteOptions,
 } from './client/index.js'
+export type {
+  AlterTopicOptions,
+  Consumer,
+  ConsumerOptions,
+  CreateTopicOptions,
+  PartitionDescription,
+  Producer,
+  ProducerOptions,
+  RecordGap,
+  RecordPosition,
+  SendOptions,
+  TopicCallOptions,
+  TopicDescription,
+  TopicRecord,
+  TopicSummary,
+  Topics,
+} from './client/topics/index.js'

@@ -1,21 +1,14 @@
 import { setMaxListeners } from 'node:events'
 import { TopicsService } from '../api/grpc/index.js'
+import { systemClock } from '../base/clock.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
-import { clearInterval, setInterval } from '../base/timers.js'
-import type { RemoteStore } from '../client/index.js'
+import { pollPartitions, type RemoteStore } from '../client/index.js'
 import type { Partition, ReadRequest, ReadResponse } from '../wire/index.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import type { CommandProcess } from './serve.js'
 
-/** Long-poll duration for `--follow`. */
-const followWaitMs = 10_000
-/** Well below a member's limit on waiting readers. Further partitions take turns. */
-const maxPolls = 128
-/** Long-poll duration while partitions take turns. */
-const turnWaitMs = 250
-
 export interface TopicReaderOptions {
-  readonly store: Pick<RemoteStore, 'call'>
+  readonly store: RemoteStore
   readonly process: Pick<CommandProcess, 'stdout' | 'stderr'>
   readonly topic: string
   /** Undefined reads all partitions. */
@@ -63,42 +56,29 @@ export class TopicReader {
 
   /** Prints records as they arrive, until `signal` aborts or a partition fails. */
   async follow(signal: AbortSignal): Promise<void> {
-    signal.addEventListener('abort', () => this.#stop.abort(signal.reason))
+    const { store, topic, partition: only } = this.#options
+    const cursors = new Map<number, Cursor>()
+    let total = 1
     try {
-      await new Promise<never>((_resolve, reject) => void this.#followAll(reject).catch(reject))
-    } catch (error) {
-      if (!signal.aborted) throw error
+      await pollPartitions({
+        store,
+        topic,
+        signal,
+        clock: systemClock,
+        partitions: only === undefined ? undefined : [only],
+        countPartitions: async () => {
+          total = (await this.#partitions()).length
+          return total
+        },
+        poll: async (partition, waitMs) => {
+          const cursor = cursors.get(partition) ?? this.#cursorOf(partition, total)
+          cursors.set(partition, cursor)
+          await this.#advance(cursor, waitMs)
+        },
+      })
     } finally {
       this.#stop.abort()
     }
-  }
-
-  /** Also picks up partitions that are added later. */
-  async #followAll(fail: (error: unknown) => void): Promise<void> {
-    const { partition: only } = this.#options
-    const { signal } = this.#stop
-    signal.addEventListener('abort', () => fail(signal.reason))
-    const queue: Cursor[] = []
-    let count = 0
-    const poll = async (): Promise<void> => {
-      for (let cursor = queue.shift(); cursor && !signal.aborted; cursor = queue.shift()) {
-        await this.#advance(cursor, count > maxPolls ? turnWaitMs : followWaitMs)
-        queue.push(cursor)
-      }
-    }
-    const add = (partition: number, total: number): void => {
-      queue.push(this.#cursorOf(partition, total))
-      if (++count <= maxPolls) poll().catch(fail)
-    }
-    if (only !== undefined) return add(only, 1)
-    const discover = async (): Promise<void> => {
-      const { length } = await this.#partitions()
-      while (count < length) add(count, length)
-    }
-    await discover()
-    if (signal.aborted) return
-    const timer = setInterval(() => discover().catch(fail), followWaitMs)
-    signal.addEventListener('abort', () => clearInterval(timer))
   }
 
   async #readAll(partition: number, total: number): Promise<void> {

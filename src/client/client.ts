@@ -31,6 +31,7 @@ import {
 import { Registration } from './registration.js'
 import { readStatus, type StatusOptions } from './status.js'
 import { Subscription } from './subscription.js'
+import { Topics } from './topics/index.js'
 import { type Transaction, type TransactOptions, transact } from './transaction.js'
 import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
 import {
@@ -84,10 +85,13 @@ export interface LockOptions {
  * `code`. Invalid arguments cause a TypeError.
  */
 export class Client<Value = string> implements AsyncDisposable {
+  /** Topic administration, producers and consumers. Records use this view's value type. */
+  readonly topics: Topics<Value>
   readonly #context: ClientContext<Value>
   readonly #calls: StoreCalls
 
   constructor(context: ClientContext<Value>) {
+    this.topics = new Topics(context)
     this.#context = context
     this.#calls = context.calls
   }

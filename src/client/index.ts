@@ -21,6 +21,7 @@ export { rpcWithProcessRef } from './rpc.js'
 export { readSnapshot } from './snapshot.js'
 export { readStatus, type StatusOptions } from './status.js'
 export type { Subscription } from './subscription.js'
+export { pollPartitions } from './topics/poll-partitions.js'
 export type { Transaction, TransactionPutOptions, TransactOptions } from './transaction.js'
 export type { UnreadableValueError } from './values.js'
 export type {

@@ -113,12 +113,19 @@ const codesByStatus: ReadonlyMap<number, ErrorCode> = new Map([
   [14, 'connection-lost'],
 ])
 
-export function errorOf({ code: status, message, refused }: CallEnd): MetastoreError {
+export function errorOf({ code: status, message, errorCode, refused }: CallEnd): MetastoreError {
   if (refused) return new MetastoreError('unreachable', message)
   if (status === 0)
     return new MetastoreError('connection-lost', 'the server closed the stream without a response')
-  const code = codesByText.get(message) ?? codesByStatus.get(status) ?? 'server-failed'
-  return new MetastoreError(code, message)
+  const code = codeOfTrailer(errorCode) ?? codesByText.get(message) ?? codesByStatus.get(status)
+  return new MetastoreError(code ?? 'server-failed', message)
+}
+
+function codeOfTrailer(text: string | undefined): ErrorCode | undefined {
+  // A newer server may send a code that this client does not know.
+  if (text === undefined || !Object.hasOwn(errorCatalogue, text)) return undefined
+  // These make the client resend a write, but with details they describe a failure between members.
+  return text === 'unreachable' || text === 'no-leader' ? undefined : (text as ErrorCode)
 }
 
 /** Parses a watch cancel reason such as `rpc error: code = … desc = …`. */

@@ -15,6 +15,8 @@ export interface RpcOptions {
   readonly repeatable?: boolean
   /** If false, a member without a leader responds too. Default: true. */
   readonly needsLeader?: boolean
+  /** How long the server is expected to hold the request. Extends the client's timeout. */
+  readonly waitMs?: number
 }
 
 /** Calls any gRPC method, over the network or in process. */

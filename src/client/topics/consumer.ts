@@ -1,0 +1,305 @@
+import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
+import type { Timer } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import { excerpt } from '../../base/quoting.js'
+import type { ClientContext } from '../context.js'
+import { checkOptions } from '../values.js'
+import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
+import { PartitionReader, type RecordBatch, type RecordGap } from './partition-reader.js'
+import type { RecordPosition } from './partition-writer.js'
+import { pollPartitions } from './poll-partitions.js'
+import { type Offsets, StoredOffsets } from './stored-offsets.js'
+import { isWorthRetrying, TopicCalls } from './topic-calls.js'
+
+export interface TopicRecord<Value> extends RecordPosition {
+  readonly value: Value
+}
+
+export interface ConsumerOptions {
+  /**
+   * Stores the offsets in the key `__consumers/<topic>/<name>`, within the client's namespace, and
+   * resumes from them. An earlier consumer with this name fails with `revision-mismatch` when it
+   * next commits.
+   */
+  readonly name?: string | undefined
+  /** Where to start without stored offsets. Defaults to `earliest`. */
+  readonly start?: 'earliest' | 'latest' | undefined
+  /** Defaults to all partitions, including those that are added later. */
+  readonly partitions?: readonly number[] | undefined
+  /** Called when records are gone before they were read. Without it, the loop throws `offset-out-of-range`. */
+  readonly onGap?: ((gap: RecordGap) => void) | undefined
+  /** Called for a record that cannot be decoded, which is then skipped. Without it, the loop throws. */
+  readonly onError?: ((error: MetastoreError, position: RecordPosition) => void) | undefined
+  /** Aborting stops the iteration. */
+  readonly signal?: CancelSignal | undefined
+}
+
+const commitIntervalMs = 1000
+/** Concurrent lookups of end offsets. */
+const maxLookups = 32
+
+/**
+ * A topic's records for a `for await` loop, in order within each partition. A record counts as
+ * processed when the loop asks for the next one or calls {@link commit}, so a named consumer gets
+ * each record at least once. Exiting the loop closes the consumer.
+ */
+export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>>, AsyncDisposable {
+  readonly #context: ClientContext<Value>
+  readonly #topic: string
+  readonly #options: ConsumerOptions
+  readonly #stored: StoredOffsets | undefined
+  readonly #stop = new CancelSource()
+  readonly #records = this.#iterate()
+  /** At most one per poll, since a poll waits until its batch is taken. */
+  readonly #fetched: { readonly batch: RecordBatch; readonly onTaken: () => void }[] = []
+  #processed = new Map<number, number>()
+  /** The record that the loop is handling. */
+  #current: RecordPosition | undefined
+  #topicId = 0
+  #starting: Promise<void> | undefined
+  #saving: Promise<unknown> = Promise.resolve()
+  #isDirty = false
+  #timer: Timer | undefined
+  #failure: unknown
+  #wake: () => void = () => {}
+  readonly #end = (): void => {
+    this.#options.signal?.removeEventListener('abort', this.#end)
+    this.#stop.abort(undefined)
+    this.#wake()
+  }
+
+  constructor(context: ClientContext<Value>, topic: string, options: ConsumerOptions) {
+    checkConsumerOptions(options)
+    const { name, partitions, signal } = options
+    this.#context = context
+    this.#topic = topic
+    this.#options = { ...options, partitions: partitions && [...new Set(partitions)] }
+    this.#stored = name === undefined ? undefined : new StoredOffsets(context, topic, name)
+    signal?.addEventListener('abort', this.#end)
+    if (signal?.aborted) this.#end()
+  }
+
+  /** Starts reading, and resolves once the starting offsets are fixed. The loop also does this. */
+  ready(): Promise<void> {
+    this.#starting ??= this.#start()
+    return this.#context.connection.processRef.during(this.#starting)
+  }
+
+  next(): Promise<IteratorResult<TopicRecord<Value>, undefined>> {
+    return this.#context.connection.processRef.during(this.#records.next())
+  }
+
+  /** Stores the offsets now, counting the record that the loop is handling as processed. */
+  async commit(): Promise<void> {
+    if (this.#stored === undefined) throw new TypeError('commit() requires a consumer with a name')
+    this.#finishCurrent()
+    await this.#save()
+  }
+
+  /** Stops reading and stores the offsets of the processed records. Idempotent. */
+  async close(): Promise<void> {
+    await this.return()
+  }
+
+  /** See {@link close}. */
+  return(): Promise<IteratorResult<TopicRecord<Value>, undefined>> {
+    this.#end()
+    return this.#records.return(undefined)
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async *#iterate(): AsyncGenerator<TopicRecord<Value>, undefined> {
+    let hasFailed = false
+    try {
+      await this.ready()
+      for (let batch = await this.#take(); batch !== undefined; batch = await this.#take()) {
+        const { partition, records, gap } = batch
+        if (gap !== undefined) this.#skip(gap)
+        for (let index = 0; index < records.length && !this.#stop.aborted; index++) {
+          const position = { partition, offset: batch.offset + index }
+          const record = this.#decode(position, records[index] as Buffer)
+          this.#current = position
+          if (record !== undefined) yield record
+          this.#finishCurrent()
+        }
+      }
+    } catch (error) {
+      hasFailed = true
+      const isCanceled = this.#stop.aborted && this.#failure === undefined
+      if (!isCanceled && !isShutdown(error)) throw error
+    } finally {
+      this.#end()
+      this.#timer?.cancel()
+      this.#fetched.length = 0
+      await this.#save().catch((error: unknown) => {
+        if (!hasFailed && !isShutdown(error)) throw error
+      })
+    }
+    return undefined
+  }
+
+  async #start(): Promise<void> {
+    const { calls: store, connection } = this.#context
+    const { clock, rpc } = connection
+    const { partitions, start } = this.#options
+    const [topic, signal] = [this.#topic, this.#stop]
+    const calls = new TopicCalls(rpc)
+    const { topicId, partitionCount } = await calls.describe(topic, signal)
+    const reader = new PartitionReader(calls, clock, { topic, topicId })
+    let offsets = await this.#stored?.load(topicId, signal)
+    if (offsets === undefined && start === 'latest') {
+      const all = Array.from({ length: partitionCount }, (_, partition) => partition)
+      offsets = await endOffsets(reader, partitions ?? all, signal)
+    }
+    this.#topicId = topicId
+    this.#processed = new Map(offsets)
+    await this.#stored?.save(topicId, this.#processed)
+    const positions = new Map(offsets)
+    const poll = async (partition: number, waitMs: number, stop: CancelSignal): Promise<void> => {
+      const batch = await reader.read(partition, positions.get(partition), waitMs, stop)
+      positions.set(partition, batch.offset + batch.records.length)
+      if (stop.aborted || (batch.records.length === 0 && batch.gap === undefined)) return
+      await new Promise<void>((onTaken) => {
+        this.#fetched.push({ batch, onTaken })
+        this.#wake()
+      })
+    }
+    const countPartitions = (stop: CancelSignal) => reader.countPartitions(stop)
+    pollPartitions({ store, clock, topic, partitions, signal, countPartitions, poll }).catch(
+      (error: unknown) => this.#fail(error),
+    )
+  }
+
+  /** Returns undefined once closed. */
+  async #take(): Promise<RecordBatch | undefined> {
+    while (!this.#stop.aborted) {
+      const fetched = this.#fetched.shift()
+      fetched?.onTaken()
+      if (fetched !== undefined) return fetched.batch
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+    if (this.#failure !== undefined) throw this.#failure
+    return undefined
+  }
+
+  #fail(error: unknown): void {
+    if (this.#stop.aborted) return
+    this.#failure = error
+    this.#end()
+  }
+
+  #skip(gap: RecordGap): void {
+    const { partition, from, to } = gap
+    const { onGap } = this.#options
+    if (onGap === undefined) {
+      const problem =
+        to > from ? `no longer has offsets ${from} to ${to - 1}` : `now ends before offset ${from}`
+      const message = `${this.#nameOf(partition)} ${problem}: pass onGap to continue at offset ${to}`
+      throw new MetastoreError('offset-out-of-range', message)
+    }
+    onGap(gap)
+    this.#advance(partition, to)
+  }
+
+  /** Returns undefined for a record to skip. */
+  #decode(position: RecordPosition, bytes: Buffer): TopicRecord<Value> | undefined {
+    const { partition, offset } = position
+    try {
+      return { partition, offset, value: this.#context.values.decode(bytes) }
+    } catch (cause) {
+      if (!hasCode(cause, 'value-unreadable')) throw cause
+      const message = `offset ${offset} in ${this.#nameOf(partition)}: ${cause.message}`
+      const error = new MetastoreError(cause.code, message, { cause })
+      if (this.#options.onError === undefined) throw error
+      this.#options.onError(error, position)
+      return undefined
+    }
+  }
+
+  #finishCurrent(): void {
+    if (this.#current === undefined) return
+    this.#advance(this.#current.partition, this.#current.offset + 1)
+    this.#current = undefined
+  }
+
+  #advance(partition: number, offset: number): void {
+    if (this.#stored === undefined) return
+    this.#processed.set(partition, offset)
+    this.#isDirty = true
+    this.#saveSoon()
+  }
+
+  #saveSoon(): void {
+    if (this.#timer !== undefined || this.#stop.aborted) return
+    this.#timer = this.#context.connection.clock.schedule(commitIntervalMs, async () => {
+      await this.#save().catch((error: unknown) => isWorthRetrying(error) || this.#fail(error))
+      this.#timer = undefined
+      if (this.#isDirty) this.#saveSoon()
+    })
+  }
+
+  #save(): Promise<void> {
+    const saved = this.#saving.then(async () => {
+      if (!this.#isDirty) return
+      this.#isDirty = false
+      try {
+        await this.#stored?.save(this.#topicId, this.#processed)
+      } catch (error) {
+        this.#isDirty = true
+        throw error
+      }
+    })
+    this.#saving = saved.catch(() => {})
+    return saved
+  }
+
+  #nameOf(partition: number): string {
+    return `partition ${partition} of topic ${excerpt(this.#topic)}`
+  }
+}
+
+function isShutdown(error: unknown): boolean {
+  return hasCode(error, 'server-stopped', 'client-closed')
+}
+
+async function endOffsets(
+  reader: PartitionReader,
+  partitions: readonly number[],
+  signal: CancelSignal,
+): Promise<Offsets> {
+  const offsets = new Map<number, number>()
+  const remaining = partitions.values()
+  const lookUp = async (): Promise<void> => {
+    for (const each of remaining) offsets.set(each, await reader.endOffset(each, signal))
+  }
+  await Promise.all(Array.from({ length: maxLookups }, lookUp))
+  return offsets
+}
+
+function checkConsumerOptions(options: ConsumerOptions): void {
+  checkOptions(options, 'name', 'start', 'partitions', 'onGap', 'onError', 'signal')
+  const { name, start, partitions, onGap, onError } = options
+  if (name !== undefined) checkName(name, 'the consumer name')
+  checkArgument(
+    'start',
+    start,
+    "'earliest' or 'latest'",
+    start === 'earliest' || start === 'latest',
+  )
+  checkArgument('onGap', onGap, 'a function', typeof onGap === 'function')
+  checkArgument('onError', onError, 'a function', typeof onError === 'function')
+  const isList = Array.isArray(partitions) && partitions.length > 0
+  checkArgument('partitions', partitions, 'a non-empty array', isList)
+  for (const each of partitions ?? []) {
+    checkInteger('a partition', each ?? Number.NaN, 0, maxPartitions - 1)
+  }
+}

@@ -1,0 +1,13 @@
+export type { Consumer, ConsumerOptions, TopicRecord } from './consumer.js'
+export type { RecordGap } from './partition-reader.js'
+export type { RecordPosition } from './partition-writer.js'
+export type { Producer, ProducerOptions, SendOptions } from './producer.js'
+export {
+  type AlterTopicOptions,
+  type CreateTopicOptions,
+  type PartitionDescription,
+  type TopicCallOptions,
+  type TopicDescription,
+  type TopicSummary,
+  Topics,
+} from './topics.js'

@@ -1,0 +1,124 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import type { Clock } from '../../base/clock.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
+import { excerpt } from '../../base/quoting.js'
+import { type Random, randomPositiveId } from '../../base/random.js'
+import { nextTurn } from '../../base/timers.js'
+import { type TopicCalls, withRetries } from './topic-calls.js'
+
+/** Fits into a request whatever the server's `--max-request-bytes`, which gets 512 KiB of slack. */
+const maxBatchBytes = 500_000
+const maxBatchRecords = 10_000
+/** A record's tag and length in the request. */
+const framingBytes = 5
+
+/** Where a record is stored. */
+export interface RecordPosition {
+  readonly partition: number
+  readonly offset: number
+}
+
+export interface QueuedRecord {
+  readonly bytes: Buffer
+  resolve(position: RecordPosition): void
+  reject(error: unknown): void
+}
+
+interface PartitionWriterOptions {
+  readonly calls: TopicCalls
+  readonly clock: Clock
+  readonly random: Random
+  readonly topic: string
+  readonly topicId: number
+  readonly partition: number
+  /** At most the minute for which the server remembers a producer. */
+  readonly timeoutMs: number
+}
+
+/** Appends to one partition in order. Records that arrive during an append form the next batch. */
+export class PartitionWriter {
+  readonly #options: PartitionWriterOptions
+  /** Batches that have not been sent, oldest first. */
+  readonly #batches: QueuedRecord[][] = []
+  #lastBatchBytes = 0
+  #isRunning = false
+  #producerId = 0n
+  #sequence = 0
+
+  constructor(options: PartitionWriterOptions) {
+    this.#options = options
+    this.#restartSequence()
+  }
+
+  add(record: QueuedRecord): void {
+    const last = this.#batches.at(-1)
+    const sizeBytes = record.bytes.length + framingBytes
+    this.#lastBatchBytes += sizeBytes
+    if (last && last.length < maxBatchRecords && this.#lastBatchBytes <= maxBatchBytes) {
+      last.push(record)
+    } else {
+      this.#batches.push([record])
+      this.#lastBatchBytes = sizeBytes
+    }
+    if (!this.#isRunning) void this.#run()
+  }
+
+  async #run(): Promise<void> {
+    const { partition } = this.#options
+    this.#isRunning = true
+    await nextTurn()
+    for (let batch = this.#batches.shift(); batch; batch = this.#batches.shift()) {
+      try {
+        let offset = await this.#deliver(batch.map(({ bytes }) => bytes))
+        for (const record of batch) record.resolve({ partition, offset: offset++ })
+      } catch (error) {
+        this.#fail(batch, error)
+      }
+    }
+    this.#isRunning = false
+  }
+
+  /** Returns the first record's offset. */
+  async #deliver(records: Buffer[]): Promise<number> {
+    const { clock, timeoutMs, topic, partition } = this.#options
+    const deadline = new CancelSource()
+    const timer = clock.schedule(timeoutMs, () => deadline.abort(undefined))
+    try {
+      return await this.#append(records, deadline).catch((error: unknown) => {
+        if (!hasCode(error, 'sequence-out-of-order')) throw error
+        // The partition has forgotten this producer, so it has not recently stored this batch.
+        this.#restartSequence()
+        return this.#append(records, deadline)
+      })
+    } catch (cause) {
+      if (!deadline.aborted) throw cause
+      const message = `partition ${partition} of topic ${excerpt(topic)} did not acknowledge the record within ${timeoutMs} ms: it may or may not have been appended`
+      throw new MetastoreError('request-timed-out', message, { cause })
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  async #append(records: Buffer[], signal: CancelSource): Promise<number> {
+    const { calls, clock, topic, topicId, partition } = this.#options
+    const producerId = this.#producerId
+    const request = { topic, topicId, partition, records, producerId, sequence: this.#sequence++ }
+    return (await withRetries(clock, signal, () => calls.append(request, signal))).baseOffset
+  }
+
+  /** Also fails the waiting records, which would otherwise be stored after a gap. */
+  #fail(batch: readonly QueuedRecord[], cause: unknown): void {
+    // If the batch was stored after all, the next one would be taken for its duplicate.
+    this.#restartSequence()
+    for (const record of batch) record.reject(cause)
+    const code = cause instanceof MetastoreError ? cause.code : 'server-failed'
+    const message = `the record was not sent because an earlier one failed: ${messageOf(cause)}`
+    const error = new MetastoreError(code, message, { cause })
+    for (const record of this.#batches.splice(0).flat()) record.reject(error)
+  }
+
+  #restartSequence(): void {
+    this.#producerId = randomPositiveId(this.#options.random)
+    this.#sequence = 0
+  }
+}

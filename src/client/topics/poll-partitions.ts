@@ -1,0 +1,74 @@
+import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
+import { type Clock, pause } from '../../base/clock.js'
+import { reservedPrefix } from '../../base/reserved-keys.js'
+import { type StoreCalls, Watch } from '../concurrency/index.js'
+
+const longPollMs = 10_000
+/** Well below a member's limit on waiting readers. Further partitions take turns. */
+const maxPolls = 128
+/** Long-poll duration while partitions take turns. */
+const turnPollMs = 250
+/** A watch can miss a change, for example across a restore. */
+const recountIntervalMs = 30_000
+const rewatchDelayMs = 1000
+
+export interface PollOptions {
+  readonly store: StoreCalls
+  readonly clock: Clock
+  readonly topic: string
+  /** Undefined polls all partitions, including those that are added later. */
+  readonly partitions: readonly number[] | undefined
+  readonly signal: CancelSignal
+  countPartitions(signal: CancelSignal): Promise<number>
+  /** Reads and handles one batch. The partition's next turn comes after the others'. */
+  poll(partition: number, waitMs: number, signal: CancelSignal): Promise<void>
+}
+
+/** Polls a topic's partitions until `signal` aborts. Throws the first error of any callback. */
+export function pollPartitions(options: PollOptions): Promise<void> {
+  return withLinkedSource(options.signal, async (stop) => {
+    if (stop.aborted) return
+    const stopped = new Promise<void>((resolve) => stop.addEventListener('abort', resolve))
+    const fail = (error: unknown): void => stop.abort(error)
+    const queue: number[] = []
+    let count = 0
+    const work = async (): Promise<void> => {
+      for (let next = queue.shift(); next !== undefined && !stop.aborted; next = queue.shift()) {
+        await options.poll(next, count > maxPolls ? turnPollMs : longPollMs, stop)
+        queue.push(next)
+      }
+    }
+    const add = (partitions: readonly number[]): void => {
+      const newWorkers = Math.min(partitions.length, maxPolls - count)
+      count += partitions.length
+      queue.push(...partitions)
+      for (let started = 0; started < newWorkers; started++) work().catch(fail)
+    }
+    const growTo = (total: number): void =>
+      add(Array.from({ length: total - count }, (_, index) => count + index))
+    if (options.partitions !== undefined) add(options.partitions)
+    else followCount(options, stop, growTo).catch(fail)
+    await stopped
+    if (!options.signal.aborted) throw stop.reason
+  })
+}
+
+/** Reports the partition count now, and whenever the topic's metadata changes. */
+async function followCount(
+  { store, clock, topic, countPartitions }: PollOptions,
+  signal: CancelSignal,
+  report: (count: number) => void,
+): Promise<void> {
+  const key = Buffer.from(`${reservedPrefix}topics/${topic}`)
+  while (!signal.aborted) {
+    const watch = new Watch(store, { key }, { signal })
+    const timer = clock.schedule(recountIntervalMs, () => watch.close())
+    try {
+      report(await countPartitions(signal))
+      await watch.next().catch(() => pause(clock, rewatchDelayMs, signal))
+    } finally {
+      timer.cancel()
+      watch.close()
+    }
+  }
+}

@@ -1,0 +1,201 @@
+import { crc32 } from '../../base/crc32.js'
+import { MetastoreError } from '../../base/errors.js'
+import { SystemRandom } from '../../base/random.js'
+import { isUint8Array } from '../../base/realm.js'
+import type { Topic } from '../../wire/index.js'
+import type { ClientContext } from '../context.js'
+import { checkOptions, textBytes } from '../values.js'
+import { checkInteger, maxPartitions } from './arguments.js'
+import { PartitionWriter, type QueuedRecord, type RecordPosition } from './partition-writer.js'
+import { TopicCalls } from './topic-calls.js'
+
+export interface ProducerOptions {
+  /** The limit on unacknowledged records, each counted with 512 extra bytes. Defaults to 64 MiB. */
+  readonly bufferBytes?: number | undefined
+  /** How long a batch is retried. Defaults to 30,000; at most 60,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface SendOptions {
+  /**
+   * Selects the partition: the CRC-32 of the key (as UTF-8) modulo the partition count. The key is
+   * not stored. Without a key or partition, records go to the partitions in turn.
+   */
+  readonly key?: string | Uint8Array | undefined
+  /** Takes precedence over `key`. */
+  readonly partition?: number | undefined
+}
+
+interface UnroutedRecord extends QueuedRecord {
+  readonly partition: number | undefined
+  readonly hash: number
+}
+
+const maxRecordBytes = 8 * 1024 * 1024
+/** Approximates the heap that a pending record takes besides its value. */
+const recordOverheadBytes = 512
+/** How often a busy producer looks for added partitions. */
+const refreshIntervalMs = 10_000
+
+/**
+ * Appends records to one topic in batches, in order within each partition. Retries never create
+ * duplicates. If the topic is deleted, sends fail with `topic-not-found` even after it is
+ * re-created.
+ */
+export class Producer<Value> implements AsyncDisposable {
+  readonly #context: ClientContext<Value>
+  readonly #calls: TopicCalls
+  readonly #name: string
+  readonly #bufferBytes: number
+  readonly #timeoutMs: number
+  readonly #random = new SystemRandom()
+  readonly #writers = new Map<number, PartitionWriter>()
+  readonly #pending = new Set<Promise<RecordPosition>>()
+  /** Records that wait for the first lookup. */
+  readonly #unrouted: UnroutedRecord[] = []
+  readonly #waitingForRoom: (() => void)[] = []
+  #topic: Pick<Topic, 'topicId' | 'partitionCount'> | undefined
+  #nextLookupMs = Number.NEGATIVE_INFINITY
+  #pendingBytes = 0
+  #turn = this.#random.below(maxPartitions)
+  #isClosed = false
+
+  constructor(context: ClientContext<Value>, topic: string, options: ProducerOptions) {
+    checkOptions(options, 'bufferBytes', 'timeoutMs')
+    checkInteger('bufferBytes', options.bufferBytes, 1)
+    checkInteger('timeoutMs', options.timeoutMs, 1, 60_000)
+    this.#context = context
+    this.#calls = new TopicCalls(context.connection.rpc)
+    this.#name = topic
+    this.#bufferBytes = options.bufferBytes ?? 64 * 1024 * 1024
+    this.#timeoutMs = options.timeoutMs ?? 30_000
+  }
+
+  /**
+   * Resolves once a majority of the partition's replicas has stored the record. Records that are
+   * sent without waiting for each other share a batch. Fails with `too-many-requests` if the buffer
+   * is full; see {@link ready}.
+   */
+  send(value: Value, options: SendOptions = {}): Promise<RecordPosition> {
+    // Not async: a second promise would report a failure as unhandled although flush() threw it.
+    try {
+      return this.#enqueue(value, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /** Resolves when the buffer has room for another record. */
+  async ready(): Promise<void> {
+    while (this.#isFull) await new Promise<void>((resolve) => this.#waitingForRoom.push(resolve))
+  }
+
+  /** Waits for the records that are pending now, and throws the first error among them. */
+  async flush(): Promise<void> {
+    for (const outcome of await Promise.allSettled(this.#pending)) {
+      if (outcome.status === 'rejected') throw outcome.reason
+    }
+  }
+
+  /** Rejects further sends, and flushes. Idempotent. */
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.flush()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #isFull(): boolean {
+    return this.#pendingBytes >= this.#bufferBytes
+  }
+
+  #enqueue(value: Value, options: SendOptions): Promise<RecordPosition> {
+    checkOptions(options, 'key', 'partition')
+    const { key, partition } = options
+    checkInteger('partition', partition, 0, maxPartitions - 1)
+    const hash =
+      key === undefined ? this.#turn++ : crc32(isUint8Array(key) ? key : textBytes(key, 'the key'))
+    const bytes = this.#context.values.encode(value)
+    this.#admit(bytes)
+    const sizeBytes = bytes.length + recordOverheadBytes
+    const { processRef } = this.#context.connection
+    const sent = new Promise<RecordPosition>((resolve, reject) => {
+      const releasing =
+        <T>(settle: (outcome: T) => void) =>
+        (outcome: T): void => {
+          this.#release(sent, sizeBytes)
+          settle(outcome)
+        }
+      this.#route({
+        bytes,
+        partition,
+        hash,
+        resolve: releasing(resolve),
+        reject: releasing(reject),
+      })
+    })
+    processRef.ref()
+    this.#pending.add(sent)
+    this.#pendingBytes += sizeBytes
+    if (this.#context.connection.clock.nowMs() >= this.#nextLookupMs) void this.#lookUp()
+    return sent
+  }
+
+  #admit({ length }: Buffer): void {
+    if (this.#isClosed) throw new MetastoreError('client-closed', 'the producer is closed')
+    if (length > maxRecordBytes) {
+      const message = `the record has ${length} bytes, but the limit is ${maxRecordBytes}`
+      throw new MetastoreError('request-too-large', message)
+    }
+    if (this.#isFull) {
+      const message = `the producer's buffer of ${this.#bufferBytes} bytes is full: await ready() before send(), or raise bufferBytes`
+      throw new MetastoreError('too-many-requests', message)
+    }
+  }
+
+  #release(sent: Promise<RecordPosition>, sizeBytes: number): void {
+    this.#context.connection.processRef.unref()
+    this.#pending.delete(sent)
+    this.#pendingBytes -= sizeBytes
+    if (!this.#isFull) for (const wake of this.#waitingForRoom.splice(0)) wake()
+  }
+
+  #route(record: UnroutedRecord): void {
+    if (this.#topic === undefined) {
+      this.#unrouted.push(record)
+      return
+    }
+    const { topicId, partitionCount } = this.#topic
+    const partition = record.partition ?? record.hash % partitionCount
+    let writer = this.#writers.get(partition)
+    if (writer === undefined) {
+      writer = new PartitionWriter({
+        calls: this.#calls,
+        clock: this.#context.connection.clock,
+        random: this.#random,
+        topic: this.#name,
+        topicId,
+        partition,
+        timeoutMs: this.#timeoutMs,
+      })
+      this.#writers.set(partition, writer)
+    }
+    writer.add(record)
+  }
+
+  /** A failed refresh needs no report: appends run into the same problem. */
+  async #lookUp(): Promise<void> {
+    const { clock } = this.#context.connection
+    this.#nextLookupMs = Number.POSITIVE_INFINITY
+    try {
+      const found = await this.#calls.describe(this.#name, undefined, this.#topic?.topicId)
+      this.#topic = { topicId: found.topicId, partitionCount: found.partitionCount }
+      for (const record of this.#unrouted.splice(0)) this.#route(record)
+    } catch (error) {
+      for (const record of this.#unrouted.splice(0)) record.reject(error)
+    }
+    this.#nextLookupMs = clock.nowMs() + (this.#topic === undefined ? 0 : refreshIntervalMs)
+  }
+}

@@ -1,0 +1,117 @@
+import { randomUUID } from 'node:crypto'
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { MetastoreError } from '../../base/errors.js'
+import { quote } from '../../base/quoting.js'
+import {
+  Compare,
+  CompareResult,
+  CompareTarget,
+  type KeyValue,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+} from '../../wire/index.js'
+import type { StoreCalls } from '../concurrency/index.js'
+import type { ClientContext } from '../context.js'
+
+/** The offset of the next record to process, by partition. */
+export type Offsets = ReadonlyMap<number, number>
+
+interface StoredValue {
+  readonly topicId: number
+  /** Identifies the consumer that wrote it. */
+  readonly owner: string
+  readonly offsets: Readonly<Record<string, number>>
+}
+
+/** A named consumer's key. The consumer that started last owns it. Calls must not overlap. */
+export class StoredOffsets {
+  readonly #calls: StoreCalls
+  readonly #key: Buffer
+  readonly #name: string
+  readonly #owner = randomUUID()
+  #revision = 0
+  #isOwner = false
+
+  constructor(
+    { calls, keys }: Pick<ClientContext<unknown>, 'calls' | 'keys'>,
+    topic: string,
+    name: string,
+  ) {
+    this.#calls = calls
+    this.#name = `__consumers/${topic}/${name}`
+    this.#key = keys.encode(this.#name)
+  }
+
+  /**
+   * Returns undefined if the name is new, and no offsets if they belong to a deleted topic.
+   * @throws MetastoreError `value-unreadable`
+   */
+  async load(topicId: number, signal: CancelSignal): Promise<Offsets | undefined> {
+    const [found] = (await this.#calls.range({ key: this.#key }, { signal })).kvs
+    if (found === undefined) return undefined
+    const stored = this.#decode(found)
+    this.#revision = found.modRevision
+    const entries = stored.topicId === topicId ? Object.entries(stored.offsets) : []
+    return new Map(entries.map(([partition, offset]) => [Number(partition), offset]))
+  }
+
+  /**
+   * The first call takes the name over.
+   * @throws MetastoreError `revision-mismatch` if another consumer has taken it since
+   */
+  async save(topicId: number, offsets: Offsets): Promise<void> {
+    const key = this.#key
+    const stored: StoredValue = {
+      topicId,
+      owner: this.#owner,
+      offsets: Object.fromEntries(offsets),
+    }
+    const requestPut = PutRequest.create({ key, value: Buffer.from(JSON.stringify(stored)) })
+    const success = [RequestOp.create({ requestPut })]
+    const failure = [RequestOp.create({ requestRange: RangeRequest.create({ key }) })]
+    for (;;) {
+      const unchanged = Compare.create({
+        key,
+        target: CompareTarget.MOD,
+        result: CompareResult.EQUAL,
+        modRevision: this.#revision,
+      })
+      const request = { compare: [unchanged], success, failure }
+      const { succeeded, header, responses } = await this.#calls.txn(request, { repeatable: true })
+      if (succeeded) {
+        this.#revision = header?.revision ?? 0
+        this.#isOwner = true
+        return
+      }
+      const found = responses[0]?.responseRange?.kvs[0]
+      // Our own write is a conflict too if its response was lost.
+      if (this.#isOwner && (found === undefined || this.#decode(found).owner !== this.#owner)) {
+        const message = `the offsets in ${quote(this.#name)} were deleted or taken over by another consumer`
+        throw new MetastoreError('revision-mismatch', message)
+      }
+      this.#revision = found?.modRevision ?? 0
+    }
+  }
+
+  #decode({ value }: KeyValue): StoredValue {
+    const stored = parse(value.toString())
+    if (stored !== undefined) return stored
+    const message = `${quote(this.#name)} does not contain consumer offsets: delete it or use another name`
+    throw new MetastoreError('value-unreadable', message)
+  }
+}
+
+function parse(text: string): StoredValue | undefined {
+  const isWhole = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
+  try {
+    const stored = JSON.parse(text) as StoredValue
+    const isValid =
+      isWhole(stored.topicId) &&
+      typeof stored.offsets === 'object' &&
+      Object.entries(stored.offsets).every(([key, offset]) => /^\d+$/.test(key) && isWhole(offset))
+    return isValid ? stored : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,108 @@
+import type { CancelSignal } from '../../base/cancel-signal.js'
+import { type Clock, pause } from '../../base/clock.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
+import {
+  AlterTopicConfigRequest,
+  AlterTopicConfigResponse,
+  AppendRequest,
+  AppendResponse,
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+  CreateTopicRequest,
+  CreateTopicResponse,
+  DeleteTopicRequest,
+  DeleteTopicResponse,
+  DescribeTopicRequest,
+  DescribeTopicResponse,
+  ListTopicsRequest,
+  ListTopicsResponse,
+  type MessageCodec,
+  ReadRequest,
+  ReadResponse,
+  Topic,
+} from '../../wire/index.js'
+import { isTemporary } from '../channel.js'
+import type { Rpc } from '../rpc.js'
+
+/** How long the server may wait for partitions to start or stop. */
+const partitionWaitMs = 30_000
+const firstRetryDelayMs = 20
+const maxRetryDelayMs = 1000
+
+type Signal = CancelSignal | undefined
+
+/** The methods of metastore.v1.Topics that the client uses. */
+export class TopicCalls {
+  readonly create = this.#method('CreateTopic', CreateTopicRequest, CreateTopicResponse)
+  readonly delete = this.#method('DeleteTopic', DeleteTopicRequest, DeleteTopicResponse)
+  readonly grow = this.#method(
+    'CreatePartitions',
+    CreatePartitionsRequest,
+    CreatePartitionsResponse,
+  )
+  readonly alter = this.#method(
+    'AlterTopicConfig',
+    AlterTopicConfigRequest,
+    AlterTopicConfigResponse,
+  )
+  readonly list = this.#method('ListTopics', ListTopicsRequest, ListTopicsResponse)
+  readonly append = this.#method('Append', AppendRequest, AppendResponse)
+  readonly read = this.#method('Read', ReadRequest, ReadResponse)
+  readonly #describe = this.#method('DescribeTopic', DescribeTopicRequest, DescribeTopicResponse)
+  readonly #rpc: Pick<Rpc, 'call'>
+
+  constructor(rpc: Pick<Rpc, 'call'>) {
+    this.#rpc = rpc
+  }
+
+  /** @throws MetastoreError `topic-not-found`, also if `topicId` is given and differs */
+  async describe(name: string, signal?: Signal, topicId = 0): Promise<Topic> {
+    const { topic } = await this.#describe({ name, topicId, linearizable: true }, signal)
+    return topic ?? Topic.create({})
+  }
+
+  #method<Request extends object, Response>(
+    name: string,
+    request: MessageCodec<Request>,
+    response: MessageCodec<Response>,
+  ): (init: Partial<Request>, signal?: Signal) => Promise<Response> {
+    const method = { path: `/metastore.v1.Topics/${name}`, request, response }
+    const serverWaitMs = /^(Create|Delete)/.test(name) ? partitionWaitMs : 0
+    // A repeated delete could remove a topic that was created in between.
+    const repeatable = name !== 'DeleteTopic'
+    return async (init, signal) => {
+      const { waitMs = serverWaitMs } = init as Partial<ReadRequest>
+      try {
+        return await this.#rpc.call(method, init, { signal, repeatable, waitMs })
+      } catch (error) {
+        if (!hasCode(error, 'unimplemented')) throw error
+        const message = 'the server does not support topics: they require metastore, not etcd'
+        throw new MetastoreError('unimplemented', message, { cause: error })
+      }
+    }
+  }
+}
+
+/** Whether an idempotent request is worth repeating after the connection has given up on it. */
+export function isWorthRetrying(error: unknown): boolean {
+  // Only an embedded server's error gets this far, and that server does not come back.
+  if (hasCode(error, 'server-stopped')) return false
+  return isTemporary(error) || hasCode(error, 'too-many-requests', 'deadline-exceeded')
+}
+
+/** Repeats an idempotent request with backoff. Once `signal` aborts, throws the last error. */
+export async function withRetries<T>(
+  clock: Clock,
+  signal: CancelSignal,
+  request: () => Promise<T>,
+): Promise<T> {
+  for (let delayMs = firstRetryDelayMs; ; delayMs = Math.min(2 * delayMs, maxRetryDelayMs)) {
+    try {
+      return await request()
+    } catch (error) {
+      if (!isWorthRetrying(error)) throw error
+      await pause(clock, delayMs, signal)
+      if (signal.aborted) throw error
+    }
+  }
+}
