@@ -27,6 +27,7 @@ export type {
   ReadOptions,
   Registration,
   ScanOptions,
+  StandardSchema,
   StatusOptions,
   Subscription,
   Transaction,

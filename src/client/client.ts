@@ -14,6 +14,7 @@ import {
   type ClientConnection,
   ClientContext,
   type Entry,
+  type MalformedValueOptions,
 } from './context.js'
 import type { KeyRange } from './keys.js'
 import { grantLease, type Lease, type LeaseOptions } from './lease.js'
@@ -29,11 +30,19 @@ import {
   scan,
 } from './reads.js'
 import { Registration } from './registration.js'
+import { type StandardSchema, schemaValues } from './schema.js'
 import { readStatus, type StatusOptions } from './status.js'
 import { Subscription } from './subscription.js'
 import { Topics } from './topics/index.js'
 import { type Transaction, type TransactOptions, transact } from './transaction.js'
-import { byteValues, checkOptions, jsonValues, textValues } from './values.js'
+import {
+  andThen,
+  byteValues,
+  checkOptions,
+  encodeChecked,
+  jsonValues,
+  textValues,
+} from './values.js'
 import {
   type DeletePrefixResult,
   type DeleteResult,
@@ -62,7 +71,7 @@ export type Change<Value> =
       readonly revision: number
     }
 
-export interface WatchOptions {
+export interface WatchOptions extends MalformedValueOptions {
   /** The revision to start from, which can be a past one. Defaults to the next revision. */
   readonly from?: number | undefined
   /** Aborting stops the iteration. */
@@ -82,11 +91,12 @@ export interface LockOptions {
 /**
  * A small client with the same API for embedded and remote stores. Keys are strings, and so are
  * values unless you use {@link json} or {@link bytes}. Failures are MetastoreErrors identified by
- * `code`. Invalid arguments cause a TypeError.
+ * `code`. Invalid arguments cause a TypeError. Reads return `Value` and writes take `Input`, which
+ * differ for a schema with defaults or transformations.
  */
-export class Client<Value = string> implements AsyncDisposable {
+export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Topic administration, producers and consumers. Records use this view's value type. */
-  readonly topics: Topics<Value>
+  readonly topics: Topics<Value, Input>
   readonly #context: ClientContext<Value>
   readonly #calls: StoreCalls
 
@@ -99,8 +109,15 @@ export class Client<Value = string> implements AsyncDisposable {
   /**
    * Returns a view of this client that stores values as JSON. Values are not validated against `T`.
    */
-  json<T = unknown>(): Client<T> {
-    return new Client(this.#context.withValues(jsonValues<T>()))
+  json<T = unknown>(): Client<T>
+  /**
+   * Returns a view of this client for JSON values that match a Standard Schema, such as zod's or
+   * valibot's. Reads and writes are validated, and watches skip malformed values.
+   */
+  json<Output, In = Output>(schema: StandardSchema<In, Output>): Client<Output, In>
+  json(schema?: StandardSchema): Client<unknown> {
+    const values = schema === undefined ? jsonValues() : schemaValues(schema)
+    return new Client(this.#context.withValues(values))
   }
 
   /** Returns a view of this client for binary values. */
@@ -112,7 +129,7 @@ export class Client<Value = string> implements AsyncDisposable {
    * Returns a view of this client that prepends `prefix` to every key, lock and election name, and
    * removes it from the keys that it returns. Views can be nested, and share one connection.
    */
-  namespace(prefix: string): Client<Value> {
+  namespace(prefix: string): Client<Value, Input> {
     return new Client(this.#context.within(prefix))
   }
 
@@ -153,10 +170,10 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   /** Returns the new revision and the replaced entry. */
-  put(key: string, value: Value, options: PutOptions & WithPrevious): Promise<PutResult<Value>>
+  put(key: string, value: Input, options: PutOptions & WithPrevious): Promise<PutResult<Value>>
   /** Returns the new revision. */
-  put(key: string, value: Value, options?: PutOptions): Promise<number>
-  put(key: string, value: Value, options: PutOptions = {}): Promise<number | PutResult<Value>> {
+  put(key: string, value: Input, options?: PutOptions): Promise<number>
+  put(key: string, value: Input, options: PutOptions = {}): Promise<number | PutResult<Value>> {
     return putKey(this.#context, key, value, options)
   }
 
@@ -192,7 +209,7 @@ export class Client<Value = string> implements AsyncDisposable {
    * @throws MetastoreError `revision-mismatch` after `maxAttempts` conflicts
    */
   transact<Result>(
-    work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+    work: (transaction: Transaction<Value, Input>) => Result | PromiseLike<Result>,
     options: TransactOptions = {},
   ): Promise<Result> {
     return transact(this.#context, work, options)
@@ -223,7 +240,7 @@ export class Client<Value = string> implements AsyncDisposable {
    * Writes a key with its own lease, and writes it again whenever the lease was lost or the key was
    * deleted. The key disappears when the registration is closed, or `ttlSeconds` after a crash.
    */
-  register(key: string, value: Value, options?: LeaseOptions): Promise<Registration<Value>> {
+  register(key: string, value: Input, options?: LeaseOptions): Promise<Registration<Input>> {
     return Registration.open(this.#context, key, value, options)
   }
 
@@ -248,8 +265,9 @@ export class Client<Value = string> implements AsyncDisposable {
    * Waits until this client wins the election `name`. Other clients read `value` with
    * {@link leader}.
    */
-  async elect(name: string, value: Value, options?: LockOptions): Promise<Leadership<Value>> {
-    const ownership = await this.#acquire(name, this.#context.values.encode(value), options)
+  async elect(name: string, value: Input, options?: LockOptions): Promise<Leadership<Input>> {
+    const bytes = encodeChecked(this.#context.values, value)
+    const ownership = await andThen(bytes, (checked) => this.#acquire(name, checked, options))
     return new Leadership(ownership, this.#context.values)
   }
 
@@ -261,15 +279,18 @@ export class Client<Value = string> implements AsyncDisposable {
       this.#context.keys.encode(name, 'the name'),
       options,
     )
-    return first === undefined ? undefined : this.#context.entryOf(first).value
+    return first === undefined ? undefined : (await this.#context.entryOf(first)).value
   }
 
   /**
    * Yields the current leader's value, then again whenever the leader or its value changes. Keeps
    * waiting while there is no leader.
    */
-  leaders(name: string, options: ClientCallOptions = {}): Subscription<Value> {
-    checkOptions(options, 'signal')
+  leaders(
+    name: string,
+    options: ClientCallOptions & MalformedValueOptions = {},
+  ): Subscription<Value> {
+    checkOptions(options, 'onError', 'signal')
     const { signal } = options
     const source = new CancelSource()
     const first = watchFirst(this.#calls, this.#context.keys.encode(name, 'the name'), {
@@ -277,7 +298,7 @@ export class Client<Value = string> implements AsyncDisposable {
     })
     const { processRef } = this.#context.connection
     const stop = (): void => source.abort(undefined)
-    return new Subscription(this.#valuesOf(first), { stop, processRef, signal })
+    return new Subscription(this.#valuesOf(first, options), { stop, processRef, signal })
   }
 
   /**
@@ -301,22 +322,34 @@ export class Client<Value = string> implements AsyncDisposable {
   }
 
   #watch(range: KeyRange, options: WatchOptions = {}): Subscription<Change<Value>> {
-    checkOptions(options, 'from', 'signal')
+    checkOptions(options, 'from', 'onError', 'signal')
     const { from, signal } = options
     const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0 })
     const { processRef } = this.#context.connection
     const stop = (): void => watch.close()
-    return new Subscription(this.#changesOf(watch), { stop, processRef, signal })
+    return new Subscription(this.#changesOf(watch, options), { stop, processRef, signal })
   }
 
-  async *#changesOf(watch: Watch): AsyncGenerator<Change<Value>, void> {
+  async *#changesOf(
+    watch: Watch,
+    options: MalformedValueOptions,
+  ): AsyncGenerator<Change<Value>, void> {
     for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
-      for (const event of events) yield this.#changeOf(event)
+      for (const event of events) {
+        const change = await this.#changeOf(event, options)
+        if (change !== undefined) yield change
+      }
     }
   }
 
-  async *#valuesOf(firsts: ReturnType<typeof watchFirst>): AsyncGenerator<Value, void> {
-    for await (const { keyValue } of firsts) yield this.#context.entryOf(keyValue).value
+  async *#valuesOf(
+    firsts: ReturnType<typeof watchFirst>,
+    options: MalformedValueOptions,
+  ): AsyncGenerator<Value, void> {
+    for await (const { keyValue } of firsts) {
+      const entry = await this.#context.entryOrReport(keyValue, options)
+      if (entry !== undefined) yield entry.value
+    }
   }
 
   #acquire(name: string, value: Buffer, options: LockOptions = {}): Promise<Ownership> {
@@ -331,11 +364,16 @@ export class Client<Value = string> implements AsyncDisposable {
     return processRef.during(Ownership.acquire({ ...request, calls, clock, signal }))
   }
 
-  #changeOf({ type, kv }: Event): Change<Value> {
+  /** Returns undefined for a malformed value that was reported. */
+  async #changeOf(
+    { type, kv }: Event,
+    options: MalformedValueOptions,
+  ): Promise<Change<Value> | undefined> {
     const key = this.#context.keys.decode(kv.key)
     const revision = kv.modRevision
     if (type !== EventType.PUT) return { type: 'delete', key, value: undefined, revision }
-    return { type: 'put', key, value: this.#context.entryOf(kv).value, revision }
+    const entry = await this.#context.entryOrReport(kv, options)
+    return entry && { type: 'put', key, value: entry.value, revision }
   }
 }
 

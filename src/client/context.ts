@@ -2,11 +2,13 @@ import type { CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode } from '../base/errors.js'
 import type { ProcessRef } from '../base/process-ref.js'
+import { isPromise } from '../base/realm.js'
 import type { KeyValue } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import { KeyCodec } from './keys.js'
+import { callListener, warn } from './listeners.js'
 import type { Rpc } from './rpc.js'
-import { UnreadableValueError, type ValueCodec } from './values.js'
+import { andThen, UnreadableValueError, type ValueCodec } from './values.js'
 
 /** A key, its value and the revision of its last modification. */
 export interface Entry<Value> {
@@ -19,6 +21,16 @@ export interface ClientCallOptions {
   /** Aborting rejects the call. A write that was already sent may still be applied. */
   readonly signal?: CancelSignal | undefined
 }
+
+export interface MalformedValueOptions {
+  /**
+   * Receives each malformed value's error, and the value is skipped. By default, a client with a
+   * schema emits a process warning, and one without throws from the loop.
+   */
+  readonly onError?: ((error: UnreadableValueError) => unknown) | undefined
+}
+
+type Version = Pick<KeyValue, 'key' | 'value' | 'modRevision'>
 
 /** The dependencies of a client. */
 export interface ClientConnection {
@@ -56,13 +68,46 @@ export class ClientContext<Value> {
   }
 
   /** @throws MetastoreError `value-unreadable`, which names the key */
-  entryOf(keyValue: Pick<KeyValue, 'key' | 'value' | 'modRevision'>): Entry<Value> {
-    const key = this.keys.decode(keyValue.key)
-    try {
-      return { key, value: this.values.decode(keyValue.value), revision: keyValue.modRevision }
-    } catch (error) {
+  entryOf({ key: stored, value, modRevision }: Version): Entry<Value> | Promise<Entry<Value>> {
+    const key = this.keys.decode(stored)
+    const fail = (error: unknown): never => {
       if (!hasCode(error, 'value-unreadable')) throw error
-      throw new UnreadableValueError(key, keyValue.modRevision, error.message)
+      const options = error.cause === undefined ? {} : { cause: error.cause }
+      throw new UnreadableValueError(key, modRevision, error.message, options)
+    }
+    try {
+      const decoded = this.values.decode(value)
+      const entry = andThen(decoded, (value) => ({ key, value, revision: modRevision }))
+      return isPromise(entry) ? entry.catch(fail) : entry
+    } catch (error) {
+      return fail(error)
+    }
+  }
+
+  /** @throws MetastoreError `value-unreadable` for the first malformed value */
+  async entriesOf(versions: readonly Version[]): Promise<Entry<Value>[]> {
+    const entries: Entry<Value>[] = []
+    for (const version of versions) {
+      const entry = this.entryOf(version)
+      entries.push(isPromise(entry) ? await entry : entry)
+    }
+    return entries
+  }
+
+  /**
+   * Like {@link entryOf}, for a stream that outlives a malformed value. Reports the error and
+   * returns undefined, unless there is neither `onError` nor a schema.
+   */
+  async entryOrReport(
+    version: Version,
+    { onError = this.values.check && warn }: MalformedValueOptions,
+  ): Promise<Entry<Value> | undefined> {
+    try {
+      return await this.entryOf(version)
+    } catch (error) {
+      if (onError === undefined || !(error instanceof UnreadableValueError)) throw error
+      callListener(onError, error)
+      return undefined
     }
   }
 }

@@ -18,6 +18,7 @@ export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './read
 export type { Registration } from './registration.js'
 export type { RemoteStore } from './remote-store.js'
 export { rpcWithProcessRef } from './rpc.js'
+export type { StandardSchema } from './schema.js'
 export { readSnapshot } from './snapshot.js'
 export { readStatus, type StatusOptions } from './status.js'
 export type { Subscription } from './subscription.js'

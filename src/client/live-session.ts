@@ -45,9 +45,14 @@ export class LiveSession {
   async run(): Promise<unknown> {
     const { calls, range } = this.#options
     const source = this.#source
-    // The watch comes first, so that a disconnect between two pages also fails the session.
+    // Unlike a read behind a pending watch, this one says why no server can be reached.
+    const reachable = this.#readRevision().catch((error) => source.abort(error))
+    // The watch precedes the load, so that a disconnect between two pages also fails the session.
     const feed = new LiveFeed(calls, range, (error) => source.abort(error))
-    const reason = await abortable(this.#follow(feed), source).catch((error: unknown) => error)
+    const reason = await abortable(
+      reachable.then(() => this.#follow(feed)),
+      source,
+    ).catch((error: unknown) => error)
     source.abort(reason)
     feed.close()
     return source.reason

@@ -1,6 +1,6 @@
 import type { Ownership } from './concurrency/index.js'
 import type { KeyCodec } from './keys.js'
-import type { ValueCodec } from './values.js'
+import { encodeChecked, type ValueCodec } from './values.js'
 
 /** A lock held by this client. */
 export class Lock implements AsyncDisposable {
@@ -41,9 +41,9 @@ export class Lock implements AsyncDisposable {
 /** This client's leadership of an election. */
 export class Leadership<Value> implements AsyncDisposable {
   readonly #ownership: Ownership
-  readonly #values: ValueCodec<Value>
+  readonly #values: ValueCodec<unknown>
 
-  constructor(ownership: Ownership, values: ValueCodec<Value>) {
+  constructor(ownership: Ownership, values: ValueCodec<unknown>) {
     this.#ownership = ownership
     this.#values = values
   }
@@ -58,7 +58,7 @@ export class Leadership<Value> implements AsyncDisposable {
    * @throws MetastoreError `not-elected` if leadership was lost
    */
   async proclaim(value: Value): Promise<void> {
-    await this.#ownership.proclaim(this.#values.encode(value))
+    await this.#ownership.proclaim(await encodeChecked(this.#values, value))
   }
 
   /** Passes leadership to the next candidate, like {@link Lock.release}. Idempotent. */

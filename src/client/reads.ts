@@ -45,7 +45,7 @@ export async function readRange<Value>(
 ): Promise<RangeResult<Value>> {
   const request = { ...range, limit, revision }
   const { kvs, header, count, more } = await context.calls.range(request, { signal })
-  const entries = kvs.map((keyValue) => context.entryOf(keyValue))
+  const entries = await context.entriesOf(kvs)
   // The header has the latest revision, even for a read of an earlier one.
   return { entries, revision: revision || (header?.revision ?? 0), count, more }
 }

@@ -7,10 +7,10 @@ import { Watch } from './concurrency/index.js'
 import type { ClientContext } from './context.js'
 import { type LeaseOptions, readTtlSeconds } from './lease.js'
 import { type Claim, RegisteredKey, type RegisteredKeyOptions } from './registered-key.js'
-import type { ValueCodec } from './values.js'
+import { encodeChecked, type ValueCodec } from './values.js'
 
-interface RegistrationOptions<Value> extends RegisteredKeyOptions {
-  readonly values: ValueCodec<Value>
+interface RegistrationOptions extends RegisteredKeyOptions {
+  readonly values: ValueCodec<unknown>
 }
 
 const firstDelayMs = 50
@@ -24,7 +24,7 @@ const recheckMs = 30_000
  * until that client's key is gone.
  */
 export class Registration<Value> implements AsyncDisposable {
-  readonly #options: RegistrationOptions<Value>
+  readonly #options: RegistrationOptions
   readonly #key: RegisteredKey
   readonly #closed = new CancelSource()
   #value: Buffer
@@ -33,7 +33,7 @@ export class Registration<Value> implements AsyncDisposable {
   #queue: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
-  private constructor(options: RegistrationOptions<Value>, value: Buffer) {
+  private constructor(options: RegistrationOptions, value: Buffer) {
     this.#options = options
     this.#key = new RegisteredKey(options)
     this.#value = value
@@ -41,16 +41,16 @@ export class Registration<Value> implements AsyncDisposable {
 
   /** Overwrites an existing key, which a crashed predecessor may have left behind. */
   static async open<Value>(
-    { connection, keys, values }: ClientContext<Value>,
+    { connection, keys, values }: ClientContext<unknown>,
     key: string,
     value: Value,
     options: LeaseOptions = {},
   ): Promise<Registration<Value>> {
     const { calls, clock } = connection
     const ttlSeconds = readTtlSeconds(options)
-    const bytes = values.encode(value)
+    const bytes = await encodeChecked(values, value)
     const settings = { calls, clock, key: keys.encode(key), ttlSeconds, values }
-    const registration = new Registration(settings, bytes)
+    const registration = new Registration<Value>(settings, bytes)
     try {
       const claim = await withLinkedSource(options.signal, (source) =>
         registration.#key.claim(bytes, true, source),
@@ -79,7 +79,7 @@ export class Registration<Value> implements AsyncDisposable {
    * @throws MetastoreError `revision-mismatch` while another client owns the key
    */
   async update(value: Value): Promise<void> {
-    const bytes = this.#options.values.encode(value)
+    const bytes = await encodeChecked(this.#options.values, value)
     await this.#enqueue(async () => {
       const { session } = await this.#key.claim(bytes, false, this.#closed)
       if (session === undefined) throw this.#displacedError()

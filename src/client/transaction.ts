@@ -8,12 +8,13 @@ import {
 import { pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { SystemRandom } from '../base/random.js'
+import { isPromise } from '../base/realm.js'
 import { DeleteRangeRequest, PutRequest, RequestOp } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
 import type { KeyRange } from './keys.js'
 import { type Lease, sessionOf } from './lease.js'
 import { ReadSet } from './read-set.js'
-import { checkOptions } from './values.js'
+import { andThen, checkOptions, encodeChecked } from './values.js'
 
 export interface TransactOptions extends ClientCallOptions {
   /** How often the callback may run before the call fails with `revision-mismatch`. Defaults to 100. */
@@ -29,13 +30,13 @@ export interface TransactionPutOptions {
  * Reads see one revision of the store, plus this transaction's own writes. Writes are buffered until
  * the callback returns. After that, every method fails with a TypeError.
  */
-export interface Transaction<Value = string> {
+export interface Transaction<Value = string, Input = Value> {
   get(key: string): Promise<Value | undefined>
   /** The revision of a key that this transaction has written is 0. */
   getEntry(key: string): Promise<Entry<Value> | undefined>
   /** Creating, changing or deleting a key with this prefix conflicts with the transaction. */
   list(prefix: string): Promise<Entry<Value>[]>
-  put(key: string, value: Value, options?: TransactionPutOptions): void
+  put(key: string, value: Input, options?: TransactionPutOptions): void
   delete(key: string): void
 }
 
@@ -47,7 +48,7 @@ const random = new SystemRandom()
 /** Runs `work` with optimistic concurrency control. Only a definite conflict is retried. */
 export async function transact<Value, Result>(
   context: ClientContext<Value>,
-  work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+  work: (transaction: Transaction<Value, unknown>) => Result | PromiseLike<Result>,
   options: TransactOptions,
 ): Promise<Result> {
   if (typeof work !== 'function') throw new TypeError('transact needs a function')
@@ -72,22 +73,24 @@ export async function transact<Value, Result>(
 interface Write {
   readonly key: Buffer
   /** Undefined for a deletion. */
-  readonly put: PutRequest | undefined
+  readonly put: PutRequest | Promise<PutRequest> | undefined
 }
 
 /** One run of the callback. */
-class Attempt<Value> implements Transaction<Value> {
+class Attempt<Value> implements Transaction<Value, unknown> {
   readonly #context: ClientContext<Value>
   readonly #reads: ReadSet
   /** The last write of each key, because a request can modify a key only once. */
   readonly #writes = new Map<ByteString, Write>()
+  /** Puts that wait for an asynchronous schema, including those overwritten since. */
+  readonly #validations: Promise<unknown>[] = []
   #pendingReads = 0
   #isOver = false
 
   /** Returns undefined after a conflict. */
   static async run<Value, Result>(
     context: ClientContext<Value>,
-    work: (transaction: Transaction<Value>) => Result | PromiseLike<Result>,
+    work: (transaction: Transaction<Value, unknown>) => Result | PromiseLike<Result>,
     signal: CancelSignal | undefined,
   ): Promise<{ readonly result: Result } | undefined> {
     const attempt = new Attempt(context, new ReadSet(context.calls, signal))
@@ -116,7 +119,8 @@ class Attempt<Value> implements Transaction<Value> {
     this.#checkOpen()
     const stored = this.#context.keys.encode(key)
     const write = this.#writes.get(toByteString(stored))
-    const [found] = write === undefined ? await this.#read({ key: stored }) : versionsOf(write)
+    const [found] =
+      write === undefined ? await this.#read({ key: stored }) : await versionsOf(write)
     return found && this.#context.entryOf(found)
   }
 
@@ -126,22 +130,26 @@ class Attempt<Value> implements Transaction<Value> {
     const start = toByteString(this.#context.keys.encode(prefix))
     const writes = new Map([...this.#writes].filter(([key]) => key.startsWith(start)))
     const unwritten = (await this.#read(range)).filter(({ key }) => !writes.has(toByteString(key)))
-    return [...unwritten, ...Array.from(writes.values(), versionsOf).flat()]
-      .sort((left, right) => left.key.compare(right.key))
-      .map((version) => this.#context.entryOf(version))
+    const written = await Promise.all(Array.from(writes.values(), versionsOf))
+    const versions = [...unwritten, ...written.flat()]
+    return this.#context.entriesOf(versions.sort((left, right) => left.key.compare(right.key)))
   }
 
-  put(key: string, value: Value, options: TransactionPutOptions = {}): void {
+  put(key: string, value: unknown, options: TransactionPutOptions = {}): void {
     this.#checkOpen()
     checkOptions(options, 'lease')
     const session = options.lease === undefined ? undefined : sessionOf(options.lease)
     if (session?.isEnded) throw new MetastoreError('lease-not-found')
-    const put = PutRequest.create({
-      key: this.#context.keys.encode(key),
-      value: this.#context.values.encode(value),
-      lease: session?.lease ?? 0n,
-    })
-    this.#writes.set(toByteString(put.key), { key: put.key, put })
+    const stored = this.#context.keys.encode(key)
+    const put = andThen(encodeChecked(this.#context.values, value), (bytes) =>
+      PutRequest.create({ key: stored, value: bytes, lease: session?.lease ?? 0n }),
+    )
+    if (isPromise(put)) {
+      // The commit reports the failure.
+      put.catch(() => {})
+      this.#validations.push(put)
+    }
+    this.#writes.set(toByteString(stored), { key: stored, put })
   }
 
   delete(key: string): void {
@@ -174,7 +182,8 @@ class Attempt<Value> implements Transaction<Value> {
       throw new TypeError('the callback returned without awaiting its reads; nothing was written')
     }
     const compare = this.#reads.guards
-    const success = Array.from(this.#writes.values(), operationOf)
+    await Promise.all(this.#validations)
+    const success = await Promise.all(Array.from(this.#writes.values(), operationOf))
     try {
       return (await this.#context.calls.txn({ compare, success }, { signal })).succeeded
     } catch (error) {
@@ -189,11 +198,14 @@ class Attempt<Value> implements Transaction<Value> {
 }
 
 /** Returns what a read of the key sees after the write: one version, or none. */
-function versionsOf({ key, put }: Write): { key: Buffer; value: Buffer; modRevision: number }[] {
-  return put === undefined ? [] : [{ key, value: put.value, modRevision: 0 }]
+async function versionsOf({
+  key,
+  put,
+}: Write): Promise<{ key: Buffer; value: Buffer; modRevision: number }[]> {
+  return put === undefined ? [] : [{ key, value: (await put).value, modRevision: 0 }]
 }
 
-function operationOf({ key, put }: Write): RequestOp {
-  if (put !== undefined) return RequestOp.create({ requestPut: put })
+async function operationOf({ key, put }: Write): Promise<RequestOp> {
+  if (put !== undefined) return RequestOp.create({ requestPut: await put })
   return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
 }

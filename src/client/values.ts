@@ -2,14 +2,39 @@ import { inspect } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { excerpt, quote } from '../base/quoting.js'
-import { isUint8Array } from '../base/realm.js'
+import { isPromise, isUint8Array } from '../base/realm.js'
 
-/** Encodes and decodes client values. */
+/** Encodes and decodes client values. Only an asynchronous schema makes it return promises. */
 export interface ValueCodec<Value> {
-  /** @throws TypeError for a value of another type */
-  encode(value: Value): Buffer
+  /**
+   * Writers must also call {@link check}, as {@link encodeChecked} does.
+   * @throws TypeError for a value of another type
+   */
+  encode(value: unknown): Buffer
+  /**
+   * Present if there is a schema.
+   * @throws TypeError if the encoded value does not match it
+   */
+  check?(bytes: Buffer): unknown
   /** @throws MetastoreError `value-unreadable` when the bytes are not of this type */
-  decode(bytes: Buffer): Value
+  decode(bytes: Buffer): Value | Promise<Value>
+}
+
+/** @throws TypeError for a value that is of another type or does not match the schema */
+export function encodeChecked(
+  values: ValueCodec<unknown>,
+  value: unknown,
+): Buffer | Promise<Buffer> {
+  const bytes = values.encode(value)
+  return andThen(values.check?.(bytes), () => bytes)
+}
+
+/** Calls `next` at once unless `value` is a promise, so that requests keep the order of the calls. */
+export function andThen<T, Result>(
+  value: T | Promise<T>,
+  next: (value: T) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return isPromise(value) ? (value as Promise<T>).then(next) : next(value)
 }
 
 /** A `value-unreadable` error for one version of a key. */

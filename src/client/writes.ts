@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { quote } from '../base/quoting.js'
+import { isPromise } from '../base/realm.js'
 import {
   DeleteRangeRequest,
   type KeyValue,
@@ -11,7 +12,7 @@ import {
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
 import { type Lease, sessionOf, writeWithLease } from './lease.js'
 import { isAtRevision } from './read-set.js'
-import { checkOptions } from './values.js'
+import { checkOptions, encodeChecked } from './values.js'
 
 export interface WriteOptions extends ClientCallOptions {
   /**
@@ -58,14 +59,16 @@ export interface DeletePrefixResult<Value> {
 export async function putKey<Value>(
   context: ClientContext<Value>,
   key: string,
-  value: Value,
+  value: unknown,
   options: PutOptions & Partial<WithPrevious>,
 ): Promise<number | PutResult<Value>> {
   checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'previous', 'signal')
   const { ifRevision, previous = false, signal } = options
+  const stored = context.keys.encode(key)
+  const bytes = encodeChecked(context.values, value)
   const request = PutRequest.create({
-    key: context.keys.encode(key),
-    value: context.values.encode(value),
+    key: stored,
+    value: isPromise(bytes) ? await bytes : bytes,
     prevKv: previous,
   })
   const { header, prevKv } = await withLease(context, options, async (lease) => {
@@ -75,7 +78,9 @@ export async function putKey<Value>(
     return { header, prevKv: responses[0]?.responsePut?.prevKv }
   })
   const revision = header?.revision ?? 0
-  return previous ? { revision, previous: prevKv && previousOf(context, prevKv) } : revision
+  return previous
+    ? { revision, previous: prevKv && (await previousOf(context, [prevKv]))[0] }
+    : revision
 }
 
 export async function deleteKey<Value>(
@@ -93,7 +98,7 @@ export async function deleteKey<Value>(
           .responses[0]?.responseDeleteRange
   const deleted = (response?.deleted ?? 0) > 0
   const last = response?.prevKvs[0]
-  return previous ? { deleted, previous: last && previousOf(context, last) } : deleted
+  return previous ? { deleted, previous: last && (await previousOf(context, [last]))[0] } : deleted
 }
 
 export async function deletePrefix<Value>(
@@ -106,7 +111,7 @@ export async function deletePrefix<Value>(
   const request = { ...context.keys.range(prefix), prevKv: previous }
   const { deleted, prevKvs } = await context.calls.deleteRange(request, { signal })
   if (!previous) return deleted
-  return { deleted, previous: prevKvs.map((last) => previousOf(context, last)) }
+  return { deleted, previous: await previousOf(context, prevKvs) }
 }
 
 /** Calls `write` with the ID of the lease that the options ask for, or 0. */
@@ -150,9 +155,12 @@ async function writeIf<Value>(
 }
 
 /** @throws MetastoreError `value-unreadable` */
-function previousOf<Value>(context: ClientContext<Value>, keyValue: KeyValue): Entry<Value> {
+async function previousOf<Value>(
+  context: ClientContext<Value>,
+  keyValues: readonly KeyValue[],
+): Promise<Entry<Value>[]> {
   try {
-    return context.entryOf(keyValue)
+    return await context.entriesOf(keyValues)
   } catch (error) {
     if (!hasCode(error, 'value-unreadable')) throw error
     throw new MetastoreError(

@@ -2,8 +2,9 @@ import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import type { Timer } from '../../base/clock.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
+import { isPromise } from '../../base/realm.js'
 import type { ClientContext } from '../context.js'
-import { checkOptions } from '../values.js'
+import { andThen, checkOptions } from '../values.js'
 import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
 import { PartitionReader, type RecordBatch, type RecordGap } from './partition-reader.js'
 import type { RecordPosition } from './partition-writer.js'
@@ -124,7 +125,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
         if (gap !== undefined) this.#skip(gap)
         for (let index = 0; index < records.length && !this.#stop.aborted; index++) {
           const position = { partition, offset: batch.offset + index }
-          const record = this.#decode(position, records[index] as Buffer)
+          const decoded = this.#decode(position, records[index] as Buffer)
+          const record = isPromise(decoded) ? await decoded : decoded
+          if (this.#stop.aborted && record !== undefined) break
           this.#current = position
           if (record !== undefined) yield record
           this.#finishCurrent()
@@ -211,17 +214,25 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   /** Returns undefined for a record to skip. */
-  #decode(position: RecordPosition, bytes: Buffer): TopicRecord<Value> | undefined {
+  #decode(
+    position: RecordPosition,
+    bytes: Buffer,
+  ): TopicRecord<Value> | undefined | Promise<TopicRecord<Value> | undefined> {
     const { partition, offset } = position
-    try {
-      return { partition, offset, value: this.#context.values.decode(bytes) }
-    } catch (cause) {
+    const fail = (cause: unknown): undefined => {
       if (!hasCode(cause, 'value-unreadable')) throw cause
       const message = `offset ${offset} in ${this.#nameOf(partition)}: ${cause.message}`
       const error = new MetastoreError(cause.code, message, { cause })
       if (this.#options.onError === undefined) throw error
       this.#options.onError(error, position)
       return undefined
+    }
+    try {
+      const decoded = this.#context.values.decode(bytes)
+      const record = andThen(decoded, (value) => ({ partition, offset, value }))
+      return isPromise(record) ? record.catch(fail) : record
+    } catch (cause) {
+      return fail(cause)
     }
   }
 

@@ -1,7 +1,7 @@
 import { crc32 } from '../../base/crc32.js'
 import { MetastoreError } from '../../base/errors.js'
 import { SystemRandom } from '../../base/random.js'
-import { isUint8Array } from '../../base/realm.js'
+import { isPromise, isUint8Array } from '../../base/realm.js'
 import type { Topic } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'
 import { checkOptions, textBytes } from '../values.js'
@@ -43,7 +43,7 @@ const refreshIntervalMs = 10_000
  * re-created.
  */
 export class Producer<Value> implements AsyncDisposable {
-  readonly #context: ClientContext<Value>
+  readonly #context: ClientContext<unknown>
   readonly #calls: TopicCalls
   readonly #name: string
   readonly #bufferBytes: number
@@ -59,8 +59,10 @@ export class Producer<Value> implements AsyncDisposable {
   #pendingBytes = 0
   #turn = this.#random.below(maxPartitions)
   #isClosed = false
+  /** With an asynchronous schema, settles when the last record has been checked and routed. */
+  #checking: Promise<void> | undefined
 
-  constructor(context: ClientContext<Value>, topic: string, options: ProducerOptions) {
+  constructor(context: ClientContext<unknown>, topic: string, options: ProducerOptions) {
     checkOptions(options, 'bufferBytes', 'timeoutMs')
     checkInteger('bufferBytes', options.bufferBytes, 1)
     checkInteger('timeoutMs', options.timeoutMs, 1, 60_000)
@@ -119,6 +121,7 @@ export class Producer<Value> implements AsyncDisposable {
       key === undefined ? this.#turn++ : crc32(isUint8Array(key) ? key : textBytes(key, 'the key'))
     const bytes = this.#context.values.encode(value)
     this.#admit(bytes)
+    const checked = this.#context.values.check?.(bytes)
     const sizeBytes = bytes.length + recordOverheadBytes
     const { processRef } = this.#context.connection
     const sent = new Promise<RecordPosition>((resolve, reject) => {
@@ -128,7 +131,7 @@ export class Producer<Value> implements AsyncDisposable {
           this.#release(sent, sizeBytes)
           settle(outcome)
         }
-      this.#route({
+      this.#routeAfter(checked, {
         bytes,
         partition,
         hash,
@@ -139,8 +142,25 @@ export class Producer<Value> implements AsyncDisposable {
     processRef.ref()
     this.#pending.add(sent)
     this.#pendingBytes += sizeBytes
-    if (this.#context.connection.clock.nowMs() >= this.#nextLookupMs) void this.#lookUp()
+    this.#lookUpIfDue()
     return sent
+  }
+
+  /** Keeps the order of the sends, however long each check takes. */
+  #routeAfter(checked: unknown, record: UnroutedRecord): void {
+    if (!isPromise(checked) && this.#checking === undefined) {
+      this.#route(record)
+      return
+    }
+    this.#checking = Promise.allSettled([checked, this.#checking]).then(([outcome]) => {
+      if (outcome.status === 'rejected') return record.reject(outcome.reason)
+      this.#route(record)
+      this.#lookUpIfDue()
+    })
+  }
+
+  #lookUpIfDue(): void {
+    if (this.#context.connection.clock.nowMs() >= this.#nextLookupMs) void this.#lookUp()
   }
 
   #admit({ length }: Buffer): void {

@@ -61,7 +61,7 @@ const alterOptions = ['partitions', 'retentionMs', 'retentionBytes', 'signal'] a
  * Replicated, partitioned logs. Topic names are cluster-wide, whatever the client's namespace.
  * Against etcd, requests fail with `unimplemented`.
  */
-export class Topics<Value> {
+export class Topics<Value, Input = Value> {
   readonly #context: ClientContext<Value>
   readonly #calls: TopicCalls
 
@@ -125,7 +125,7 @@ export class Topics<Value> {
   }
 
   /** Returns a producer, which looks up the topic when it first sends. */
-  producer(topic: string, options: ProducerOptions = {}): Producer<Value> {
+  producer(topic: string, options: ProducerOptions = {}): Producer<Input> {
     checkName(topic)
     return new Producer(this.#context, topic, options)
   }
