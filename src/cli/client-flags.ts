@@ -1,10 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
 import { ProcessRef } from '../base/process-ref.js'
+import { quote } from '../base/quoting.js'
 import { type ConnectOptions, connectStore, type RemoteStore } from '../client/index.js'
+import { parseGoDuration } from '../member/configuration/index.js'
 import type { Subcommand } from './command-definition.js'
 import type { CommandProcess } from './serve.js'
 import { stopSignals } from './stop-signals.js'
+
+const maxTimeoutMs = 24 * 60 * 60 * 1000
 
 /** The flags of a command that talks to servers. */
 export class ClientFlags {
@@ -18,11 +22,22 @@ export class ClientFlags {
 
   /**
    * Returns the flag's value, falling back to etcdctl's environment variable, such as
-   * `ETCDCTL_USER`.
+   * `ETCDCTL_USER`. An empty variable is treated as unset.
    */
   get(name: string): string | undefined {
-    const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
-    return this.#values.get(name) ?? this.#env[variable]
+    return this.#values.get(name) ?? (this.#env[variableOf(name)] || undefined)
+  }
+
+  /**
+   * Returns a duration in milliseconds.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  duration(name: string): number | undefined {
+    const text = this.get(name)
+    if (text === undefined) return undefined
+    const durationMs = parseGoDuration(text) ?? 0
+    if (durationMs > 0 && durationMs <= maxTimeoutMs) return Math.ceil(durationMs)
+    throw this.#invalid(name, 'a positive duration of at most 24h, such as 5s or 500ms')
   }
 
   has(name: string): boolean {
@@ -38,13 +53,34 @@ export class ClientFlags {
     const [user, ...rest] = this.get(`${prefix}user`)?.split(':') ?? []
     const password = rest.length > 0 ? rest.join(':') : this.get(`${prefix}password`)
     const [ca, cert, key] = ['cacert', 'cert', 'key'].map((name) => this.#pem(`${prefix}${name}`))
+    const timeoutMs = this.duration(`${prefix}command-timeout`)
+    const dialTimeoutMs = this.duration(`${prefix}dial-timeout`)
+    const insecureSkipVerify = this.#boolean(`${prefix}insecure-skip-tls-verify`) === true
+    const wantsTls = insecureSkipVerify || this.#boolean(`${prefix}insecure-transport`) === false
+    // As in etcdctl, an explicit http:// overrides the two switches.
+    const usesTls = wantsTls && !this.endpoints().some((each) => each.startsWith('http://'))
     return {
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...(dialTimeoutMs !== undefined && { dialTimeoutMs }),
       ...(user !== undefined && { user }),
       ...(password !== undefined && { password }),
-      ...((ca ?? cert ?? key) !== undefined && {
-        tls: { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }) },
+      ...((usesTls || (ca ?? cert ?? key) !== undefined) && {
+        tls: { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), insecureSkipVerify },
       }),
     }
+  }
+
+  #boolean(name: string): boolean | undefined {
+    const text = this.get(name)
+    if (text === undefined) return undefined
+    if (/^(1|t|true)$/i.test(text)) return true
+    if (/^(0|f|false)$/i.test(text)) return false
+    throw this.#invalid(name, 'true or false')
+  }
+
+  #invalid(name: string, expected: string): MetastoreError {
+    const origin = this.has(name) ? `--${name}` : variableOf(name)
+    return configurationError(`${origin}: must be ${expected}, not ${quote(this.get(name) ?? '')}`)
   }
 
   #pem(name: string): Buffer | undefined {
@@ -55,6 +91,10 @@ export class ClientFlags {
       throw configurationError(`--${name}: ${messageOf(error)}`)
     }
   }
+}
+
+function variableOf(name: string): string {
+  return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
 }
 
 /** Connects as the command's flags say, and keeps the process alive until `work` is done. */

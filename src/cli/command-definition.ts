@@ -56,4 +56,15 @@ const connection = 'Connection (also read from variables such as ETCDCTL_ENDPOIN
 export const clientFlags: readonly Option[] = [
   flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)').helpGroup(connection),
   ...connectionFlags(connection),
+  ...[
+    flag('--dial-timeout <duration>', 'Time to reach a server for the first time'),
+    flag('--command-timeout <duration>', 'Timeout for each request, including retries'),
+    flag(
+      '--insecure-skip-tls-verify [boolean]',
+      "Use TLS without verifying the server's certificate",
+    ),
+    flag('--insecure-transport [boolean]', 'With =false, use TLS for endpoints without a scheme'),
+    flag('--keepalive-time <duration>', 'Has no effect').hideHelp(),
+    flag('--keepalive-timeout <duration>', 'Has no effect').hideHelp(),
+  ].map((option) => option.helpGroup(connection)),
 ]

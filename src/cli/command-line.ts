@@ -7,8 +7,10 @@ import {
   obsoleteFlagNames,
   readConfiguration,
   type ServerSetup,
+  suggestion,
 } from '../member/configuration/index.js'
 import type { CommandDefinition, Subcommand } from './command-definition.js'
+import { fromEtcdctlSyntax, outputFlags } from './etcdctl-syntax.js'
 import { fromGoSyntax } from './go-flags.js'
 import { serverFlags } from './server-flags.js'
 import { definitionsOf, subcommands } from './subcommands.js'
@@ -25,17 +27,19 @@ export interface InvocationSources extends Omit<ConfigurationSources, 'flags'> {
 }
 
 const footer = `
-Every flag can be set as an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
+Every setting is also an environment variable: --data-dir is ETCD_DATA_DIR. Flags take precedence
 over variables. With --config-file (YAML, with flag names as keys), both are ignored.
 
 Examples:
   metastore
+  metastore --port 4000
   metastore --name one --data-dir /var/lib/metastore --listen-client-urls http://0.0.0.0:2379
   metastore --engine memory --listen-client-urls http://127.0.0.1:0
   metastore --name a --listen-peer-urls http://10.0.0.1:2380 \\
     --initial-advertise-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
 
+Keys: metastore get --help (also put, del, ls and watch)
 Topics: metastore topic --help
 Backups: metastore snapshot --help
 Copy a running etcd or metastore: metastore mirror --help`
@@ -52,6 +56,12 @@ export function commandTree(firstWord?: string): Command {
     .enablePositionalOptions()
   for (const option of serverFlags) root.addOption(option)
   for (const name of obsoleteFlagNames) root.addOption(new Option(`--${name} [value]`).hideHelp())
+  root.addOption(
+    new Option(
+      '--port <number>',
+      'Short for --listen-client-urls http://localhost:<number>',
+    ).helpGroup('General:'),
+  )
   root.addOption(new Option('--version', 'Print the version and exit').helpGroup('General:'))
   root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
   for (const definition of subcommands) {
@@ -97,27 +107,75 @@ function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
  * repeated flag wins.
  * @throws MetastoreError `configuration-invalid`, whose message has a line for each error
  */
-export function readInvocation({ words, environment, readFile }: InvocationSources): Invocation {
-  const root = commandTree(words[0] ?? '')
+export function readInvocation(sources: InvocationSources): Invocation {
+  const { environment, readFile } = sources
+  const words = fromEtcdctlSyntax(sources.words)
+  const [first = '-'] = words
+  // Checked first, because the flags of a misspelled command are unknown too.
+  if (!first.startsWith('-') && definitionsOf([first]).length === 0) {
+    throw strayError(first, environment)
+  }
+  const root = commandTree(first)
   const { command, isHelp } = parse(root, words)
   if (isHelp) return printHelp(command)
-  if (command !== root) return readSubcommand(command, words)
+  if (command !== root) {
+    const invocation = readSubcommand(command, words)
+    if (first === 'version') return { kind: 'print', text: versionText() }
+    if (first !== 'help') return invocation
+    return readInvocation({ environment, readFile, words: [...command.args, '--help'] })
+  }
   const [stray] = root.args
   if (stray !== undefined && root.getOptionValue('config') !== undefined) {
     throw configurationError('--config: unknown flag (did you mean --config-file?)')
   }
-  if (stray !== undefined) {
-    // Without `--`, npm consumes the flag names and passes on only their values.
-    const problem =
-      environment.npm_lifecycle_event === 'start'
-        ? 'unexpected argument (with npm start, put -- before the flags)'
-        : 'unknown command (expected snapshot, mirror or topic)'
-    throw configurationError(`${quote(stray)}: ${problem}`)
-  }
+  if (stray !== undefined) throw strayError(stray, environment)
   const flags = flagsOf(root)
   if (flags.has('help')) return { kind: 'print', text: root.helpInformation() + footer }
   if (flags.has('version')) return { kind: 'print', text: versionText() }
-  return { kind: 'serve', ...readConfiguration({ flags, environment, readFile }) }
+  return {
+    kind: 'serve',
+    ...readConfiguration({ flags: expandPort(flags), environment, readFile }),
+  }
+}
+
+function strayError(word: string, environment: InvocationSources['environment']): Error {
+  // Without `--`, npm consumes the flag names and passes on only their values.
+  const problem =
+    environment.npm_lifecycle_event === 'start'
+      ? 'unexpected argument (with npm start, put -- before the flags)'
+      : unknownCommand(
+          word,
+          subcommands.map(({ name }) => name),
+        )
+  return configurationError(`${quote(word)}: ${problem}`)
+}
+
+/** What other tools call our commands. */
+const synonyms: Readonly<Record<string, readonly string[]>> = {
+  put: ['set'],
+  del: ['delete', 'remove', 'rm'],
+  ls: ['list', 'keys'],
+  status: ['endpoint', 'health', 'member'],
+  list: ['ls'],
+  delete: ['del', 'rm'],
+}
+
+function unknownCommand(word: string, names: readonly string[]): string {
+  const meant = names.find((name) => synonyms[name]?.includes(word)) ?? word
+  return `unknown command${suggestion(meant, names) || ` (expected one of ${names.join(', ')})`}`
+}
+
+/** `--port` is not a setting, because Kubernetes sets `ETCD_PORT` for a service named etcd. */
+function expandPort(flags: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  const port = flags.get('port')
+  if (port === undefined) return flags
+  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) {
+    throw configurationError(`--port: must be an integer from 0 to 65535, not ${quote(port)}`)
+  }
+  if (flags.has('listen-client-urls')) {
+    throw configurationError('--port: cannot be combined with --listen-client-urls')
+  }
+  return new Map(flags).set('listen-client-urls', `http://localhost:${Number(port)}`)
 }
 
 /** Returns the command that the words select. */
@@ -149,9 +207,9 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
   const { args: operands, registeredArguments: expected } = command
   if (command.commands.length > 0) {
     if (operands[0] === undefined) return printHelp(command)
-    const names = command.commands.map((each) => each.name()).join(', ')
+    const names = command.commands.map((each) => each.name())
     throw configurationError(
-      `${command.name()} ${excerpt(operands[0])}: unknown command (expected one of ${names})`,
+      `${command.name()} ${excerpt(operands[0])}: ${unknownCommand(operands[0], names)}`,
     )
   }
   const definitions = definitionsOf(path)
@@ -229,7 +287,7 @@ function problemOf({ code, message }: CommanderError, command: Command): string 
     const operand = command.registeredArguments[0]?.description.toLowerCase()
     return `${pathOf(command).join(' ')}: missing ${operand}`
   }
-  const [named = message, suggestion] = message.replace(/^error: /, '').split('\n')
+  const [named = message, nearest] = message.replace(/^error: /, '').split('\n')
   const flag = /'(-[^' =]*)/.exec(named)?.[1]
   if (flag === undefined) return named
   if (code === 'commander.optionMissingArgument') return `${excerpt(flag)}: requires a value`
@@ -237,6 +295,9 @@ function problemOf({ code, message }: CommanderError, command: Command): string 
   if (takesServerFlags(command) && addressFlags.has(flag)) {
     return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
   }
-  const hint = suggestion === undefined ? '' : ` ${suggestion.toLowerCase()}`
+  if (outputFlags.includes(flag) && optionOf(command, '--json')) {
+    return `${flag}: unknown flag (did you mean --json?)`
+  }
+  const hint = nearest === undefined ? '' : ` ${nearest.toLowerCase()}`
   return `${excerpt(flag)}: unknown flag${hint}`
 }

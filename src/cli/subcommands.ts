@@ -1,5 +1,6 @@
 import { Option } from 'commander'
 import { type CommandDefinition, clientFlags, connectionFlags, flag } from './command-definition.js'
+import { keyCommands } from './key-definitions.js'
 import { serverFlags } from './server-flags.js'
 import { topicCommands, topicName } from './topic-verbs.js'
 
@@ -89,8 +90,34 @@ const mirror: CommandDefinition = {
   ],
 }
 
+const status: CommandDefinition = {
+  name: 'status',
+  load: async () => (await import('./status-command.js')).runStatus,
+  summary: 'Show the Raft status of every member',
+  details:
+    'Exits with code 1 if a member is unreachable or has no leader, if members disagree on the ' +
+    'leader, or if an alarm is active.',
+  flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
+}
+
+/** The parser itself answers these two, so they have no handler. */
+const help: CommandDefinition = {
+  name: 'help',
+  summary: 'Print the help for a command',
+  operands: [['[command...]', 'Command, such as get or topic create (default: the server)']],
+}
+const version: CommandDefinition = { name: 'version', summary: 'Print the version' }
+
 /** Every top-level command, in the order of the help. */
-export const subcommands: readonly CommandDefinition[] = [snapshot, topic, mirror]
+export const subcommands: readonly CommandDefinition[] = [
+  ...keyCommands,
+  status,
+  snapshot,
+  topic,
+  mirror,
+  help,
+  version,
+]
 
 /** Returns the definitions along a command's path, starting with the top-level one. */
 export function definitionsOf(

@@ -18,6 +18,11 @@ test.each<[string, string, string[], Record<string, string>]>([
   ['snapshot --bump-revision 0 restore f', 'snapshot restore', ['f'], { 'bump-revision': '0' }],
   ['snapshot restore f -name=a --debug', 'snapshot restore', ['f'], { name: 'a', debug: 'true' }],
   ['snapshot restore -data-dir d f', 'snapshot restore', ['f'], { 'data-dir': 'd' }],
+  ['--endpoints e --user=get get k', 'get', ['k'], { endpoints: 'e', user: 'get' }],
+  ['--json status', 'status', [], { json: 'true' }],
+  ['--endpoints e topic list', 'topic list', [], { endpoints: 'e' }],
+  ['get --insecure-transport k', 'get', ['k'], { 'insecure-transport': 'true' }],
+  ['put k -- --insecure-transport', 'put', ['k', '--insecure-transport'], {}],
 ])('parses %s', (line, path, operands, flags) => {
   expect(invoke({ words: line.split(' ') })).toEqual({
     kind: 'subcommand',
@@ -41,6 +46,15 @@ test.each([
   ['topic read t --folow', '--folow: unknown flag (did you mean --follow?)'],
   ['mirror --from', '--from: requires a value'],
   ['mirror --from a --prefix --overwrite', '--prefix: requires a value'],
+  ['stauts', '"stauts": unknown command (did you mean status?)'],
+  ['set k v', '"set": unknown command (did you mean put?)'],
+  ['serve', '"serve": unknown command (expected one of get, put, '],
+  ['help wacth', '"wacth": unknown command (did you mean watch?)'],
+  ['topic craete t', 'topic craete: unknown command (did you mean create?)'],
+  ['get k --prefx', '--prefx: unknown flag (did you mean --prefix?)'],
+  ['--endpoints e -w json get k', '-w: unknown flag (did you mean --json?)'],
+  ['--port 65536', '--port: must be an integer from 0 to 65535, not "65536"'],
+  ['--port 1 --listen-client-urls http://localhost:2', '--port: cannot be combined'],
 ])('rejects %s', (line, message) => {
   expect(rejection({ words: line.split(' ') })).toContain(message)
 })
@@ -60,6 +74,15 @@ test.each(paths)('%s has its own help', (path) => {
 
 test.each(['snapshot', 'topic'])('%s without a command prints its help', (group) => {
   expect(invoke({ words: [group] })).toEqual(invoke({ words: [group, '--help'] }))
+})
+
+test.each([
+  ['help', '--help'],
+  ['help topic create', 'topic create --help'],
+  ['version', '--version'],
+  ['--port 4000', '--listen-client-urls http://localhost:4000'],
+])('%s is the same as %s', (one, other) => {
+  expect(invoke({ words: one.split(' ') })).toEqual(invoke({ words: other.split(' ') }))
 })
 
 test('only a count of one has a singular noun', () => {

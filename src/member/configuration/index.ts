@@ -10,6 +10,7 @@ export {
 } from './configuration.js'
 export { deprecatedSettings, deprecationWarning } from './deprecated.js'
 export { obsoleteFlagNames, otherFlagNames } from './etcd-flags.js'
+export { parseGoDuration } from './go-syntax.js'
 export type { LogRotation } from './log-rotation.js'
 export { checkInitialCluster, comparePeerUrls } from './peer-url-match.js'
 export type { Setting } from './setting.js'
@@ -26,4 +27,5 @@ export {
   readConfiguration,
   type ServerSetup,
 } from './sources.js'
+export { suggestion } from './suggestion.js'
 export type { HostUrl, InitialMember, ListenUrl, SocketUrl } from './urls.js'

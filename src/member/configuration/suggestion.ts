@@ -13,10 +13,17 @@ export function suggestion(given: string, candidates: Iterable<string>, prefix =
   for (const candidate of candidates) {
     const letters = lettersOf(candidate.slice(prefix.length))
     if (Math.abs(letters.length - wanted.length) >= fewestEdits) continue
-    const edits = distance(wanted, letters)
+    const edits = editsBetween(wanted, letters)
     if (edits < fewestEdits) [best, fewestEdits] = [candidate, edits]
   }
   return best === undefined ? '' : ` (did you mean ${best}?)`
+}
+
+/** Counts two swapped letters, as in `gte`, as one edit. */
+function editsBetween(one: string, other: string): number {
+  const edits = distance(one, other)
+  const sorted = (text: string) => [...text].sort().join('')
+  return edits === 2 && sorted(one) === sorted(other) ? 1 : edits
 }
 
 /** Makes `data_dir`, `dataDir` and `--data-dir` equal. */

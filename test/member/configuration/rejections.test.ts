@@ -12,10 +12,10 @@ describe('reports the problem and its origin in one line', () => {
     ['-x', '-x: unknown flag'],
     ['--experimental-anything x', '--experimental-anything: unknown flag'],
     ['--config etcd.yaml', '--config: unknown flag (did you mean --config-file?)'],
-    ['serve', '"serve": unknown command (expected snapshot, mirror or topic)'],
+    ['gte a --prefix', '"gte": unknown command (did you mean get?)'],
     [
-      '--port 80',
-      '--port: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)',
+      '--host a',
+      '--host: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)',
     ],
     ['--name', '--name: requires a value'],
     ['--name=', `--name: ${nameRule}, not ""`],

@@ -1,0 +1,58 @@
+import { isUtf8 } from 'node:buffer'
+import { toHexId } from '../base/ids.js'
+import { escapeControls } from '../base/quoting.js'
+import type { KeyValue } from '../wire/index.js'
+
+const newline = Buffer.from('\n')
+
+/** Formats keys and values: escaped for a terminal, otherwise byte for byte. */
+export class KeyOutput {
+  readonly #output: { write(data: Buffer): unknown; readonly isTTY?: boolean }
+  #parts: Buffer[] = []
+
+  constructor(output: { write(data: Buffer): unknown; readonly isTTY?: boolean }) {
+    this.#output = output
+  }
+
+  line(data: Buffer | string): void {
+    const bytes = typeof data === 'string' ? Buffer.from(data) : data
+    this.#parts.push(this.#output.isTTY ? Buffer.from(readable(bytes)) : bytes, newline)
+  }
+
+  /** Prints a value that is the whole output, so a terminal can show its line breaks. */
+  soleValue(value: Buffer): void {
+    if (!this.#output.isTTY) this.#parts.push(value)
+    else if (!isUtf8(value)) this.line(value)
+    else for (const line of value.toString().replace(/\n$/, '').split('\n')) this.line(line)
+  }
+
+  /** Writes everything so far at once, since a write per key is a system call per key. */
+  flush(): void {
+    if (this.#parts.length > 0) this.#output.write(Buffer.concat(this.#parts))
+    this.#parts = []
+  }
+}
+
+function readable(bytes: Buffer): string {
+  if (isUtf8(bytes)) return escapeControls(bytes.toString())
+  return bytes
+    .toString('latin1')
+    .replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
+}
+
+/** Returns the fields that `--json` prints. Data that is not UTF-8 is in a field ending in `Base64`. */
+export function jsonOf(keyValue: KeyValue, hasValue: boolean): Record<string, unknown> {
+  const { key, value, modRevision, createRevision, version, lease } = keyValue
+  const fields: Record<string, unknown> = {}
+  const add = (name: string, bytes: Buffer): void => {
+    if (isUtf8(bytes)) fields[name] = bytes.toString()
+    else fields[`${name}Base64`] = bytes.toString('base64')
+  }
+  add('key', key)
+  if (hasValue) add('value', value)
+  fields.revision = modRevision
+  // A deletion has neither.
+  if (version > 0) Object.assign(fields, { createRevision, version })
+  if (lease !== 0n) fields.lease = toHexId(BigInt.asUintN(64, lease))
+  return fields
+}
