@@ -27,7 +27,9 @@ async function startProject() {
   await mkdir(join(modules, '.bin'), { recursive: true })
   await symlink(projectRoot, join(modules, 'metastore-server'))
   await symlink(join(projectRoot, 'dist', 'main.js'), join(modules, '.bin', 'metastore'))
-  await symlink(join(projectRoot, 'node_modules', 'vitest'), join(modules, 'vitest'))
+  for (const name of ['vitest', 'valibot']) {
+    await symlink(join(projectRoot, 'node_modules', name), join(modules, name))
+  }
   const [port] = await freePorts(1)
   const address = `127.0.0.1:${port}`
   const server = await StartedProcess.start({
