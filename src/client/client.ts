@@ -63,17 +63,26 @@ export type Change<Value> =
       readonly value: Value
       /** The revision of the change. */
       readonly revision: number
+      /** See {@link WatchOptions.previous}. */
+      readonly previous?: Entry<Value> | undefined
     }
   | {
       readonly type: 'delete'
       readonly key: string
       readonly value: undefined
       readonly revision: number
+      /** See {@link WatchOptions.previous}. */
+      readonly previous?: Entry<Value> | undefined
     }
 
 export interface WatchOptions extends MalformedValueOptions {
   /** The revision to start from, which can be a past one. Defaults to the next revision. */
   readonly from?: number | undefined
+  /**
+   * Adds the key's `previous` entry to each change. It is undefined if the key is new, or that
+   * version is malformed or compacted.
+   */
+  readonly previous?: boolean | undefined
   /** Aborting stops the iteration. */
   readonly signal?: CancelSignal | undefined
 }
@@ -322,22 +331,20 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   #watch(range: KeyRange, options: WatchOptions = {}): Subscription<Change<Value>> {
-    checkOptions(options, 'from', 'onError', 'signal')
-    const { from, signal } = options
-    const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0 })
+    checkOptions(options, 'from', 'previous', 'onError', 'signal')
+    const { from, previous = false, signal } = options
+    const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0, prevKv: previous })
     const { processRef } = this.#context.connection
     const stop = (): void => watch.close()
     return new Subscription(this.#changesOf(watch, options), { stop, processRef, signal })
   }
 
-  async *#changesOf(
-    watch: Watch,
-    options: MalformedValueOptions,
-  ): AsyncGenerator<Change<Value>, void> {
+  async *#changesOf(watch: Watch, options: WatchOptions): AsyncGenerator<Change<Value>, void> {
     for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
       for (const event of events) {
         const change = await this.#changeOf(event, options)
-        if (change !== undefined) yield change
+        if (change === undefined) continue
+        yield options.previous ? { ...change, previous: await this.#previousOf(event) } : change
       }
     }
   }
@@ -362,6 +369,11 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
       ttlSeconds: Math.ceil(ttlSeconds),
     }
     return processRef.during(Ownership.acquire({ ...request, calls, clock, signal }))
+  }
+
+  async #previousOf({ prevKv }: Event): Promise<Entry<Value> | undefined> {
+    // A malformed value must not hide the change that repairs it.
+    return prevKv && this.#context.entryOrReport(prevKv, { onError: () => {} })
   }
 
   /** Returns undefined for a malformed value that was reported. */
