@@ -1,3 +1,4 @@
+import { importLimits } from './file-entry.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import { toText } from './utf8.js'
 
@@ -9,6 +10,15 @@ export const exportVersion = 1
 
 /** Characters that YAML forbids, that editors drop, or that a terminal would interpret. */
 const unprintable = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ufeff\ufffd-\uffff]/g
+
+/** An upper bound for one exported entry. */
+const yamlTokensPerKey = 24
+
+/** Whether an export of this size is within the limits for importing. */
+export function fitsImport(format: ExportFormat, keys: number, bytes: number): boolean {
+  if (format === 'json') return keys <= importLimits.keys && bytes <= importLimits.bytes
+  return keys * yamlTokensPerKey < importLimits.yamlTokens && bytes <= importLimits.yamlBytes
+}
 
 /** Writes an export file in pieces: `start`, `entry` for each key, then `end`. */
 export class ExportWriter {

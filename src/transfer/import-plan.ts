@@ -24,6 +24,8 @@ export interface ImportPlan {
   /** In key order. */
   readonly changes: readonly Change[]
   readonly unchanged: number
+  /** The stored entries that already have the file's value. */
+  readonly unchangedEntries: readonly StoredEntry[]
   /** The changes, one transaction per batch. Deletions come last, in case a batch fails. */
   readonly batches: readonly (readonly Change[])[]
 }
@@ -53,6 +55,7 @@ export function planImport(
   const remaining = new Map<ByteString, StoredEntry>()
   for (const entry of current) remaining.set(entry.key, entry)
   const changes: Change[] = []
+  const unchangedEntries: StoredEntry[] = []
   const add = (change: Change, line?: number): void => {
     const bytes = sizeOf(change) + requestOverheadBytes
     if (bytes > limits.maxBytes) {
@@ -66,16 +69,17 @@ export function planImport(
   for (const { key, value, line } of file.entries) {
     const before = remaining.get(key)
     remaining.delete(key)
-    if (before?.value !== value) add({ key, before, after: value }, line)
+    if (before?.value === value) unchangedEntries.push(before)
+    else add({ key, before, after: value }, line)
   }
-  const unchanged = file.entries.length - changes.length
   for (const [key, before] of remaining) {
     if (scope !== undefined && key.startsWith(scope) && isTransferred(key, scope)) {
       add({ key, before, after: undefined })
     }
   }
   changes.sort((left, right) => (left.key < right.key ? -1 : 1))
-  return { changes, unchanged, batches: batchesOf(changes, limits) }
+  const batches = batchesOf(changes, limits)
+  return { changes, unchanged: unchangedEntries.length, unchangedEntries, batches }
 }
 
 /**

@@ -1,7 +1,7 @@
 // Export files, import files and import plans. The command line and the web UI share this module,
 // so it uses nothing from Node.
 
-export { type ExportFormat, ExportWriter } from './export-file.js'
+export { type ExportFormat, ExportWriter, fitsImport } from './export-file.js'
 export { type FileEntry, ImportError, importLimits } from './file-entry.js'
 export { type ImportFile, type ImportFormat, readImportFile } from './import-file.js'
 export {

@@ -1,0 +1,53 @@
+import { escapeControls, quote } from '../base/quoting.js'
+import { type ByteString, type Change, toText } from '../transfer/index.js'
+import { counted, drained } from './printing.js'
+import type { CommandProcess } from './serve.js'
+
+const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
+/** How much of their common start two long values keep. */
+const contextLength = 40
+
+/** Prints one line per change, in colour on a terminal. */
+export async function printDiff(
+  changes: Iterable<Change>,
+  { stdout, env }: Pick<CommandProcess, 'stdout' | 'env'>,
+): Promise<void> {
+  const isColored = stdout.isTTY && !env.NO_COLOR && env.TERM !== 'dumb'
+  for (const change of changes) {
+    const line = describeChange(change)
+    const text = isColored ? `\x1b[${colors[line.charAt(0)]}m${line}\x1b[0m\n` : `${line}\n`
+    if (!stdout.write(text)) await drained(stdout)
+  }
+}
+
+/** Returns a line such as `~ app/port = "80" -> "8080"`, which is safe for a terminal. */
+export function describeChange({ key, before, after }: Change): string {
+  const name = describeKey(key)
+  if (before === undefined) return `+ ${name} = ${describeValue(after ?? '')}`
+  const lease = before.isLeased ? ' (leased)' : ''
+  if (after === undefined) return `- ${name} = ${describeValue(before.value)}${lease}`
+  const [old = '', wanted = ''] = [toText(before.value), toText(after)]
+  let common = 0
+  while (common < old.length && old[common] === wanted[common]) common++
+  const from = common > 2 * contextLength ? common - contextLength : 0
+  return `~ ${name} = ${describeValue(before.value, from)} -> ${describeValue(after, from)}${lease}`
+}
+
+/** Returns text such as `2 added, 1 changed, 0 deleted`. */
+export function countChanges(changes: readonly Change[]): string {
+  const added = changes.filter(({ before }) => before === undefined).length
+  const deleted = changes.filter(({ after }) => after === undefined).length
+  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted`
+}
+
+/** Escapes the bytes of a binary key as `\xff`. */
+export function describeKey(key: ByteString): string {
+  const hex = (byte: string) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
+  return escapeControls(toText(key) ?? key.replace(/[^ -~]/g, hex))
+}
+
+function describeValue(value: ByteString, from = 0): string {
+  const text = toText(value)
+  if (text === undefined) return `(binary, ${counted(value.length, 'byte')})`
+  return quote(from > 0 ? `...${text.slice(from)}` : text)
+}

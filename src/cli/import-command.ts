@@ -1,0 +1,147 @@
+import { createReadStream } from 'node:fs'
+import { configurationError, messageOf } from '../base/errors.js'
+import { excerpt, quote } from '../base/quoting.js'
+import {
+  defaultTransactionLimits,
+  fromText,
+  ImportError,
+  type ImportFile,
+  importLimits,
+  planImport,
+  pruningPrefix,
+  readImportFile,
+  type StoredEntry,
+  type TransactionLimits,
+} from '../transfer/index.js'
+import { applyImport, limitAdvice } from './apply-import.js'
+import { stopSignal, withStore } from './client-flags.js'
+import type { Subcommand } from './command-definition.js'
+import { countChanges, printDiff } from './diff-printing.js'
+import { counted, drained, printLine, printProblem } from './printing.js'
+import { ProgressLine } from './progress-line.js'
+import type { CommandProcess } from './serve.js'
+import { readKeys, readPrefix, type TransferStore } from './stored-entries.js'
+
+/** Runs `metastore import`. */
+export async function runImport(command: Subcommand, process: CommandProcess): Promise<void> {
+  const run = new ImportRun(command, process)
+  try {
+    const file = await run.readFile()
+    await withStore(command, process, (store) => run.load(file, store))
+  } catch (error) {
+    if (error instanceof ImportError) throw new Error(`${run.source}: ${error.message}`)
+    const advice = limitAdvice(error)
+    throw advice === '' ? error : new Error(messageOf(error) + advice)
+  } finally {
+    run.progress.clear()
+  }
+}
+
+class ImportRun {
+  readonly progress: ProgressLine
+  readonly #path: string
+  readonly #flags: Subcommand['flags']
+  readonly #process: CommandProcess
+  readonly #limits: TransactionLimits
+
+  constructor({ operands: [path = ''], flags }: Subcommand, process: CommandProcess) {
+    this.progress = new ProgressLine(process.stderr)
+    this.#path = path
+    this.#flags = flags
+    this.#process = process
+    this.#limits = {
+      maxOperations: this.#limit('max-txn-ops', defaultTransactionLimits.maxOperations),
+      maxBytes: this.#limit('max-request-bytes', defaultTransactionLimits.maxBytes),
+    }
+  }
+
+  get source(): string {
+    return this.#path === '-' ? 'standard input' : excerpt(this.#path)
+  }
+
+  async readFile(): Promise<ImportFile> {
+    const [format, prefix] = [this.#flags.get('format'), this.#flags.get('prefix')]
+    if (format !== undefined && format !== 'json' && format !== 'yaml' && format !== 'env') {
+      throw configurationError(`--format must be json, yaml or env, not ${quote(format)}`)
+    }
+    const bytes = await this.#readBytes()
+    this.progress.show(`parsing ${this.source}`)
+    const options = { name: this.#path, format, prefix: prefix && fromText(prefix) } as const
+    const file = await readImportFile(bytes, options)
+    // An unset shell variable must not select every key.
+    if (this.#flags.has('prune') && (file.prefix === undefined || prefix === '')) {
+      throw configurationError('--prune needs a non-empty --prefix, or an export without --prefix')
+    }
+    for (const warning of file.warnings) this.#warn(warning)
+    return file
+  }
+
+  async load(file: ImportFile, store: TransferStore): Promise<void> {
+    const { stdout } = this.#process
+    const limits = this.#limits
+    const prefix = this.#flags.has('prune') ? pruningPrefix(file) : undefined
+    const keys = file.entries.map(({ key }) => key)
+    const pages = prefix === undefined ? readKeys(store, keys, limits) : readPrefix(store, prefix)
+    const current: StoredEntry[] = []
+    let [revision, pageCount] = [0, 0]
+    for await (const page of pages) {
+      for (const entry of page.entries) current.push(entry)
+      revision = page.revision
+      const read = prefix === undefined ? ++pageCount * limits.maxOperations : current.length
+      this.progress.show(`comparing: ${counted(Math.min(read, keys.length), 'key')}`)
+    }
+    const plan = planImport(file, current, { prune: prefix !== undefined, limits })
+    const { changes, batches } = plan
+    if (batches.length > 1) {
+      this.#warn(
+        `this import is not atomic: ${counted(changes.length, 'change')} need ${batches.length} transactions ` +
+          `of at most ${counted(limits.maxOperations, 'operation')} and ${limits.maxBytes} bytes`,
+      )
+    }
+    let summary = `${countChanges(changes)}, ${plan.unchanged} unchanged`
+    if (this.#flags.has('dry-run')) {
+      this.progress.clear()
+      await printDiff(changes, this.#process)
+      summary += ' (dry run: nothing was written)'
+    } else if (changes.length > 0) {
+      const written = await applyImport(store, plan, {
+        limits,
+        pruned: prefix === undefined ? undefined : { prefix, revision },
+        signal: stopSignal(this.#process),
+        onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
+      })
+      summary += ` (revision ${written})`
+    }
+    this.progress.clear()
+    printLine(stdout, summary)
+    await drained(stdout)
+  }
+
+  /** Stops just past the size limit, which the parser then reports. */
+  async #readBytes(): Promise<Buffer> {
+    const chunks: Buffer[] = []
+    let length = 0
+    try {
+      const input = this.#path === '-' ? this.#process.stdin : createReadStream(this.#path)
+      for await (const chunk of input) {
+        chunks.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk)
+        length += chunk.length
+        if (length > importLimits.bytes) break
+      }
+    } catch (error) {
+      throw new ImportError(messageOf(error))
+    }
+    return Buffer.concat(chunks)
+  }
+
+  #limit(name: string, fallback: number): number {
+    const value = Number(this.#flags.get(name) ?? fallback)
+    if (Number.isSafeInteger(value) && value > 0) return value
+    throw configurationError(`--${name} must be a positive integer`)
+  }
+
+  #warn(message: string): void {
+    this.progress.clear()
+    printProblem(this.#process.stderr, message)
+  }
+}
