@@ -1,0 +1,153 @@
+import { EventEmitter } from 'node:events'
+import { Readable } from 'node:stream'
+import { expect, onTestFinished, test } from 'vitest'
+import { applyImport } from '../../src/cli/apply-import.js'
+import { runCommand } from '../../src/cli/command.js'
+import { describeChange } from '../../src/cli/diff-printing.js'
+import { readPrefix } from '../../src/cli/stored-entries.js'
+import { connectStore } from '../../src/client/index.js'
+import { defaultTransactionLimits, planImport, readImportFile } from '../../src/transfer/index.js'
+import { createMetastore } from '../support/embedded-server.js'
+
+async function start(options = {}) {
+  const server = await createMetastore(options)
+  const store = connectStore(server.endpoints, {})
+  onTestFinished(async () => {
+    store.close()
+    await server[Symbol.asyncDispose]()
+  })
+  const run = async (words: string, input = '', isTTY = false) => {
+    const result = { code: 0, out: '', err: '' }
+    const process = Object.assign(new EventEmitter(), {
+      argv: ['node', 'metastore', ...words.split(' '), '--endpoints', server.endpoints.join()],
+      env: {},
+      stdin: Readable.from([Buffer.from(input)]),
+      stdout: { write: (text: string) => (result.out += text) },
+      stderr: { write: (text: string) => (result.err += text), isTTY },
+    })
+    result.code = await runCommand(process as never)
+    return result
+  }
+  const put = (key: string, value: string, lease = 0n) =>
+    store.put({ key: Buffer.from(key, 'latin1'), value: Buffer.from(value, 'latin1'), lease })
+  const stored = async (prefix = '') => {
+    const all = []
+    for await (const { entries } of readPrefix(store, prefix)) all.push(...entries)
+    return all
+  }
+  const values = async (prefix = '') =>
+    Object.fromEntries((await stored(prefix)).map(({ key, value }) => [key, value]))
+  return { store, run, put, stored, values }
+}
+
+test('copies a prefix through an export in either format', async () => {
+  const { run, put, values } = await start()
+  await put('a/\xff', '\0\xfe')
+  await put('a/text', 'x\r\n')
+  for (const format of ['json', 'yaml']) {
+    const { out } = await run(`export a/ --format ${format}`)
+    expect((await run('import - --prune', out)).out).toContain('0 deleted, 2 unchanged\n')
+    await run(`import - --prefix ${format}/`, out)
+    expect(await values(format)).toEqual({
+      [`${format}/\xff`]: '\0\xfe',
+      [`${format}/text`]: 'x\r\n',
+    })
+  }
+})
+
+test('previews, then applies one transaction that keeps leases and unchanged keys', async () => {
+  const { store, run, put, stored } = await start()
+  await store.leaseGrant({ id: 7n, ttl: 100 })
+  await put('a/same', '1')
+  await put('a/leased', '1', 7n)
+  await put('a/old', '1')
+  await put('b', '1')
+  const file = 'same=1\nleased=2\nnew=3'
+  expect((await run('import - --prefix a/ --prune --dry-run', file)).out).toBe(
+    '~ a/leased = "1" -> "2" (leased)\n+ a/new = "3"\n- a/old = "1"\n' +
+      '1 added, 1 changed, 1 deleted, 1 unchanged (dry run: nothing was written)\n',
+  )
+  expect(await run('import - --prefix a/ --prune', file)).toEqual({
+    code: 0,
+    out: '1 added, 1 changed, 1 deleted, 1 unchanged (revision 6)\n',
+    err: '',
+  })
+  expect(await stored()).toMatchObject([
+    { key: 'a/leased', value: '2', modRevision: 6, isLeased: true },
+    { key: 'a/new', modRevision: 6 },
+    { key: 'a/same', modRevision: 2 },
+    { key: 'b' },
+  ])
+})
+
+test('changes nothing if the file is bad, empty or too large for the server', async () => {
+  const { run, put, values } = await start({ maxRequestBytes: 2000 })
+  await put('a/x', '1')
+  const large = `A=1\nB=${'x'.repeat(3000)}`
+  const partial = '{"header":{"revision":1},"kvs":[{"key":"eA==","value":"eA=="}],"more":true}'
+  for (const [flags, file, problem] of [
+    ['--prefix a/', 'A=1\nB', 'standard input: line 2: expected NAME=value'],
+    ['--prefix a/ --prune', '', 'the file is empty'],
+    ['--prefix a/ --prune', '{}', 'pruning would delete everything under "a/"'],
+    ['--prefix a/ --prune', partial, 'only part of its range'],
+    ['--prune', 'A=1', '--prune needs a non-empty --prefix'],
+    ['--prune --prefix=', 'A=1', '--prefix'],
+    ['--max-request-bytes 2000', large, 'line 2: "B" needs a request of'],
+    ['--max-txn-ops 1', large, "set --max-request-bytes to the server's limit"],
+  ] as const) {
+    const { code, err } = await run(`import - ${flags}`, file)
+    expect([code > 0, err]).toEqual([true, expect.stringContaining(problem)])
+  }
+  expect(await values()).toEqual({ 'a/x': '1' })
+})
+
+test('warns before it uses several transactions, and shows progress on a terminal', async () => {
+  const { run, stored } = await start()
+  const file = Array.from({ length: 130 }, (_, n) => `K${n}=1`).join('\n')
+  const { err } = await run('import -', file, true)
+  expect(err).toMatch(/not atomic: 130 changes need 2 transactions.*importing: 128 of 130/s)
+  expect(await stored()).toHaveLength(130)
+  expect((await run('export K', '', true)).err).toContain('exporting: 130 keys')
+})
+
+test('neither exports nor prunes topic metadata', async () => {
+  const { run, put, values } = await start()
+  await put('__metastore/x', '1')
+  await put('_a', '1')
+  const { out, err } = await run('export _')
+  expect(JSON.parse(out).entries).toEqual([{ key: '_a', value: '1' }])
+  expect(err).toContain('skipped 1 key under __metastore/')
+  await run('import - --prune', out)
+  expect(await values()).toEqual({ '__metastore/x': '1', _a: '1' })
+})
+
+test.each([
+  ['a/changed', false, 'a/changed'],
+  ['a/same', false, 'a key'],
+  ['a/new', true, 'a key'],
+])('applies nothing after a concurrent write to %s', async (key, prune, named) => {
+  const { store, put, stored, values } = await start()
+  await put('a/same', '1')
+  const file = await readImportFile(Buffer.from('same=1\nchanged=2\nmore=3'), { prefix: 'a/' })
+  const plan = planImport(file, await stored(), { prune })
+  await put(key, 'theirs')
+  const applying = applyImport(store, plan, {
+    limits: defaultTransactionLimits,
+    pruned: prune ? { prefix: 'a/', revision: 2 } : undefined,
+    signal: new AbortController().signal,
+    onProgress() {},
+  })
+  await expect(applying).rejects.toThrow(`changed ${named} during the import\nnothing was imported`)
+  expect(await values()).toEqual({ 'a/same': '1', [key]: 'theirs' })
+})
+
+test('a diff line shows where long values differ, and escapes control characters', () => {
+  const common = 'x'.repeat(500)
+  const before = { key: '', value: `${common}1`, modRevision: 1, isLeased: false }
+  expect(describeChange({ key: 'a\n', before, after: `${common}2` })).toMatch(
+    /^~ a\\n = "\.{3}x{40}1" -> "\.{3}x{40}2"$/,
+  )
+  expect(describeChange({ key: '\x1b\xff', before: undefined, after: '\x1b[2J' })).toBe(
+    '+ \\x1b\\xff = (binary, 4 bytes)',
+  )
+})

@@ -1,0 +1,139 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { ExportWriter, fromText, readImportFile } from '../../src/transfer/index.js'
+
+async function read(content: string | Buffer, options = {}) {
+  const { entries } = await readImportFile(Buffer.from(content), options)
+  return Object.fromEntries(entries.map(({ key, value }) => [key, value]))
+}
+
+function exported(format: 'json' | 'yaml', prefix: string, pairs: [string, string][]) {
+  const writer = new ExportWriter(format)
+  const entries = pairs.map(([key, value]) => writer.entry({ key, value, isLeased: false }))
+  return writer.start(prefix, 7) + entries.join('') + writer.end()
+}
+
+const etcdctl = (rest: string) =>
+  `{"header":{"cluster_id":14841639068965178418,"revision":5,"raft_term":2},${rest}}`
+const kvs = '"kvs":[{"key":"YS94","value":"/wA=","lease":7587},{"key":"YS95"}]'
+
+test.each([
+  ['{"a":1.10,"b":12345678901234567890,"c":1E3}', { a: '1.10', b: '12345678901234567890', c: '1E3' }],
+  ['{"a":{"b":null,"c":{},"d":[1.0, "x", {"e":null}]}}', { 'a/b': '', 'a/c': '{}', 'a/d': '[1.0,"x",{"e":null}]' }],
+  ['// note\n{"a":true,}', { a: 'true' }],
+  ['{"header":{"revision":1},"title":"x"}', { 'header/revision': '1', title: 'x' }],
+  ['{"__proto__":{"a":"\ufffd"}}', { '__proto__/a': fromText('\ufffd') }],
+  ['a: 007\nb: no\nc: 2024-01-02\nd: 1.10\n0x1F: True', { a: '007', b: 'no', c: '2024-01-02', d: '1.10', '0x1F': 'True' }],
+  ['%YAML 1.1\n---\na: no\nb: 1:30\n---\n', { a: 'no', b: '1:30' }],
+  ['a:\nb: ~\nc: "null"\nd: !!str null\ne: !!binary /wA=', { a: '', b: '', c: 'null', d: 'null', e: '\xff\0' }],
+  ['a: [007, 1.10, no, true, ~, "1"]\nb: |\n  x\n  y\n', { a: '["007",1.10,"no",true,null,"1"]', b: 'x\ny\n' }],
+  ['a: &a {x: 1, y: 2}\nb:\n  y: 3\n  <<: *a\nc: *a', { 'a/x': '1', 'a/y': '2', 'b/x': '1', 'b/y': '3', 'c/x': '1', 'c/y': '2' }],
+  ['# note\nexport A = 007 # note\nB=#fff\nC=\nD=a=b#c\nE=$A', { A: '007', B: '#fff', C: '', D: 'a=b#c', E: '$A' }],
+  ['A="x\\n\\"#\\d" # note\nB=\'x\\n\n y\'\nC=it\'s', { A: 'x\n"#\\d', B: 'x\\n\n y', C: "it's" }],
+  [etcdctl(`${kvs},"count":2`), { 'a/x': '\xff\0', 'a/y': '' }],
+])('reads %j', async (content, expected) => {
+  expect(await read(content)).toEqual(expected)
+})
+
+test.each([
+  ['', 'the file is empty'],
+  ['\ufeff# nothing\n\n', 'the file is empty'],
+  ['---\n', 'the file is empty'],
+  ['[1]', 'line 1: expected keys with values, found an array'],
+  ['hello', 'line 1: expected keys with values, found a single value'],
+  ['{"a":1,\n"a":2}', 'line 2: duplicate key "a", first set at line 1'],
+  ['{"a/b":1,\n"a":{"b":2}}', 'line 2: duplicate key "a/b", first set at line 1'],
+  ['{"a":1\n"b":2}', 'line 2: invalid JSON: expected ","'],
+  ['{\n"a":007}', 'line 2: invalid JSON'],
+  ['{\n"a":1\n', 'line 2: invalid JSON: expected "}", but the file ends here'],
+  ['{"a":1}\n{"b":2}', 'line 2: invalid JSON: expected the end of the file'],
+  ['{"":1}', 'line 1: the key is empty'],
+  ['{"a":"\\ud800"}', 'unpaired surrogate'],
+  ['a: 1\n"a": 2', 'line 2: duplicate key "a"'],
+  ['a: 1\n---\nb: 2', 'line 3: a second YAML document'],
+  ['a: 1\nb: "x\n', 'line 2: invalid YAML'],
+  ['a: 1\nb', 'line 2: invalid YAML'],
+  ['a: 1\nb: *c', 'line 2: the alias *c has no anchor'],
+  ['a: &a\n  b: *a', 'line 2: the alias *a refers to itself'],
+  ['a: 1\nb: !secret', 'line 2: unsupported YAML tag !secret'],
+  ['a: 1\nb: &secret', 'line 2: an anchor has no value'],
+  ['a: {{ name }}', 'line 1: a key must be text'],
+  ['A=1\noops\n', 'line 2: expected NAME=value, found "oops"'],
+  ['A="1\n2"\nB=1\nA=3', 'line 4: duplicate key "A", first set at line 1'],
+  ['A=1\nB="x\nC=2', 'line 2: the quote after "B=" is never closed'],
+  ['A="x\nB="y"', 'line 1: the value of "A" has text after its closing quote at line 2'],
+  [etcdctl('"kvs":[\n{"key":"YS9","value":""}]'), 'line 2: "YS9" is not valid base64'],
+  [etcdctl('"kvs":[{"key":"YS94"},{"key":"YS95"}]'), '--keys-only'],
+  ['{"metastoreExport":2}', 'unsupported export version "2"'],
+  [exported('json', 'a/', [['b', '']]), 'line 6: the key "b" is outside the exported prefix'],
+  [exported('json', '', [['b', '']]).replace('value', 'vaule'), 'line 6: unknown field "vaule"'],
+])('rejects %j', async (content, problem) => {
+  await expect(read(content)).rejects.toThrow(problem)
+})
+
+test.each([
+  ['deep JSON', '{"a":'.repeat(100_000), '64 levels'],
+  ['deep YAML', `a: ${'['.repeat(100_000)}`, '64 levels'],
+  ['a legacy code page', Buffer.from('A=1\nB=café', 'latin1'), 'line 2: invalid character encoding'],
+])('rejects %s', async (_, content, problem) => {
+  await expect(read(content)).rejects.toThrow(problem)
+})
+
+test.each(['{\n"a": "é\\nb"\n}\n', 'a: |-\n  é\n  b\n', 'a="é\nb"\n'])(
+  'reads %j as Windows saves it',
+  async (content) => {
+    const windows = `\ufeff${content.replaceAll('\n', '\r\n')}`
+    for (const bytes of [Buffer.from(windows), Buffer.from(windows, 'utf16le')]) {
+      expect(await read(bytes)).toEqual({ a: fromText('é\nb') })
+    }
+  },
+)
+
+test('takes the format from the option, then the name, then the content', async () => {
+  expect(await read('a=b: c')).toEqual({ a: 'b: c' })
+  expect(await read('a=b: c', { name: 'x.YML' })).toEqual({ 'a=b': 'c' })
+  expect(await read('a=b: c', { name: 'x.yml', format: 'env' })).toEqual({ a: 'b: c' })
+  await expect(read('a: b', { name: '.env.local' })).rejects.toThrow('expected NAME=value')
+})
+
+test('places keys under the prefix', async () => {
+  const keys = async (content: string, prefix: string) => Object.keys(await read(content, { prefix }))
+  expect(await keys('a: {x: 1}', 'a/')).toEqual(['a/a/x'])
+  expect(await keys(exported('json', 'a/', [['a/x', '']]), 'b/')).toEqual(['b/x'])
+  expect(await keys(etcdctl(kvs), 'b/')).toEqual(['b/a/x', 'b/a/y'])
+  expect(await keys(etcdctl(kvs), 'a/')).toEqual(['a/x', 'a/y'])
+  expect(await keys('__metastore: {x: 1}\na: 1', '')).toEqual(['a'])
+})
+
+describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
+  test('restores any bytes', async () => {
+    const bytes = fc.oneof(
+      fc.uint8Array().map((array) => Buffer.from(array).toString('latin1')),
+      fc.string({ unit: 'binary' }).map(fromText),
+      fc.constantFrom('\ufeff', '\ufffd', '\r\n', '\x85', '\u2028', ' # ', 'null').map(fromText),
+    )
+    const pairs = fc.uniqueArray(fc.tuple(bytes.map((key) => `${key}k`), bytes), { selector: ([key]) => key })
+    await fc.assert(
+      fc.asyncProperty(pairs, async (all) => {
+        expect(await read(exported(format, '', all))).toEqual(Object.fromEntries(all))
+      }),
+      { numRuns: 30 },
+    )
+  })
+
+  test('is readable by other parsers', () => {
+    const text = exported(format, '', [[fromText('é'), '1'], ['\xff', '\0']])
+    expect((format === 'json' ? JSON.parse(text) : parse(text)).entries).toEqual([
+      { key: 'é', value: '1' },
+      { keyBase64: '/w==', valueBase64: 'AA==' },
+    ])
+  })
+
+  test('is rejected wherever it is cut', async () => {
+    const text = exported(format, 'a', [['ab', 'c']]).trimEnd()
+    for (let length = 0; length < text.length; length++) {
+      await expect(read(text.slice(0, length))).rejects.toMatchObject({ name: 'ImportError' })
+    }
+  })
+})
