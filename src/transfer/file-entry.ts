@@ -28,6 +28,9 @@ export const importLimits = {
   /** Scalars, objects and arrays, with aliases expanded. An exported key takes up to four. */
   nodes: 5_000_000,
   depth: 64,
+  /** V8 hashes longer strings by their length alone, so a map of many takes quadratic time. */
+  nameLength: 16_000,
+  longKeys: 100,
 } as const
 
 /** Counts something in a file and rejects the file at the limit. */

@@ -135,12 +135,14 @@ function place(
 ): ImportFile {
   const keys = new Allowance(importLimits.keys, 'keys')
   const bytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
+  const longKeys = new Allowance(importLimits.longKeys, `keys longer than ${importLimits.nameLength} bytes`)
   const entries = new Map<ByteString, FileEntry>()
   let skipped = 0
   for (const { key: original, value, line } of source) {
     const key = replacement + original.slice(replaced.length)
     keys.use(1, line)
     bytes.use(key.length + value.length, line)
+    if (key.length > importLimits.nameLength) longKeys.use(1, line)
     if (key === '') throw new ImportError('the key is empty', line)
     const first = entries.get(key)
     if (first !== undefined) {

@@ -106,10 +106,10 @@ class Converter {
       const line = this.#lineAt(pair.key.range[0])
       const name = this.convert(pair.key, depth + 1)
       if (name.kind === 'list' || name.kind === 'mapping' || name.kind === 'binary') {
-        throw new ImportError('a key must be text; quote a value such as "{{ name }}"', line)
+        throw new ImportError('a key must be text', line)
       }
       if (pair.value === null) {
-        throw new ImportError(`expected ": " and a value after ${excerpt(name.text)}`, line)
+        throw new ImportError(`the key ${excerpt(name.text)} has no value; quote a value that starts with "{"`, line)
       }
       const value = this.convert(pair.value, depth + 1)
       if (name.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {

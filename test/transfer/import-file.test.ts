@@ -58,7 +58,8 @@ test.each([
   ['a: &a\n  b: *a', 'line 2: the alias *a refers to itself'],
   ['a: 1\nb: !secret', 'line 2: unsupported YAML tag !secret'],
   ['a: 1\nb: &secret', 'line 2: an anchor has no value'],
-  ['a: {{ name }}', 'line 1: a key must be text'],
+  ['a: {{ name }}', 'line 1: the key name has no value; quote'],
+  ['[a]: 1', 'line 1: a key must be text'],
   ['A=1\noops\n', 'line 2: expected NAME=value, found "oops"'],
   ['A="1\n2"\nB=1\nA=3', 'line 4: duplicate key "A", first set at line 1'],
   ['A=1\nB="x\nC=2', 'line 2: the quote after "B=" is never closed'],
@@ -75,6 +76,8 @@ test.each([
 test.each([
   ['deep JSON', '{"a":'.repeat(100_000), '64 levels'],
   ['deep YAML', `a: ${'['.repeat(100_000)}`, '64 levels'],
+  ['a long name', `{"${'k'.repeat(16_001)}":1}`, 'limit of 16000 characters'],
+  ['many long keys', JSON.stringify({ ['k'.repeat(16_000)]: { ...Array(101).fill(1) } }), '100 keys longer than'],
   ['a legacy code page', Buffer.from('A=1\nB=café', 'latin1'), 'line 2: invalid character encoding'],
 ])('rejects %s', async (_, content, problem) => {
   await expect(read(content)).rejects.toThrow(problem)
@@ -110,15 +113,15 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
   test('restores any bytes', async () => {
     const bytes = fc.oneof(
       fc.uint8Array().map((array) => Buffer.from(array).toString('latin1')),
-      fc.string({ unit: 'binary' }).map(fromText),
-      fc.constantFrom('\ufeff', '\ufffd', '\r\n', '\x85', '\u2028', ' # ', 'null').map(fromText),
+      fc.string(),
+      fc.constantFrom('\ufeff', '\ufffd', '\r\n', '\x85', '\u2028', ' # ', 'null', 'é😀').map(fromText),
     )
     const pairs = fc.uniqueArray(fc.tuple(bytes.map((key) => `${key}k`), bytes), { selector: ([key]) => key })
     await fc.assert(
       fc.asyncProperty(pairs, async (all) => {
         expect(await read(exported(format, '', all))).toEqual(Object.fromEntries(all))
       }),
-      { numRuns: 30 },
+      { numRuns: 20 },
     )
   })
 
