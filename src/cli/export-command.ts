@@ -63,7 +63,8 @@ async function write(
   const end = writer.end()
   stdout.write(end)
   await drained(stdout)
-  if (skipped > 0) printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
+  if (skipped > 0)
+    printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
   else if (keys === 0) printProblem(stderr, `no keys start with ${quote(prefixText)}`)
   if (!fitsImport(format, keys, bytes + end.length)) {
     const advice = format === 'yaml' ? 'JSON or narrower prefixes' : 'narrower prefixes'

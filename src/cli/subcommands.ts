@@ -3,6 +3,7 @@ import { type CommandDefinition, clientFlags, connectionFlags, flag } from './co
 import { keyCommands } from './key-definitions.js'
 import { serverFlags } from './server-flags.js'
 import { topicCommands, topicName } from './topic-verbs.js'
+import { transferCommands } from './transfer-definitions.js'
 
 const file = ['<file>', 'File name'] as const
 const fileKinds =

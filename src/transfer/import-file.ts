@@ -135,7 +135,10 @@ function place(
 ): ImportFile {
   const keys = new Allowance(importLimits.keys, 'keys')
   const bytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
-  const longKeys = new Allowance(importLimits.longKeys, `keys longer than ${importLimits.nameLength} bytes`)
+  const longKeys = new Allowance(
+    importLimits.longKeys,
+    `keys longer than ${importLimits.nameLength} bytes`,
+  )
   const entries = new Map<ByteString, FileEntry>()
   let skipped = 0
   for (const { key: original, value, line } of source) {

@@ -34,7 +34,10 @@ export type Tree = Scalar | List | Mapping
 
 export function addField({ fields }: Mapping, name: string, field: Field): void {
   if (name.length > importLimits.nameLength) {
-    throw new ImportError(`a name exceeds the limit of ${importLimits.nameLength} characters`, field.line)
+    throw new ImportError(
+      `a name exceeds the limit of ${importLimits.nameLength} characters`,
+      field.line,
+    )
   }
   const first = fields.get(name)
   if (first !== undefined) {

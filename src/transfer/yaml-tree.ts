@@ -109,7 +109,10 @@ class Converter {
         throw new ImportError('a key must be text', line)
       }
       if (pair.value === null) {
-        throw new ImportError(`the key ${excerpt(name.text)} has no value; quote a value that starts with "{"`, line)
+        throw new ImportError(
+          `the key ${excerpt(name.text)} has no value; quote a value that starts with "{"`,
+          line,
+        )
       }
       const value = this.convert(pair.value, depth + 1)
       if (name.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {

@@ -19,17 +19,38 @@ const etcdctl = (rest: string) =>
 const kvs = '"kvs":[{"key":"YS94","value":"/wA=","lease":7587},{"key":"YS95"}]'
 
 test.each([
-  ['{"a":1.10,"b":12345678901234567890,"c":1E3}', { a: '1.10', b: '12345678901234567890', c: '1E3' }],
-  ['{"a":{"b":null,"c":{},"d":[1.0, "x", {"e":null}]}}', { 'a/b': '', 'a/c': '{}', 'a/d': '[1.0,"x",{"e":null}]' }],
+  [
+    '{"a":1.10,"b":12345678901234567890,"c":1E3}',
+    { a: '1.10', b: '12345678901234567890', c: '1E3' },
+  ],
+  [
+    '{"a":{"b":null,"c":{},"d":[1.0, "x", {"e":null}]}}',
+    { 'a/b': '', 'a/c': '{}', 'a/d': '[1.0,"x",{"e":null}]' },
+  ],
   ['// note\n{"a":true,}', { a: 'true' }],
   ['{"header":{"revision":1},"title":"x"}', { 'header/revision': '1', title: 'x' }],
   ['{"__proto__":{"a":"\ufffd"}}', { '__proto__/a': fromText('\ufffd') }],
-  ['a: 007\nb: no\nc: 2024-01-02\nd: 1.10\n0x1F: True', { a: '007', b: 'no', c: '2024-01-02', d: '1.10', '0x1F': 'True' }],
+  [
+    'a: 007\nb: no\nc: 2024-01-02\nd: 1.10\n0x1F: True',
+    { a: '007', b: 'no', c: '2024-01-02', d: '1.10', '0x1F': 'True' },
+  ],
   ['%YAML 1.1\n---\na: no\nb: 1:30\n---\n', { a: 'no', b: '1:30' }],
-  ['a:\nb: ~\nc: "null"\nd: !!str null\ne: !!binary /wA=', { a: '', b: '', c: 'null', d: 'null', e: '\xff\0' }],
-  ['a: [007, 1.10, no, true, ~, "1"]\nb: |\n  x\n  y\n', { a: '["007",1.10,"no",true,null,"1"]', b: 'x\ny\n' }],
-  ['a: &a {x: 1, y: 2}\nb:\n  y: 3\n  <<: *a\nc: *a', { 'a/x': '1', 'a/y': '2', 'b/x': '1', 'b/y': '3', 'c/x': '1', 'c/y': '2' }],
-  ['# note\nexport A = 007 # note\nB=#fff\nC=\nD=a=b#c\nE=$A', { A: '007', B: '#fff', C: '', D: 'a=b#c', E: '$A' }],
+  [
+    'a:\nb: ~\nc: "null"\nd: !!str null\ne: !!binary /wA=',
+    { a: '', b: '', c: 'null', d: 'null', e: '\xff\0' },
+  ],
+  [
+    'a: [007, 1.10, no, true, ~, "1"]\nb: |\n  x\n  y\n',
+    { a: '["007",1.10,"no",true,null,"1"]', b: 'x\ny\n' },
+  ],
+  [
+    'a: &a {x: 1, y: 2}\nb:\n  y: 3\n  <<: *a\nc: *a',
+    { 'a/x': '1', 'a/y': '2', 'b/x': '1', 'b/y': '3', 'c/x': '1', 'c/y': '2' },
+  ],
+  [
+    '# note\nexport A = 007 # note\nB=#fff\nC=\nD=a=b#c\nE=$A',
+    { A: '007', B: '#fff', C: '', D: 'a=b#c', E: '$A' },
+  ],
   ['A="x\\n\\"#\\d" # note\nB=\'x\\n\n y\'\nC=it\'s', { A: 'x\n"#\\d', B: 'x\\n\n y', C: "it's" }],
   [etcdctl(`${kvs},"count":2`), { 'a/x': '\xff\0', 'a/y': '' }],
 ])('reads %j', async (content, expected) => {
@@ -77,8 +98,16 @@ test.each([
   ['deep JSON', '{"a":'.repeat(100_000), '64 levels'],
   ['deep YAML', `a: ${'['.repeat(100_000)}`, '64 levels'],
   ['a long name', `{"${'k'.repeat(16_001)}":1}`, 'limit of 16000 characters'],
-  ['many long keys', JSON.stringify({ ['k'.repeat(16_000)]: { ...Array(101).fill(1) } }), '100 keys longer than'],
-  ['a legacy code page', Buffer.from('A=1\nB=café', 'latin1'), 'line 2: invalid character encoding'],
+  [
+    'many long keys',
+    JSON.stringify({ ['k'.repeat(16_000)]: { ...Array(101).fill(1) } }),
+    '100 keys longer than',
+  ],
+  [
+    'a legacy code page',
+    Buffer.from('A=1\nB=café', 'latin1'),
+    'line 2: invalid character encoding',
+  ],
 ])('rejects %s', async (_, content, problem) => {
   await expect(read(content)).rejects.toThrow(problem)
 })
@@ -101,7 +130,8 @@ test('takes the format from the option, then the name, then the content', async 
 })
 
 test('places keys under the prefix', async () => {
-  const keys = async (content: string, prefix: string) => Object.keys(await read(content, { prefix }))
+  const keys = async (content: string, prefix: string) =>
+    Object.keys(await read(content, { prefix }))
   expect(await keys('a: {x: 1}', 'a/')).toEqual(['a/a/x'])
   expect(await keys(exported('json', 'a/', [['a/x', '']]), 'b/')).toEqual(['b/x'])
   expect(await keys(etcdctl(kvs), 'b/')).toEqual(['b/a/x', 'b/a/y'])
@@ -114,9 +144,17 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
     const bytes = fc.oneof(
       fc.uint8Array().map((array) => Buffer.from(array).toString('latin1')),
       fc.string(),
-      fc.constantFrom('\ufeff', '\ufffd', '\r\n', '\x85', '\u2028', ' # ', 'null', 'é😀').map(fromText),
+      fc
+        .constantFrom('\ufeff', '\ufffd', '\r\n', '\x85', '\u2028', ' # ', 'null', 'é😀')
+        .map(fromText),
     )
-    const pairs = fc.uniqueArray(fc.tuple(bytes.map((key) => `${key}k`), bytes), { selector: ([key]) => key })
+    const pairs = fc.uniqueArray(
+      fc.tuple(
+        bytes.map((key) => `${key}k`),
+        bytes,
+      ),
+      { selector: ([key]) => key },
+    )
     await fc.assert(
       fc.asyncProperty(pairs, async (all) => {
         expect(await read(exported(format, '', all))).toEqual(Object.fromEntries(all))
@@ -126,7 +164,10 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
   })
 
   test('is readable by other parsers', () => {
-    const text = exported(format, '', [[fromText('é'), '1'], ['\xff', '\0']])
+    const text = exported(format, '', [
+      [fromText('é'), '1'],
+      ['\xff', '\0'],
+    ])
     expect((format === 'json' ? JSON.parse(text) : parse(text)).entries).toEqual([
       { key: 'é', value: '1' },
       { keyBase64: '/w==', valueBase64: 'AA==' },
