@@ -45,7 +45,7 @@ export async function applyImport(
     for (const batch of batches) {
       if (options.signal.aborted) throw options.signal.reason
       const request = transactionOf(batch)
-      if (batches.length === 1) guardRest(request, plan, options)
+      if (batches.length === 1) request.compare = withSpareGuards(request, plan, options)
       isInDoubt = true
       const { succeeded, header } = await store.txn(request)
       isInDoubt = false
@@ -92,8 +92,8 @@ async function probeLimits(store: TransferStore, batches: ImportPlan['batches'])
   const bytesOf = ({ key, after = '' }: Change) => 2 * key.length + after.length
   for (const batch of new Set([largestBy(() => 1), largestBy(bytesOf)])) {
     const { compare, success } = transactionOf(batch)
-    compare[0] = hasRevision(batch[0]?.key ?? '', Number.MAX_SAFE_INTEGER)
-    await store.txn({ compare, success }, { repeatable: true })
+    const never = hasRevision(batch[0]?.key ?? '', Number.MAX_SAFE_INTEGER)
+    await store.txn({ compare: compare.with(0, never), success }, { repeatable: true })
   }
 }
 
@@ -115,7 +115,12 @@ function transactionOf(batch: readonly Change[]): TxnRequest {
  * Uses a transaction's spare room to guard what it does not write. Otherwise two concurrent
  * imports could leave a mix of both files.
  */
-function guardRest(request: TxnRequest, plan: ImportPlan, { limits, pruned }: ApplyOptions): void {
+function withSpareGuards(
+  request: TxnRequest,
+  plan: ImportPlan,
+  { limits, pruned }: ApplyOptions,
+): Compare[] {
+  const compare = [...request.compare]
   const guards = plan.unchangedEntries
     .slice(0, limits.maxOperations)
     .map(({ key, modRevision }) => hasRevision(key, modRevision))
@@ -132,9 +137,10 @@ function guardRest(request: TxnRequest, plan: ImportPlan, { limits, pruned }: Ap
   let bytes = TxnRequest.encode(request).length + overheadBytes.request
   for (const guard of guards) {
     bytes += guard.key.length + guard.rangeEnd.length + overheadBytes.compare
-    if (request.compare.length === limits.maxOperations || bytes > limits.maxBytes) return
-    request.compare.push(guard)
+    if (compare.length === limits.maxOperations || bytes > limits.maxBytes) break
+    compare.push(guard)
   }
+  return compare
 }
 
 function hasRevision(key: ByteString, modRevision: number): Compare {

@@ -80,7 +80,7 @@ test.each([
   ['a: 1\nb: !secret', 'line 2: unsupported YAML tag !secret'],
   ['a: 1\nb: &secret', 'line 2: an anchor has no value'],
   ['a: {{ name }}', 'line 1: the key name has no value; quote'],
-  ['[a]: 1', 'line 1: a key must be text'],
+  ['---\n[a]: 1', 'line 2: a key must be text'],
   ['A=1\noops\n', 'line 2: expected NAME=value, found "oops"'],
   ['A="1\n2"\nB=1\nA=3', 'line 4: duplicate key "A", first set at line 1'],
   ['A=1\nB="x\nC=2', 'line 2: the quote after "B=" is never closed'],
