@@ -112,6 +112,7 @@ const version: CommandDefinition = { name: 'version', summary: 'Print the versio
 /** Every top-level command, in the order of the help. */
 export const subcommands: readonly CommandDefinition[] = [
   ...keyCommands,
+  ...transferCommands,
   status,
   snapshot,
   topic,

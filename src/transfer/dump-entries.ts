@@ -41,7 +41,7 @@ function readExport(root: Mapping, lastLine: () => number): Dump {
       version?.line,
     )
   }
-  if (scalar(root, 'complete')?.text !== 'true') {
+  if (scalar(root, 'complete')?.text.toLowerCase() !== 'true') {
     throw new ImportError('the export is truncated: "complete": true is missing', lastLine())
   }
   checkFields(root, exportFields)

@@ -108,6 +108,11 @@ class Converter {
       if (name.kind === 'list' || name.kind === 'mapping' || name.kind === 'binary') {
         throw new ImportError('a key must be text', line)
       }
+      const isPlain = isScalar(pair.key) && pair.key.type === 'PLAIN'
+      // YAML would take this indentation, common in pasted text, as part of the key.
+      if (isPlain && /^[\p{Zs}\u200b]/u.test(name.text)) {
+        throw new ImportError('indented with a no-break or other special space; use spaces', line)
+      }
       if (pair.value === null) {
         throw new ImportError(
           `the key ${excerpt(name.text)} has no value; quote a value that starts with "{"`,
@@ -115,7 +120,7 @@ class Converter {
         )
       }
       const value = this.convert(pair.value, depth + 1)
-      if (name.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {
+      if (name.text === '<<' && isPlain) {
         for (const source of value.kind === 'list' ? value.items : [value]) {
           this.#merged.use(1, line)
           merges.push({ source, line })

@@ -72,6 +72,7 @@ test.each([
   ['{"":1}', 'line 1: the key is empty'],
   ['{"a":"\\ud800"}', 'unpaired surrogate'],
   ['a: 1\n"a": 2', 'line 2: duplicate key "a"'],
+  ['a:\n\u00a0\u00a0b: 1', 'line 2: indented with a no-break'],
   ['a: 1\n---\nb: 2', 'line 3: a second YAML document'],
   ['a: 1\nb: "x\n', 'line 2: invalid YAML'],
   ['a: 1\nb', 'line 2: invalid YAML'],
