@@ -1,0 +1,204 @@
+import { describe, expect, test } from 'vitest'
+import { MetastoreError } from '../../src/base/errors.js'
+import { ProcessRef } from '../../src/base/process-ref.js'
+import { nextTurn } from '../../src/base/timers.js'
+import { textClient } from '../../src/client/index.js'
+import { errorOf } from '../../src/client/open-call.js'
+import { Producers } from '../../src/topics/partitions/producers.js'
+import { type AppendRequest, type ReadRequest, Topic } from '../../src/wire/index.js'
+import { FakeClock } from '../support/fake-clock.js'
+import { take } from './client-fixture.js'
+
+/** A topic in memory with the server's own deduplication, and a client of it. */
+class FakeTopic {
+  readonly clock = new FakeClock()
+  readonly logs: Buffer[][]
+  producers: Producers[]
+  firstOffset = 0
+  appends = 0
+  reads = 0
+  losesResponses = false
+  readonly readErrors: MetastoreError[] = []
+  readonly client = textClient({
+    clock: this.clock,
+    processRef: new ProcessRef(),
+    calls: { watch: () => ({ create() {}, close() {} }) },
+    rpc: { call: async ({ path }, request) => this[path.split('/').at(-1)](request) },
+  } as never)
+
+  constructor(...logs: string[][]) {
+    this.logs = logs.map((log) => log.map((text) => Buffer.from(text)))
+    this.producers = logs.map(() => new Producers())
+  }
+
+  get texts(): string[][] {
+    return this.logs.map((log) => log.map(String))
+  }
+
+  DescribeTopic() {
+    return { topic: Topic.create({ topicId: 7, partitionCount: this.logs.length }) }
+  }
+
+  Append({ partition, records, producerId, sequence }: AppendRequest) {
+    this.appends++
+    const log = this.logs[partition]
+    const header = { producerId, sequence, dateMs: 0 }
+    const baseOffset = this.producers[partition].add(header as never, log.length)
+    if (typeof baseOffset !== 'number') throw baseOffset
+    if (baseOffset === log.length) log.push(...records)
+    if (this.losesResponses) throw new MetastoreError('leader-failed')
+    return { baseOffset }
+  }
+
+  Read({ partition, offset = 0, maxRecords, waitMs }: ReadRequest) {
+    this.reads++
+    if (this.readErrors.length > 0) throw this.readErrors.shift()
+    const { firstOffset, logs } = this
+    const endOffset = logs[partition].length
+    if (offset > endOffset) throw new MetastoreError('offset-out-of-range')
+    if (offset === endOffset && waitMs > 0) return new Promise(() => {})
+    const start = Math.max(offset, firstOffset)
+    const records = logs[partition].slice(start, start + maxRecords)
+    return { records, nextOffset: start + records.length, endOffset, firstOffset }
+  }
+}
+
+const numbers = (count: number): string[] => Array.from({ length: count }, (_, n) => String(n))
+
+async function turns(count: number): Promise<void> {
+  for (let turn = 0; turn < count; turn++) await nextTurn()
+}
+
+describe('a producer', () => {
+  test('batches by partition, which is the CRC-32 of the key', async () => {
+    const topic = new FakeTopic([], [], [], [], [])
+    const producer = topic.client.topics.producer('t')
+    // The CRC-32 check value, 0xcbf43926, is 2 modulo 5.
+    for (const text of numbers(3)) void producer.send(text, { key: '123456789' })
+    void producer.send('3', { key: Buffer.from('123456789') })
+    await producer.flush()
+    expect([topic.texts, topic.appends]).toEqual([[[], [], numbers(4), [], []], 1])
+    for (const text of numbers(5)) void producer.send(text)
+    await producer.close()
+    expect(topic.logs.map(({ length }) => length)).toEqual([1, 1, 5, 1, 1])
+    await expect(producer.send('late')).rejects.toMatchObject({ code: 'client-closed' })
+  })
+
+  test('stores a record once and in order although responses are lost', async () => {
+    const topic = new FakeTopic([])
+    const producer = topic.client.topics.producer('t')
+    topic.losesResponses = true
+    const first = producer.send('a')
+    await turns(2)
+    const second = producer.send('b')
+    await topic.clock.advance(100)
+    topic.losesResponses = false
+    await topic.clock.advance(100)
+    expect([(await first).offset, (await second).offset]).toEqual([0, 1])
+    expect([topic.texts, topic.appends]).toEqual([[['a', 'b']], 5])
+  })
+
+  test('fails waiting records after a timeout, and continues when it is forgotten', async () => {
+    const topic = new FakeTopic([])
+    const producer = topic.client.topics.producer('t', { timeoutMs: 50 })
+    topic.losesResponses = true
+    const first = producer.send('a').catch((error) => error.message)
+    await turns(2)
+    const second = producer.send('b').catch((error) => error.message)
+    await topic.clock.advance(50)
+    expect(await first).toContain('may or may not have been appended')
+    expect(await second).toContain('was not sent')
+    topic.losesResponses = false
+    await producer.send('c')
+    topic.producers = [new Producers()]
+    await producer.send('d')
+    expect(topic.texts).toEqual([['a', 'c', 'd']])
+  })
+
+  test('bounds its buffer, its batches and its records', async () => {
+    const topic = new FakeTopic([])
+    const producer = topic.client.topics.producer('t', { bufferBytes: 600_000 })
+    const large = 'x'.repeat(300_000)
+    void producer.send(large)
+    void producer.send(large)
+    await expect(producer.send('a')).rejects.toMatchObject({ code: 'too-many-requests' })
+    await producer.ready()
+    await producer.send('a')
+    expect(topic.logs[0].map(({ length }) => length)).toEqual([300_000, 300_000, 1])
+    expect(topic.appends).toBeGreaterThan(1)
+    const huge = producer.send('x'.repeat(8 * 1024 * 1024 + 1))
+    await expect(huge).rejects.toMatchObject({ code: 'request-too-large' })
+    await expect(producer.send('a', { partition: -1 })).rejects.toThrow(TypeError)
+  })
+})
+
+describe('a consumer', () => {
+  test('takes partitions in turn, and reads at most one batch ahead', async () => {
+    const topic = new FakeTopic(numbers(5000), ['b'])
+    await using consumer = topic.client.topics.consumer('t')
+    await consumer.next()
+    await turns(2)
+    expect(topic.reads).toBe(3)
+    expect((await take(consumer, 1000)).at(-1)).toEqual({ partition: 1, offset: 0, value: 'b' })
+  })
+
+  test('retries a leaderless partition, but not a lost one', async () => {
+    const topic = new FakeTopic(['a'])
+    topic.readErrors.push(new MetastoreError('partition-leaderless'))
+    const taking = take(topic.client.topics.consumer('t'), 1)
+    await turns(1)
+    await topic.clock.advance(20)
+    expect(await taking).toMatchObject([{ value: 'a' }])
+    topic.readErrors.push(new MetastoreError('partition-data-lost'))
+    const failing = topic.client.topics.consumer('t').next()
+    await expect(failing).rejects.toMatchObject({ code: 'partition-data-lost' })
+    expect(topic.clock.timerCount).toBe(0)
+  })
+
+  test.each([
+    ['retention', { firstOffset: 2500 }, 2500],
+    ['a rewind', { logs: [[Buffer.from('0')]] }, 0],
+  ])('reports the gap left by %s', async (_cause, change, to) => {
+    const readPastGap = async (options: object) => {
+      const topic = new FakeTopic(numbers(3000))
+      const consumer = topic.client.topics.consumer('t', options)
+      await consumer.next()
+      await turns(1)
+      Object.assign(topic, change)
+      return (await take(consumer, 2000)).at(-1)
+    }
+    await expect(readPastGap({})).rejects.toMatchObject({ code: 'offset-out-of-range' })
+    const gaps: unknown[] = []
+    expect(await readPastGap({ onGap: (gap) => gaps.push(gap) })).toMatchObject({ offset: to })
+    expect(gaps).toEqual([{ partition: 0, from: 2000, to }])
+  })
+
+  test('names an unreadable record, and skips it only on request', async () => {
+    const { topics } = new FakeTopic(['{', '1']).client.json()
+    await expect(topics.consumer('t').next()).rejects.toThrow('offset 0 in partition 0 of topic t')
+    const skipped: unknown[] = []
+    const consumer = topics.consumer('t', { onError: (_error, at) => skipped.push(at) })
+    expect(await take(consumer, 1)).toMatchObject([{ value: 1 }])
+    expect(skipped).toEqual([{ partition: 0, offset: 0 }])
+  })
+
+  test.each([
+    { name: '' },
+    { start: 'end' },
+    { partitions: [] },
+    { partitions: [0.5] },
+    { nam: 1 },
+  ])('rejects the options %j', (options) => {
+    expect(() => new FakeTopic().client.topics.consumer('t', options as never)).toThrow(TypeError)
+  })
+})
+
+test.each([
+  ['partition-data-lost', 15, 'partition-data-lost'],
+  ['from-a-newer-server', 15, 'server-failed'],
+  ['constructor', 15, 'server-failed'],
+  // Would make the client resend a write.
+  ['unreachable', 14, 'connection-lost'],
+])('the error code trailer %s with status %i becomes %s', (errorCode, code, expected) => {
+  expect(errorOf({ code, message: 'details', errorCode, refused: false }).code).toBe(expected)
+})
