@@ -19,6 +19,7 @@ await server.close()
 
 Match on the code: a message may carry more detail than the default shown here. Messages that start with \`etcdserver:\` are the same as
 etcd's. The meaning is omitted where the message is self-explanatory. See also [Troubleshoot](troubleshoot.md) and [Retrying writes](retries.md).
+Over gRPC, an error with any other message than its default has its code in the \`metastore-error-code\` trailer.
 
 | Code | gRPC status | Default message | Meaning |
 | --- | --- | --- | --- |
