@@ -59,6 +59,12 @@ export class ClusterClients implements Disposable {
     return answer.response.kvs[0]?.value.toString()
   }
 
+  /** Returns the ID of the lease that a key is attached to, or 0. */
+  async leaseOf(spec: MemberSpec, key: string): Promise<bigint> {
+    const request = RangeRequest.create({ key: Buffer.from(key) })
+    return (await this.of(spec).call(KvService.range, request)).kvs[0]?.lease ?? 0n
+  }
+
   async leadership(spec: MemberSpec): Promise<Leadership> {
     const status = await this.of(spec).call(AdminService.getRaftStatus, {})
     return { state: String(status.state), term: status.term, leaderId: status.leaderId }
