@@ -1,6 +1,6 @@
 import { type CancelSignal, withLinkedSource } from '../../base/cancel-signal.js'
 import { type Clock, pause } from '../../base/clock.js'
-import { reservedPrefix } from '../../base/reserved-keys.js'
+import { reservedPrefix } from '../../base/reserved-prefix.js'
 import { type StoreCalls, Watch } from '../concurrency/index.js'
 
 const longPollMs = 10_000
