@@ -1,8 +1,7 @@
 // Reads keys in the form that exports and import plans use.
 
 import { type ByteString, fromByteString, prefixRange, toByteString } from '../base/bytes.js'
-import type { RemoteStore } from '../client/index.js'
-import { readPages } from '../client/pages.js'
+import { type RemoteStore, readPages } from '../client/index.js'
 import type { StoredEntry, TransactionLimits } from '../transfer/index.js'
 import { type KeyValue, RangeRequest, RequestOp } from '../wire/index.js'
 
