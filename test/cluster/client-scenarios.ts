@@ -151,7 +151,7 @@ export const scenarios: Record<string, Scenario> = {
     const errors: Error[] = []
     const ports = client.json(v.number())
     const onError = (error: Error) => errors.push(error)
-    const changes = take(ports.watch('port', { previous: true, onError }), 3)
+    const changes = take(ports.watch('port', { onError }), 3)
     await ports.put('port', 1)
     await client.put('port-bad', '"text"')
     await failOver(kill)
