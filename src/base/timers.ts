@@ -29,6 +29,11 @@ export const setImmediate: typeof timers.setImmediate = realTimer('setImmediate'
 export const queueMicrotask: (callback: () => void) => void =
   fakeClockOf(globalThis.queueMicrotask)?._queueMicrotask ?? globalThis.queueMicrotask
 
+/** Whether the global timers, which libraries use, are currently fakes. */
+export function areTimersFaked(): boolean {
+  return fakeClockOf(globalThis.setTimeout) !== undefined
+}
+
 /** Milliseconds since the process started. */
 export const monotonicMs: () => number = performance.now.bind(performance)
 

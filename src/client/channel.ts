@@ -1,29 +1,20 @@
-import type { ConnectionOptions } from 'node:tls'
-import { type Address, endpointOf } from '../base/address.js'
+import { endpointOf } from '../base/address.js'
 import { abortable, type CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import { ClientConnection } from '../net/rpc/client-connection.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../wire/index.js'
+import { loadGrpc } from './load-grpc.js'
 import { responseOf, type StartCall } from './open-call.js'
+import { type ServerAddress, ServerConnection } from './server-connection.js'
 
 /** Connection timeout, after which the next server is tried. */
 const connectTimeoutMs = 3000
-/** etcd closes the connections of clients that ping more often. */
-const pingIntervalMs = 5000
-/** Effectively unlimited. */
-const maxReceiveBytes = 2 ** 31 - 1
 /** Makes a leaderless member reject requests immediately, so the client can fail over. */
 const callMetadata = { hasleader: 'true' }
 const authenticatePath = '/etcdserverpb.Auth/Authenticate'
 
 const firstRetryDelayMs = 20
 const maxRetryDelayMs = 1000
-
-/** A server address. An undefined `tls` means plaintext. */
-export interface ServerAddress extends Address {
-  readonly tls: ConnectionOptions | undefined
-}
 
 export interface Login {
   readonly user: string
@@ -32,7 +23,7 @@ export interface Login {
 
 /** A connection and the metadata sent with each request: `hasleader` and the auth token. */
 export interface Link {
-  readonly connection: ClientConnection
+  readonly connection: ServerConnection
   readonly metadata: Readonly<Record<string, string>>
 }
 
@@ -46,16 +37,16 @@ export interface ChannelOptions {
   readonly firstContactTimeoutMs: number
 }
 
-/** A lazily established connection to one of several servers. */
+/** Chooses one of several servers, connects to it on first use, and logs in. */
 export class Channel {
   readonly #options: ChannelOptions
   /** Connections on which authentication has started. */
-  readonly #links = new WeakMap<ClientConnection, Promise<Link>>()
-  readonly #connections = new Set<ClientConnection>()
+  readonly #links = new WeakMap<ServerConnection, Promise<Link>>()
+  readonly #connections = new Set<ServerConnection>()
   /** Modulo the address count, the index of the next server to try. */
   #attempts = 0
-  #current: ClientConnection | undefined
-  #connecting: Promise<ClientConnection> | undefined
+  #current: ServerConnection | undefined
+  #connecting: Promise<ServerConnection> | undefined
   #isClosed = false
   /** Whether any server has ever accepted a connection. */
   #wasReached = false
@@ -101,7 +92,7 @@ export class Channel {
     return abortable(link, signal)
   }
 
-  #connect(signal: CancelSignal): Promise<ClientConnection> {
+  #connect(signal: CancelSignal): Promise<ServerConnection> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('client-closed'))
     if (this.#current !== undefined) return Promise.resolve(this.#current)
     this.#connecting ??= this.#connectToNext().finally(() => {
@@ -111,7 +102,7 @@ export class Channel {
   }
 
   /** Stops using a connection, so the next request goes to the next server. */
-  retire(connection: ClientConnection): void {
+  retire(connection: ServerConnection): void {
     connection.close()
     if (this.#current !== connection) return
     this.#current = undefined
@@ -126,7 +117,9 @@ export class Channel {
     this.#current = undefined
   }
 
-  #connectToNext(): Promise<ClientConnection> {
+  async #connectToNext(): Promise<ServerConnection> {
+    const grpc = await loadGrpc()
+    if (this.#isClosed) throw new MetastoreError('client-closed')
     const { addresses, clock } = this.#options
     const address = addresses[this.#attempts % addresses.length] as ServerAddress
     return new Promise((resolve, reject) => {
@@ -137,14 +130,11 @@ export class Channel {
         this.#connections.delete(connection)
         if (isConnected) this.retire(connection)
         else this.#attempts++
-        reject(new MetastoreError('unreachable', `cannot reach ${endpointOf(address)}: ${reason}`))
+        const name = address.path ?? endpointOf(address)
+        reject(new MetastoreError('unreachable', `cannot reach ${name}: ${reason}`))
       }
       const timer = clock.schedule(connectTimeoutMs, () => fail('connection timed out'))
-      const connection = new ClientConnection({
-        ...address,
-        clock,
-        pingIntervalMs,
-        maxReceiveBytes,
+      const connection = new ServerConnection(grpc, address, {
         onConnected: () => {
           timer.cancel()
           isConnected = true
@@ -155,13 +145,12 @@ export class Channel {
         onClosing: () => this.retire(connection),
         onLost: fail,
       })
-      connection.unref()
       this.#connections.add(connection)
     })
   }
 }
 
-async function logIn(connection: ClientConnection, { user, password }: Login): Promise<Link> {
+async function logIn(connection: ServerConnection, { user, password }: Login): Promise<Link> {
   const request = AuthenticateRequest.encode({ name: user, password })
   try {
     const link = { connection, metadata: callMetadata }
@@ -183,14 +172,8 @@ export function callOn(
   request: Buffer,
   needsLeader = true,
 ): StartCall {
-  return (receiver) => {
-    const headers = needsLeader ? metadata : { ...metadata, hasleader: 'false' }
-    const call = connection.call(path, headers, { ...receiver, onDrain: () => {} })
-    if (call === undefined) throw new MetastoreError('unreachable')
-    call.send(request)
-    call.halfClose()
-    return call
-  }
+  const headers = needsLeader ? metadata : { ...metadata, hasleader: 'false' }
+  return (receiver) => connection.call({ path, metadata: headers, message: request }, receiver)
 }
 
 /** Whether the request certainly had no effect, so that even a write can be sent again. */

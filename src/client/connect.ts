@@ -3,10 +3,11 @@ import { systemClock } from '../base/clock.js'
 import { configurationError, messageOf } from '../base/errors.js'
 import { ProcessRef, withProcessRef } from '../base/process-ref.js'
 import { quote } from '../base/quoting.js'
-import type { ServerAddress } from './channel.js'
+import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/socket-url.js'
 import { type Client, textClient } from './client.js'
 import { RemoteStore, type RemoteStoreOptions } from './remote-store.js'
 import { rpcWithProcessRef } from './rpc.js'
+import type { ServerAddress } from './server-connection.js'
 import { checkOptions } from './values.js'
 
 export interface ConnectOptions {
@@ -146,13 +147,15 @@ function splitEndpoints(endpoints: string | readonly string[] | undefined): stri
 }
 
 /**
- * Parses `host:port` with an optional scheme. The default port is 2379.
+ * Parses `host:port` with an optional scheme, or a Unix socket URL. The default port is 2379.
  * @throws MetastoreError `configuration-invalid`
  */
 function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): ServerAddress {
   const match = endpointPattern.exec(endpoint) ?? []
   const [, scheme, bracketed, plain, port = defaultPort] = match
   const host = bracketed ?? plain
+  const socket = host === undefined ? parseSocketUrl(endpoint) : undefined
+  if (socket !== undefined) return socketAddress(socket, tls)
   if (host === undefined || !(Number(port) > 0 && Number(port) < 65_536)) {
     throw configurationError(
       `invalid endpoint ${quote(endpoint)}: expected host:port, such as 127.0.0.1:2379`,
@@ -164,4 +167,15 @@ function parseEndpoint(endpoint: string, tls: ConnectionOptions | undefined): Se
     )
   }
   return { host, port: Number(port), tls: tls ?? (scheme === 'https' ? {} : undefined) }
+}
+
+/** @throws MetastoreError `configuration-invalid` */
+function socketAddress(url: SocketUrl, tls: ConnectionOptions | undefined): ServerAddress {
+  const { text, path, isSecure } = url
+  if (!isSecure && tls !== undefined) {
+    throw configurationError(
+      `endpoint ${quote(text)} uses unix://, but the tls option is set; use unixs://`,
+    )
+  }
+  return { host: serverNameOf(url), port: 0, path, tls: isSecure ? (tls ?? {}) : undefined }
 }

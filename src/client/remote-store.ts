@@ -7,7 +7,6 @@ import {
 } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
-import type { CallEnd, ClientCall } from '../net/rpc/client-connection.js'
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -37,6 +36,7 @@ import {
   type Link,
 } from './channel.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './concurrency/index.js'
+import type { GrpcCall } from './grpc-call.js'
 import { errorOf, errorOfRejection, responseOf, responsesOf } from './open-call.js'
 import type { Method, Rpc, RpcOptions } from './rpc.js'
 
@@ -317,7 +317,7 @@ class RemoteWatch implements WatchControl {
   readonly #closed = new CancelSource()
   #resolveCreated: () => void = () => {}
   #isCreated = false
-  #call: ClientCall | undefined
+  #call: GrpcCall | undefined
   /** The next revision to receive, or 0 to start at the watch's creation. */
   #nextRevision = 0
   #failures = 0
@@ -403,30 +403,25 @@ class RemoteWatch implements WatchControl {
     { connection, metadata }: Link,
     request: Partial<WatchCreateRequest>,
   ): Promise<MetastoreError> {
+    const createRequest = WatchCreateRequest.create({
+      ...request,
+      startRevision: this.#nextRevision,
+    })
+    const message = WatchRequest.encode(WatchRequest.create({ createRequest }))
     return new Promise((resolve) => {
-      const call = connection.call(path, metadata, {
-        onMessage: (bytes) => {
-          const response = WatchResponse.decode(bytes)
-          const rejection = response.canceled ? errorOfRejection(response.cancelReason) : undefined
-          if (!this.#options.channel.needsLogin(rejection)) this.#onResponse(response)
-          else {
-            call?.cancel()
-            resolve(rejection as MetastoreError)
-          }
-        },
-        onDrain: () => {},
-        onEnd: (end: CallEnd) => resolve(errorOf(end)),
-      })
-      if (call === undefined) {
-        resolve(new MetastoreError('unreachable'))
-        return
+      const onMessage = (bytes: Buffer): void => {
+        const response = WatchResponse.decode(bytes)
+        const rejection = response.canceled ? errorOfRejection(response.cancelReason) : undefined
+        if (!this.#options.channel.needsLogin(rejection)) this.#onResponse(response)
+        else {
+          this.#call?.cancel()
+          resolve(rejection as MetastoreError)
+        }
       }
-      this.#call = call
-      const createRequest = WatchCreateRequest.create({
-        ...request,
-        startRevision: this.#nextRevision,
-      })
-      call.send(WatchRequest.encode(WatchRequest.create({ createRequest })))
+      this.#call = connection.call(
+        { path, metadata, message, staysOpen: true },
+        { onMessage, onEnd: (end) => resolve(errorOf(end)) },
+      )
     })
   }
 

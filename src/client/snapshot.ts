@@ -1,10 +1,9 @@
-import { Readable } from 'node:stream'
 import { pause, systemClock } from '../base/clock.js'
-import { hasCode, MetastoreError } from '../base/errors.js'
+import { hasCode } from '../base/errors.js'
 import { SnapshotRequest, SnapshotResponse } from '../wire/index.js'
-import { Channel, type Link } from './channel.js'
+import { Channel, callOn, type Link } from './channel.js'
 import { type ConnectOptions, remoteStoreOptions } from './connect.js'
-import { errorOf } from './open-call.js'
+import { responsesOf } from './open-call.js'
 
 const path = '/etcdserverpb.Maintenance/Snapshot'
 
@@ -21,14 +20,10 @@ export async function* readSnapshot(
 ): AsyncGenerator<SnapshotResponse, void> {
   const channel = new Channel(remoteStoreOptions(endpoints, options))
   try {
-    const responses = requestSnapshot(await reach(channel, signal))
-    const abort = () => responses.destroy(signal.reason)
-    signal.addEventListener('abort', abort)
-    try {
-      yield* responses
-    } finally {
-      signal.removeEventListener('abort', abort)
-    }
+    const request = SnapshotRequest.encode(SnapshotRequest.create())
+    // A leaderless member can still be backed up.
+    const start = callOn(await reach(channel, signal), path, request, false)
+    for await (const bytes of responsesOf(start, signal)) yield SnapshotResponse.decode(bytes)
   } finally {
     channel.close()
   }
@@ -45,35 +40,4 @@ async function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
     }
     await pause(systemClock, channel.retryDelayMs(failures), signal)
   }
-}
-
-function requestSnapshot({ connection, metadata }: Link): Readable {
-  const responses = new Readable({
-    objectMode: true,
-    highWaterMark: 1,
-    read: () => call?.resume(),
-    destroy: (error, done) => {
-      call?.cancel()
-      done(error)
-    },
-  })
-  // A leaderless member can still be backed up.
-  const call = connection.call(
-    path,
-    { ...metadata, hasleader: 'false' },
-    {
-      onMessage: (bytes) => {
-        if (!responses.push(SnapshotResponse.decode(bytes))) call?.pause()
-      },
-      onDrain: () => {},
-      onEnd: (end) => {
-        if (end.code === 0) responses.push(null)
-        else responses.destroy(errorOf(end))
-      },
-    },
-  )
-  if (call === undefined) responses.destroy(new MetastoreError('unreachable'))
-  call?.send(SnapshotRequest.encode(SnapshotRequest.create()))
-  call?.halfClose()
-  return responses
 }

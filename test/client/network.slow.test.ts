@@ -175,11 +175,12 @@ describe('a network client', () => {
   })
 
   test('explains why an endpoint is invalid', () => {
-    for (const wrong of ['host:port', 'host:0', 'host:70000', 'unix:/tmp/x', 'a:1 b:2']) {
+    for (const wrong of ['host:port', 'host:0', 'host:70000', 'unix://', 'a:1 b:2']) {
       expect(() => connect(wrong)).toThrow(`invalid endpoint "${wrong}": expected host:port`)
     }
     expect(() => connect('http://host:2379', { tls: {} })).toThrow('use https://')
     expect(() => connect('host:2379', { tls: { ca: 'x', key: 'y' } })).toThrow('tls: ')
+    expect(() => connect('unix:///tmp/x', { tls: {} })).toThrow('use unixs://')
     expect(() => connect([])).toThrow('at least one')
     for (const wrong of [null, 2379, { hosts: 'a:1' }]) {
       const notText = `must be a string such as "127.0.0.1:2379" or an array of strings, not ${typeof wrong}`

@@ -15,7 +15,7 @@ import type { Clock, Timer } from '../../base/clock.js'
 import { containErrors } from '../../base/contain-errors.js'
 import { messageOf } from '../../base/errors.js'
 import { setImmediate } from '../../base/timers.js'
-import { connectTls, describeTlsFailure } from '../tls/index.js'
+import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './http2-call.js'
 
@@ -60,16 +60,11 @@ export interface ClientConnectionOptions extends Address {
   readonly onInternalError?: (error: unknown) => void
 }
 
-const wasClosed = 'the connection was closed'
-/** A server that rejects the client certificate closes the connection without an error. */
-const wasClosedAfterHandshake =
-  'the remote side closed the connection; if it rejected the local certificate, see its log for the reason'
-
 /** Tolerates one late reply, in case this process was busy. */
 const maxMissedPings = 2
 
 /**
- * A multiplexed connection to a gRPC server. It uses node:http2 directly, because grpc-js needed
+ * A multiplexed gRPC connection to a peer. It uses node:http2 directly, because grpc-js needed
  * four times the CPU time for the same messages and keeps sockets open after closing.
  */
 export class ClientConnection {
@@ -94,7 +89,7 @@ export class ClientConnection {
     this.#socket.once('connect', () => this.#socket.setKeepAlive(true, tcpKeepaliveMs))
     // The session handles socket errors, but creating it may throw.
     this.#socket.on('error', () => {})
-    this.#lastError = tls === undefined ? wasClosed : wasClosedAfterHandshake
+    this.#lastError = closedReason(tls !== undefined)
     this.#session = connectHttp2(
       `${tls === undefined ? 'http' : 'https'}://${endpointOf(options)}`,
       {
@@ -107,7 +102,7 @@ export class ClientConnection {
       this.#lastError = describeTlsFailure(error) ?? reasonOf(error)
     })
     this.#session.once('remoteSettings', () => {
-      this.#lastError = wasClosed
+      this.#lastError = closedReason(false)
       if (!this.#destroyed) options.onConnected?.()
     })
     this.#session.on('goaway', (code) => this.#onGoAway(code))

@@ -44,3 +44,13 @@ export function describeTlsFailure(error: unknown): string | undefined {
   if (!Object.hasOwn(certificateProblems, code)) return undefined
   return `the remote certificate ${certificateProblem(code)}`
 }
+
+/**
+ * Describes a connection that closed without an error, which is also how a server rejects a client
+ * certificate after the handshake.
+ */
+export function closedReason(mayBeRejected: boolean): string {
+  return mayBeRejected
+    ? 'the remote side closed the connection; if it rejected the local certificate, see its log for the reason'
+    : 'the connection was closed'
+}

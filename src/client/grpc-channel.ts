@@ -1,0 +1,96 @@
+import type { Socket } from 'node:net'
+import type { Channel, ChannelCredentials, ChannelOptions, experimental } from '@grpc/grpc-js'
+import { areTimersFaked } from '../base/timers.js'
+import type { Grpc } from './load-grpc.js'
+
+/** etcd closes the connections of clients that ping more often than every 5 s. */
+const pingIntervalMs = 6000
+const pingTimeoutMs = 9000
+/** The most that Go's gRPC grows its windows to. HTTP/2's default allows 64 KiB per round trip. */
+const receiveWindowBytes = 16 * 1024 * 1024
+const longestTimerMs = 2 ** 31 - 1
+
+const scheme = 'metastore'
+const addressesOption = 'metastore.addresses'
+
+export interface GrpcChannelOptions {
+  /** Options for `net.connect`, one per IP address or Unix socket of the server. */
+  readonly addresses: readonly experimental.SubchannelAddress[]
+  readonly authority: string
+  readonly isSecure: boolean
+  /** Receives each connected socket, and returns the one to run HTTP/2 on. */
+  readonly prepare: (socket: Socket) => Promise<Socket>
+}
+
+/** Creates an idle grpc-js channel to one server. It shares no connection and repeats no request. */
+export function createGrpcChannel(grpc: Grpc, options: GrpcChannelOptions): Channel {
+  grpc.experimental.registerResolver(scheme, FixedResolver)
+  return new grpc.Channel(`${scheme}:server`, credentialsOf(grpc, options), {
+    [addressesOption]: options.addresses,
+    'grpc.default_authority': options.authority,
+    'grpc.enable_retries': 0,
+    'grpc.enable_http_proxy': 0,
+    'grpc.enable_channelz': 0,
+    'grpc.use_local_subchannel_pool': 1,
+    'grpc.client_idle_timeout_ms': longestTimerMs,
+    'grpc.max_receive_message_length': -1,
+    'grpc-node.flow_control_window': receiveWindowBytes,
+    // A test that advances fake timers would time out a ping before its reply can arrive.
+    ...(!areTimersFaked() && {
+      'grpc.keepalive_time_ms': pingIntervalMs,
+      'grpc.keepalive_timeout_ms': pingTimeoutMs,
+    }),
+  })
+}
+
+/**
+ * Passes addresses through unchanged. Unlike grpc-js's own resolvers, it keeps their `signal`,
+ * which is the only way to stop a connection attempt.
+ */
+class FixedResolver implements experimental.Resolver {
+  readonly #report: () => void
+  #hasReported = false
+
+  constructor(_target: unknown, listener: experimental.ResolverListener, options: ChannelOptions) {
+    const value = [{ addresses: options[addressesOption] }]
+    this.#report = () => listener({ ok: true, value }, {}, null, '')
+  }
+
+  static getDefaultAuthority(): string {
+    return 'localhost'
+  }
+
+  updateResolution(): void {
+    if (this.#hasReported) return
+    this.#hasReported = true
+    void Promise.resolve().then(this.#report)
+  }
+
+  destroy(): void {}
+}
+
+/**
+ * grpc-js's own TLS credentials hide the socket, send IP addresses as server names, and read
+ * certificates in a way that can abort Node 24.
+ */
+function credentialsOf(grpc: Grpc, { isSecure, prepare }: GrpcChannelOptions): ChannelCredentials {
+  class SocketCredentials extends grpc.ChannelCredentials {
+    override _isSecure(): boolean {
+      return isSecure
+    }
+
+    override _equals(other: ChannelCredentials): boolean {
+      return other === this
+    }
+
+    override _createSecureConnector(): experimental.SecureConnector {
+      return {
+        connect: async (socket) => ({ socket: await prepare(socket), secure: isSecure }),
+        waitForReady: () => Promise.resolve(),
+        getCallCredentials: () => grpc.CallCredentials.createEmpty(),
+        destroy: () => {},
+      }
+    }
+  }
+  return new SocketCredentials()
+}

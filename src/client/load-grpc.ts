@@ -1,0 +1,48 @@
+// Must be evaluated before node:http2, which would otherwise capture fake timers.
+import '../base/timers.js'
+import { runInThisContext } from 'node:vm'
+import type * as grpcJs from '@grpc/grpc-js'
+
+export type Grpc = typeof grpcJs
+
+let loading: Promise<Grpc> | undefined
+
+/** Loads grpc-js on first use, because that takes about 60 ms of CPU time. */
+export function loadGrpc(): Promise<Grpc> {
+  loading ??= load()
+  return loading
+}
+
+async function load(): Promise<Grpc> {
+  return loadInMainContext() ?? (await importWithRequire())
+}
+
+/**
+ * Jest runs modules in a context that may fake `process.nextTick` or lack `setImmediate`, and
+ * grpc-js needs both. Returns undefined if this already is the main context.
+ */
+function loadInMainContext(): Grpc | undefined {
+  const main: typeof globalThis = runInThisContext('globalThis')
+  if (main === globalThis) return undefined
+  try {
+    const { createRequire } = main.process.getBuiltinModule('node:module')
+    return createRequire(import.meta.url)('@grpc/grpc-js')
+  } catch {
+    // A bundle has the package inside it.
+    return undefined
+  }
+}
+
+/**
+ * grpc-js is CommonJS. In an ES module bundle, esbuild looks for a global `require` to load Node's
+ * modules with, so one is provided for the duration of the import.
+ */
+async function importWithRequire(): Promise<Grpc> {
+  const lacksRequire = !('require' in globalThis)
+  if (lacksRequire) Reflect.set(globalThis, 'require', process.getBuiltinModule)
+  try {
+    return await import('@grpc/grpc-js')
+  } finally {
+    if (lacksRequire) Reflect.deleteProperty(globalThis, 'require')
+  }
+}

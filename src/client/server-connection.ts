@@ -1,0 +1,203 @@
+import { lookup } from 'node:dns/promises'
+import type { Socket } from 'node:net'
+import type { ConnectionOptions } from 'node:tls'
+import type { Channel, experimental, Metadata } from '@grpc/grpc-js'
+import { type Address, endpointOf, tcpKeepaliveMs } from '../base/address.js'
+import { MetastoreError, messageOf } from '../base/errors.js'
+import { setImmediate } from '../base/timers.js'
+import { closedReason, connectTls, describeTlsFailure } from '../net/tls/index.js'
+import { connectionLost, GrpcCall } from './grpc-call.js'
+import { createGrpcChannel } from './grpc-channel.js'
+import type { Grpc } from './load-grpc.js'
+import type { CallReceiver } from './open-call.js'
+
+export interface ServerAddress extends Address {
+  /** A Unix socket to connect to. If set, `host` is only the TLS server name. */
+  readonly path?: string
+  /** Undefined means plaintext. */
+  readonly tls: ConnectionOptions | undefined
+}
+
+export interface ConnectionListener {
+  onConnected(): void
+  /** The connection takes no more calls. Those that are open may still finish. */
+  onClosing(): void
+  /** Called once if the connection fails or has closed, but never after `destroy`. */
+  onLost(reason: string): void
+}
+
+export interface CallRequest {
+  readonly path: string
+  readonly metadata: Readonly<Record<string, string>>
+  readonly message: Buffer
+  /** Leaves the request stream open, as a watch needs. */
+  readonly staysOpen?: boolean
+}
+
+/**
+ * One grpc-js connection to one server. It never reconnects, so that its owner chooses the next
+ * server and logs in there, and it does not keep the process alive once connected.
+ */
+export class ServerConnection {
+  readonly #grpc: Grpc
+  readonly #address: ServerAddress
+  readonly #listener: ConnectionListener
+  readonly #dialing = new AbortController()
+  readonly #sockets = new Set<Socket>()
+  readonly #calls = new Set<GrpcCall>()
+  readonly #metadata = new WeakMap<object, Metadata>()
+  #channel: Channel | undefined
+  #state: 'connecting' | 'open' | 'closing' | 'destroyed' = 'connecting'
+  #socketError: string | undefined
+
+  constructor(grpc: Grpc, address: ServerAddress, listener: ConnectionListener) {
+    this.#grpc = grpc
+    this.#address = address
+    this.#listener = listener
+    this.#connect().catch((error: unknown) => this.#lose(messageOf(error)))
+  }
+
+  /** @throws MetastoreError `unreachable` if the connection takes no more calls */
+  call({ path, metadata, message, staysOpen }: CallRequest, receiver: CallReceiver): GrpcCall {
+    const channel = this.#channel
+    if (channel?.getConnectivityState(false) !== this.#grpc.connectivityState.READY) {
+      throw new MetastoreError('unreachable')
+    }
+    const stream = createCall(channel, path)
+    const call = new GrpcCall(stream, this.#metadataOf(metadata), receiver, this.#onCallDone)
+    this.#calls.add(call)
+    call.send(message)
+    if (!staysOpen) stream.halfClose()
+    return call
+  }
+
+  /** Stops accepting calls and closes the connection once open calls finish. Idempotent. */
+  close(): void {
+    if (this.#state !== 'open') return
+    this.#state = 'closing'
+    this.#channel?.close()
+    this.#finishClosing()
+  }
+
+  /** Closes the connection in the next event loop turn, failing open calls. Idempotent. */
+  destroy(): void {
+    if (this.#state === 'destroyed') return
+    this.#state = 'destroyed'
+    this.#channel?.close()
+    // Deferred, so that statuses already received are delivered and Node is not parsing frames.
+    setImmediate(() => {
+      for (const socket of this.#sockets) socket.destroy()
+      this.#dialing.abort()
+      for (const call of [...this.#calls]) call.end(connectionLost)
+    })
+  }
+
+  async #connect(): Promise<void> {
+    const { host, port, path, tls } = this.#address
+    const { signal } = this.#dialing
+    const targets =
+      path === undefined
+        ? (await lookup(host, { all: true })).map(({ address }) => ({ host: address, port }))
+        : [{ path }]
+    if (this.#state === 'destroyed') return
+    this.#channel = createGrpcChannel(this.#grpc, {
+      addresses: targets.map((target) => ({ ...target, signal })),
+      authority: path === undefined ? endpointOf(this.#address) : host,
+      isSecure: tls !== undefined,
+      prepare: (socket) => this.#prepare(socket),
+    })
+    this.#channel.getConnectivityState(true)
+    this.#followState(this.#channel)
+  }
+
+  #followState(channel: Channel): void {
+    if (this.#state === 'closing' || this.#state === 'destroyed') return
+    const { READY, TRANSIENT_FAILURE } = this.#grpc.connectivityState
+    const state = channel.getConnectivityState(false)
+    if (this.#state === 'open' && state !== READY) {
+      this.#listener.onClosing()
+    } else if (state === TRANSIENT_FAILURE) {
+      this.#reportFailure(channel)
+    } else {
+      channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () =>
+        this.#followState(channel),
+      )
+      if (state !== READY || this.#state === 'open') return
+      this.#state = 'open'
+      this.#listener.onConnected()
+    }
+  }
+
+  /** grpc-js reveals why it could not connect only in the status of a call, which it does not send. */
+  #reportFailure(channel: Channel): void {
+    if (this.#sockets.size > 0 || this.#socketError !== undefined) {
+      this.#loseSocket()
+      return
+    }
+    createCall(channel, '/grpc.health.v1.Health/Check').start(new this.#grpc.Metadata(), {
+      onReceiveMetadata: () => {},
+      onReceiveMessage: () => {},
+      onReceiveStatus: ({ details }) =>
+        this.#lose(details.replace(/^.*?Last error: (Error: )?|\.? Resolution note:.*$/g, '')),
+    })
+  }
+
+  async #prepare(connected: Socket): Promise<Socket> {
+    const { tls } = this.#address
+    connected.on('error', () => {})
+    if (this.#state !== 'connecting') throw new Error('the connection is not reopened')
+    connected.setKeepAlive(true, tcpKeepaliveMs)
+    const socket =
+      tls === undefined ? connected : connectTls(this.#address, { ...tls, socket: connected })
+    // grpc-js would keep the process alive while any call is open, even an unread watch.
+    socket.unref()
+    socket.ref = () => socket
+    this.#sockets.add(socket)
+    socket.on('error', (error) => {
+      this.#socketError ??= describeTlsFailure(error) ?? messageOf(error)
+    })
+    socket.once('close', () => {
+      this.#sockets.delete(socket)
+      if (this.#sockets.size === 0) this.#loseSocket()
+    })
+    if (tls === undefined) return socket
+    return new Promise((resolve, reject) => {
+      socket.once('secureConnect', () => resolve(socket)).once('error', reject)
+    })
+  }
+
+  #metadataOf(entries: Readonly<Record<string, string>>): Metadata {
+    let metadata = this.#metadata.get(entries)
+    if (metadata === undefined) {
+      metadata = new this.#grpc.Metadata()
+      for (const [key, value] of Object.entries(entries)) metadata.set(key, value)
+      this.#metadata.set(entries, metadata)
+    }
+    return metadata
+  }
+
+  readonly #onCallDone = (call: GrpcCall): void => {
+    this.#calls.delete(call)
+    this.#finishClosing()
+  }
+
+  /** grpc-js would wait for the server to close its side, which an unresponsive one never does. */
+  #finishClosing(): void {
+    if (this.#state === 'closing' && this.#calls.size === 0) this.#loseSocket()
+  }
+
+  #loseSocket(): void {
+    this.#lose(this.#socketError ?? closedReason(this.#address.tls !== undefined))
+  }
+
+  #lose(reason: string): void {
+    if (this.#state === 'destroyed') return
+    this.destroy()
+    this.#listener.onLost(reason)
+  }
+}
+
+/** Sets no deadline, because the caller cancels a call that is late. */
+function createCall(channel: Channel, path: string): experimental.CallStream {
+  return channel.createCall(path, Number.POSITIVE_INFINITY, null, null, null)
+}
