@@ -133,7 +133,12 @@ describe('the load generator', () => {
 })
 
 describe('the benchmark', () => {
-  test.each(['put, distinct keys, 10 connections', 'lease keepalive', 'watch, 1,000 watchers'])(
+  test.each([
+    'put, distinct keys, 10 connections',
+    'lease keepalive',
+    'watch, 1,000 watchers',
+    'Node clients, get, 100',
+  ])(
     'fills the rows of "%s" on an empty server',
     async (name) => {
       const { markdown, failures } = await smallBench('memory', `empty server: ${name}`, 0)

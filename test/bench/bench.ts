@@ -8,6 +8,7 @@ import { putMessage } from './load/messages.js'
 import type { BenchRow, Outcome, RunTime, Step } from './measurement.js'
 import { accessSteps } from './rows/access-rows.js'
 import { callSteps, type EmptyServer } from './rows/call-rows.js'
+import { clientSteps } from './rows/client-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
@@ -48,6 +49,7 @@ const startRows: readonly BenchRow[] = [
   { name: 'start to ready, empty', unit: 'ms' },
   { name: 'startup CPU time', unit: 'ms' },
 ]
+const emptyServerSteps = [...callSteps, ...clientSteps]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
 const clusterSection = 'three members'
@@ -94,7 +96,7 @@ class Bench {
     if (startRows.some((row) => this.#chosen(callSection, row))) {
       await this.#inTurn(startRows, (subject) => startOnce(subject))
     }
-    for (const step of this.#select(callSection, callSteps)) {
+    for (const step of this.#select(callSection, emptyServerSteps)) {
       await this.#inTurn(step.rows, (subject) => this.#onEmptyServer(subject, step))
     }
   }
@@ -131,7 +133,7 @@ class Bench {
   report(): BenchReport {
     const { keys, subjects } = this.#options
     const sections = [
-      { section: callSection, rows: [...startRows, ...rowsOf(callSteps)] },
+      { section: callSection, rows: [...startRows, ...rowsOf(emptyServerSteps)] },
       { section: accessSection, rows: rowsOf(accessSteps) },
       {
         section: this.#dataSection,
