@@ -1,4 +1,4 @@
-// `metastore-server/client`: the network client alone. It must not import the server, a library or native code.
+// `metastore-server/client`: the network client alone. It must not import the server or native code, and loads grpc-js on first use.
 export type { ErrorCode } from './base/error-catalogue.js'
 export { MetastoreError } from './base/errors.js'
 export { type ClientTlsOptions, type ConnectOptions, connect } from './client/connect.js'

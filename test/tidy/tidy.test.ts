@@ -18,7 +18,7 @@ const mayImport: Record<string, readonly string[]> = {
   'consensus/driver': ['consensus/wal', 'consensus/raft'],
   'consensus/peers': ['consensus/driver', 'consensus/raft', 'net/dns', 'net/rpc', 'wire'],
   'client/concurrency': ['wire'],
-  client: ['client/concurrency', 'net/rpc', 'wire'],
+  client: ['client/concurrency', 'net/rpc', 'net/tls', 'wire'],
   'store/engine': [],
   'store/mvcc': ['store/engine', 'wire'],
   'store/watch': ['store/mvcc', 'wire'],
