@@ -1,13 +1,12 @@
-import { keyAfter } from '../base/bytes.js'
 import { abortable, type CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
-import type { Event, KeyValue } from '../wire/index.js'
+import type { Event, KeyValue, RangeRequest } from '../wire/index.js'
 import type { StoreCalls } from './concurrency/index.js'
 import type { KeyRange } from './keys.js'
 import { LiveFeed } from './live-feed.js'
+import { readPages } from './pages.js'
 
-const pageKeys = 1000
 const checkIntervalMs = 2000
 /** How long the cluster may take to confirm its revision, and then the watch to reach it. */
 const maxLagMs = 2000
@@ -16,7 +15,7 @@ const progressIntervalMs = 100
 export interface LiveSessionOptions {
   readonly calls: StoreCalls
   readonly clock: Clock
-  readonly range: KeyRange
+  readonly range: Required<KeyRange>
   /** Stops the session. The session aborts it with the reason when it fails. */
   readonly source: CancelSource
   /** Receives all keys, as of `revision`. */
@@ -80,13 +79,10 @@ export class LiveSession {
     const { calls, range } = this.#options
     const pages: (readonly KeyValue[])[] = []
     let revision = 0
-    for (let key: Buffer | undefined = range.key; key !== undefined; ) {
-      const request = { ...range, key, revision, limit: pageKeys }
-      const { kvs, more, header } = await calls.range(request, { signal: this.#source })
-      const last: KeyValue | undefined = kvs.at(-1)
-      revision ||= header?.revision ?? 0
-      pages.push(kvs)
-      key = more && last !== undefined ? keyAfter(last.key) : undefined
+    const read = (request: Partial<RangeRequest>) => calls.range(request, { signal: this.#source })
+    for await (const page of readPages(read, range)) {
+      pages.push(page.kvs)
+      revision = page.revision
     }
     if (!this.#source.aborted) await this.#options.replace(pages.flat(), revision)
     return revision

@@ -48,7 +48,7 @@ type Listeners<Events> = { readonly [Name in keyof Events]: Set<(value: Events[N
  */
 export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposable {
   readonly #context: ClientContext<Value>
-  readonly #range: KeyRange
+  readonly #range: Required<KeyRange>
   readonly #copy: LiveCopy<Value>
   readonly #closed = new CancelSource()
   readonly #listeners: Listeners<LiveEvents<Value>> = {
@@ -58,7 +58,7 @@ export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposabl
   }
   #inSync = false
 
-  private constructor(context: ClientContext<Value>, range: KeyRange) {
+  private constructor(context: ClientContext<Value>, range: Required<KeyRange>) {
     this.#context = context
     this.#range = range
     this.#copy = new LiveCopy(context)

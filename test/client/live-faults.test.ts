@@ -9,6 +9,7 @@ const version = (key, value, modRevision) => ({
   key: Buffer.from(key),
   value: Buffer.from(value),
   modRevision,
+  encoded: Buffer.from(value),
 })
 const put = (...args) => ({ sizeBytes: 1, type: EventType.PUT, kv: version(...args) })
 
@@ -31,7 +32,7 @@ class ScriptedStore {
       ? []
       : this.kvs.filter(({ key }) => key.compare(request.key) >= 0)
     const header = { revision: this.revision }
-    return { header, kvs: rest.slice(0, 2), more: rest.length > 2 }
+    return { header, kvs: rest.slice(0, 2), more: rest.length > 2, count: rest.length }
   }
 
   watch(listener) {

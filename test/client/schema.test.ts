@@ -65,7 +65,7 @@ describe.each(cases)('%s client with a %s schema', (way, _kind, schema) => {
     const client = served.client.json(schema)
     await client.put('a', { port: 1 })
     const errors = []
-    const changes = client.watch('', { onError: (error) => errors.push(error) })
+    const changes = client.watch('', { previous: true, onError: (error) => errors.push(error) })
     await using map = await client.live('', { onError: () => {} })
     const revision = await served.client.json().put('a', bad)
     await served.client.put('b', '{')
