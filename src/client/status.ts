@@ -122,6 +122,10 @@ class Survey {
     method: Method<Request, Response>,
   ): Promise<Response> {
     if (this.#stopped.aborted) throw new MetastoreError('request-canceled')
+    // An advertised URL must not make a TLS client send its password in plaintext.
+    if (!isHttps(endpoint) && this.#rpc.endpoints.every(isHttps)) {
+      throw new MetastoreError('unreachable', `${endpoint} does not use TLS, but this client does`)
+    }
     const connection = this.#connections.get(endpoint) ?? this.#rpc.at(endpoint)
     this.#connections.set(endpoint, connection)
     const signal = new CancelSource()
@@ -138,6 +142,10 @@ class Survey {
       timer.cancel()
     }
   }
+}
+
+function isHttps(endpoint: string): boolean {
+  return endpoint.startsWith('https://')
 }
 
 /** Resolves with the first success, or rejects with the error of the first attempt. */

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
+import { systemClock } from '../../src/base/clock.js'
 import { clusterStatusOf } from '../../src/client/cluster-status.js'
+import { readStatus } from '../../src/client/status.js'
 import { Member, StatusResponse } from '../../src/wire/index.js'
 import { ServedClient, ways } from './client-fixture.js'
 
@@ -16,6 +18,24 @@ test.each(ways)('reports a healthy member (%s)', async (way) => {
     name: 'MetastoreError',
   })
   await expect(client.status({ timeoutMs: 0 })).rejects.toThrow(TypeError)
+})
+
+test('a TLS client does not follow a plaintext URL that a member advertises', async () => {
+  const header = { clusterId: 1n, memberId: 1n }
+  const members = [
+    Member.create({ id: 1n, name: 'a' }),
+    Member.create({ id: 2n, name: 'b', clientUrls: ['http://b'] }),
+  ]
+  const contacted: string[] = []
+  const at = (endpoint: string) => {
+    contacted.push(endpoint)
+    return { call: async () => ({ header, members, leader: 1n, errors: [] }), close: () => {} }
+  }
+  const rpc = { endpoints: ['https://a'], at } as never
+  expect((await readStatus({ rpc, clock: systemClock })).problems).toEqual([
+    'member b is unreachable: http://b does not use TLS, but this client does',
+  ])
+  expect(contacted).toEqual(['https://a'])
 })
 
 test('lists every reason why a cluster is unhealthy', () => {
