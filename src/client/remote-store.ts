@@ -218,7 +218,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     const request = method.request.encode(method.request.create(init))
     const source = new CancelSource()
     const unlink = this.#link(source, options.signal, errorOfAbort)
-    const timer = this.#clock.schedule(this.#timeoutMs, () =>
+    const timer = this.#clock.schedule(this.#timeoutMs + (options.waitMs ?? 0), () =>
       source.abort(errorOfAbort(new MetastoreError('deadline-exceeded'))),
     )
     try {

@@ -1,6 +1,10 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { remoteStoreOptions } from '../../src/client/connect.js'
+import { RemoteStore } from '../../src/client/remote-store.js'
+import { TopicCalls } from '../../src/client/topics/topic-calls.js'
 import { connect } from '../../src/index.js'
 import { serveStore } from '../api/grpc/served-store.js'
+import { FakeClock } from '../support/fake-clock.js'
 import { hostKinds } from '../support/hosts.js'
 import { ServedClient, take, ways } from './client-fixture.js'
 
@@ -80,4 +84,18 @@ test('a server without topics is named as the problem', async () => {
   for (const outcome of await Promise.allSettled(calls)) {
     expect(outcome).toMatchObject({ reason: { code: 'unimplemented', message } })
   }
+})
+
+test("a long poll outlasts the client's timeout", async () => {
+  await using served = await ServedClient.create('embedded')
+  const { topics } = served.client
+  await topics.create('t')
+  const clock = new FakeClock()
+  const options = remoteStoreOptions(served.server.endpoints, { timeoutMs: 100 })
+  const store = new RemoteStore({ ...options, clock })
+  onTestFinished(() => store.close())
+  const reading = new TopicCalls(store).read({ topic: 't', waitMs: 10_000 })
+  await clock.advance(200)
+  await topics.producer('t').send('a')
+  expect((await reading).records.map(String)).toEqual(['a'])
 })
