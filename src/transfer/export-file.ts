@@ -12,7 +12,7 @@ export const exportVersion = 1
 const unprintable = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ufeff\ufffd-\uffff]/g
 
 /** An upper bound for one exported entry. */
-const yamlTokensPerKey = 24
+const yamlTokensPerKey = 25
 
 /** Whether an export of this size is within the limits for importing. */
 export function fitsImport(format: ExportFormat, keys: number, bytes: number): boolean {
