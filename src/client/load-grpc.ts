@@ -18,7 +18,7 @@ async function load(): Promise<Grpc> {
 }
 
 /**
- * Jest runs modules in a context that may fake `process.nextTick` or lack `setImmediate`, and
+ * Jest runs modules in a context that may fake `nextTick` or lack `setImmediate`, and
  * grpc-js needs both. Returns undefined if this already is the main context.
  */
 function loadInMainContext(): Grpc | undefined {
