@@ -104,6 +104,17 @@ describe('the network transport', () => {
     expect(seen.requests).toBe(3)
   })
 
+  test('repeats a large write that was refused while it was being sent', async () => {
+    let streams = 0
+    const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
+      stream.on('error', () => {})
+      if (++streams === 1) stream.close(constants.NGHTTP2_REFUSED_STREAM)
+      else stream.resume().on('end', () => respondEmpty(stream))
+    })
+    await using client = connect(await listen(server)).bytes()
+    expect(await client.put('key', megabyte)).toBe(7)
+  })
+
   test('ignores proxies in the environment', async () => {
     let connections = 0
     const proxy = await listen(createServer(() => connections++))
