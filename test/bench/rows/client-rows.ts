@@ -40,33 +40,40 @@ export const clientSteps: readonly Step<EmptyServer>[] = (['get', 'put'] as cons
       unit: 'requests/s',
     })),
     async measure({ port }: EmptyServer, time: RunTime) {
-      const results: Measurement[] = []
-      for (const open of Object.values(clients)) {
-        const client = open(`127.0.0.1:${port}`)
-        try {
-          await client.put()
-          await rateOf(client[call], inFlight, time.warmUpSeconds)
-          results.push(await rateOf(client[call], inFlight, time.measureSeconds))
-        } finally {
-          await client.close()
-        }
+      const opened = Object.values(clients).map((open) => open(`127.0.0.1:${port}`))
+      try {
+        for (const client of opened) await client.put()
+        const requests = opened.map((client) => client[call])
+        await ratesOf(requests, inFlight, time.warmUpSeconds)
+        return await ratesOf(requests, inFlight, time.measureSeconds)
+      } finally {
+        for (const client of opened) await client.close()
       }
-      return results
     },
   })),
 )
 
-async function rateOf(
-  request: () => Promise<unknown>,
+/** The clients take short turns, because they share grpc-js and the first would warm it up for the second. */
+const turnMs = 100
+
+async function ratesOf(
+  requests: readonly (() => Promise<unknown>)[],
   inFlight: number,
   seconds: number,
-): Promise<Measurement> {
-  const latencies = new Latencies()
-  const endMs = performance.now() + seconds * 1000
-  const repeat = async (): Promise<void> => {
-    do latencies.record(await durationMs(request))
-    while (performance.now() < endMs)
-  }
-  const elapsedMs = await durationMs(() => Promise.all(Array.from({ length: inFlight }, repeat)))
-  return { figure: (latencies.count * 1000) / elapsedMs, latency: latencies.summary() }
+): Promise<Measurement[]> {
+  const runs = requests.map((request) => ({ request, latencies: new Latencies(), elapsedMs: 0 }))
+  do {
+    for (const run of runs) {
+      const endMs = performance.now() + turnMs
+      const repeat = async (): Promise<void> => {
+        do run.latencies.record(await durationMs(run.request))
+        while (performance.now() < endMs)
+      }
+      run.elapsedMs += await durationMs(() => Promise.all(Array.from({ length: inFlight }, repeat)))
+    }
+  } while (runs.some(({ elapsedMs }) => elapsedMs < seconds * 1000))
+  return runs.map(({ latencies, elapsedMs }) => ({
+    figure: (latencies.count * 1000) / elapsedMs,
+    latency: latencies.summary(),
+  }))
 }
