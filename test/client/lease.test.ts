@@ -93,6 +93,12 @@ describe('lease renewal', () => {
     expect(clock.timerCount).toBe(0)
   })
 
+  test('is attempted a bounded number of times, however long the TTL', async () => {
+    const { clock, renewals } = await leaseWith(3000, fail)
+    await clock.advance(3_000_000)
+    expect(renewals()).toBe(20)
+  })
+
   test('does not overflow a timer with a TTL of a year', async () => {
     const { clock } = await leaseWith(365 * 86_400, fail)
     expect(clock.longestDelayMs).toBeLessThan(2 ** 31)

@@ -151,14 +151,15 @@ export const scenarios: Record<string, Scenario> = {
     const errors: Error[] = []
     const ports = client.json(v.number())
     const onError = (error: Error) => errors.push(error)
-    const changes = take(ports.watch('port', { onError }), 3)
+    const changes = take(ports.watch('port', { previous: true, onError }), 3)
     await ports.put('port', 1)
     await client.put('port-bad', '"text"')
     await failOver(kill)
     await ports.put('port', 2)
     await client.put('port-worse', '{')
     await ports.put('port', 3)
-    expect((await changes).map(({ value }) => value)).toEqual([1, 2, 3])
+    const steps = (await changes).map(({ previous, value }) => `${previous?.value} to ${value}`)
+    expect(steps).toEqual(['undefined to 1', '1 to 2', '2 to 3'])
     expect(errors).toMatchObject([{ key: 'port-bad' }, { key: 'port-worse' }])
   },
 

@@ -19,7 +19,7 @@ export const defaultTtlSeconds = 15
 /** Node fires a timer with a longer delay immediately. */
 const maxTimerMs = 2 ** 31 - 1
 const minRenewalTimeoutMs = 1000
-const renewalRetryMs = 250
+const minRenewalRetryMs = 250
 
 /** A lease that is kept alive until {@link close}, as in etcd's Go client. */
 export class Session {
@@ -114,7 +114,7 @@ export class Session {
         delayMs = this.#ttlMs / 3
       } catch {
         // The next renewal may succeed before the lease expires.
-        delayMs = renewalRetryMs
+        delayMs = Math.max(this.#ttlMs / 30, minRenewalRetryMs)
       }
     }
   }
