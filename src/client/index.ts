@@ -6,6 +6,7 @@ export {
   type WatchOptions,
 } from './client.js'
 export type { ClusterStatus, MemberStatus } from './cluster-status.js'
+export { Watch } from './concurrency/index.js'
 export { type ClientTlsOptions, type ConnectOptions, connect, connectStore } from './connect.js'
 export type { ClientCallOptions, Entry } from './context.js'
 export type { Lease, LeaseOptions } from './lease.js'
