@@ -15,6 +15,9 @@ export class WatchLog {
   #stream: RawStream<WatchRequest, WatchResponse>
   readonly #events = new Map<bigint, Event[]>()
   readonly #unfinishedFragments = new Set<bigint>()
+  /** The revision of each watch's last progress notification. */
+  readonly #notified = new Map<bigint, number>()
+  #wantsNotifications = false
   #read = 0
 
   constructor(stream: RawStream<WatchRequest, WatchResponse>) {
@@ -22,6 +25,7 @@ export class WatchLog {
   }
 
   create(createRequest: WatchCreateRequest): void {
+    this.#wantsNotifications ||= createRequest.progressNotify
     this.#stream.send(WatchRequest.create({ createRequest }))
   }
 
@@ -58,6 +62,7 @@ export class WatchLog {
   /** Drops the events of a cancelled watch, because its ID may be reused. */
   forget(watchId: bigint): void {
     this.#events.delete(watchId)
+    this.#notified.delete(watchId)
   }
 
   /** Returns the next control response, or undefined on timeout. */
@@ -82,9 +87,15 @@ export class WatchLog {
     for (; this.#read < received.length; this.#read++) {
       const response = received[this.#read]
       if (response === undefined) continue
-      if (response.events.length === 0) this.controls.push(response)
-      else this.#keepEvents(response)
+      if (response.events.length > 0) this.#keepEvents(response)
+      else if (!this.#isNotification(response)) this.controls.push(response)
+      else this.#notified.set(response.watchId, response.header?.revision ?? 0)
     }
+  }
+
+  /** Only metastore sends these at a compaction, so they are checked but not compared. */
+  #isNotification({ watchId, created, canceled }: WatchResponse): boolean {
+    return this.#wantsNotifications && watchId !== -1n && !created && !canceled
   }
 
   #keepEvents(response: WatchResponse): void {
@@ -109,6 +120,8 @@ export class WatchLog {
     if (first < earlier || (first === earlier && !splitAllowed)) {
       report(`revision ${first} came after ${earlier} in another response`)
     }
+    const notified = this.#notified.get(watchId) ?? 0
+    if (first <= notified) report(`revision ${first} came after progress to ${notified}`)
     if ((header?.revision ?? 0) < last) {
       report(`header revision ${header?.revision} with an event of revision ${last}`)
     }
