@@ -4,11 +4,18 @@ import { renderComponent } from './markup.js'
 import { newestModifiedMs } from './modified.js'
 
 const source = join(root, 'src', 'ui')
+/** Import and export share their code with the command line. */
+const shared = [join(root, 'src', 'transfer'), join(root, 'src', 'base')]
 const built = join(output, 'ui')
 
 /** Builds the web UI into `dist/ui`, unless it is up to date. */
 export async function buildWebUi(): Promise<void> {
-  const changedMs = newestModifiedMs(source, join(root, 'package-lock.json'), import.meta.filename)
+  const changedMs = newestModifiedMs(
+    source,
+    ...shared,
+    join(root, 'package-lock.json'),
+    import.meta.filename,
+  )
   if (changedMs < newestModifiedMs(join(built, 'index.html'))) return
   const { build } = await import('vite')
   const head = await renderComponent(join(source, 'head.tsx'), 'Head')

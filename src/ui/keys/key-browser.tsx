@@ -19,9 +19,14 @@ export interface KeyBrowserProps {
   readonly onChoose: (prefix: Bytes) => void
 }
 
+interface ListingProps extends KeyBrowserProps {
+  readonly layout: Layout
+  /** Reports a folder that was opened, or the parent of one that was closed. */
+  readonly onEnter: (folder: Bytes) => void
+}
+
 /** A live tree or list of keys. */
-export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout }) {
-  const { text, layout, selected, onChoose } = props
+export function KeyBrowser({ text, layout, selected, onChoose, onEnter }: ListingProps) {
   const { server, revision } = useSurroundings()
   const redraw = useRedraw()
   const listing = useMemo(
@@ -36,8 +41,9 @@ export function KeyBrowser(props: KeyBrowserProps & { readonly layout: Layout })
   if (listing.isLoaded && rows.length === 0) {
     return <p class="hint">{text === '' ? 'No keys yet.' : 'No keys match this prefix.'}</p>
   }
-  const toggle = ({ entry, isOpen }: Row) => {
+  const toggle = ({ entry, parent, isOpen }: Row) => {
     if (!(listing instanceof KeyTree)) return
+    onEnter(isOpen ? parent : entry.name)
     if (isOpen) listing.close(entry.name)
     else listing.open(entry.name).catch(() => {})
   }

@@ -3,6 +3,7 @@ import { type Bytes, bytesOf, shown } from '../base/bytes.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
+import { TransferButtons } from '../import-export/transfer-buttons.js'
 import { FoundKeys, KeyBrowser, type Layout } from './key-browser.js'
 import { KeyPanel } from './key-panel.js'
 
@@ -26,6 +27,9 @@ export function Keys({ selected, showsHistory }: KeysProps) {
   const [text, setText] = useState('')
   const [view, setView] = useState<View>('tree')
   const settled = useSettled(text)
+  const listing = `${view} ${settled}`
+  const [entered, setEntered] = useState<{ listing: string; folder: Bytes }>()
+  const filter = view === 'search' ? '' : bytesOf(text)
   const dialog = useRef<HTMLDialogElement>(null)
   const hint = views.find(([name]) => name === view)?.[2]
   const shownKeys = {
@@ -59,10 +63,16 @@ export function Keys({ selected, showsHistory }: KeysProps) {
           </label>
         </div>
         {view !== 'search' && (
-          <KeyBrowser key={`${view} ${settled}`} {...shownKeys} layout={view} />
+          <KeyBrowser
+            key={listing}
+            {...shownKeys}
+            layout={view}
+            onEnter={(folder) => setEntered({ listing, folder })}
+          />
         )}
         {view === 'search' && settled === '' && <p class="hint">Enter a search term.</p>}
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
+        <TransferButtons folder={(entered?.listing === listing && entered.folder) || filter} />
       </section>
       {selected === undefined ? (
         <section class="panel empty">

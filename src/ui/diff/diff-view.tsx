@@ -1,0 +1,103 @@
+import { useId, useState } from 'preact/hooks'
+import { type Bytes, excerpt, shown, textOf } from '../base/bytes.js'
+import { formatBytes } from '../base/format.js'
+import { listMoves, VirtualRows } from '../base/virtual-rows.js'
+import { languageOf } from '../keys/format.js'
+import { LazyEditor } from '../keys/lazy-editor.js'
+
+export interface KeyDiff {
+  readonly key: Bytes
+  /** Undefined if the key is added. */
+  readonly before: Bytes | undefined
+  /** Undefined if the key is deleted. */
+  readonly after: Bytes | undefined
+}
+
+export interface DiffViewProps {
+  readonly label: string
+  readonly count: number
+  /** Called only for visible rows, so a large diff need not be converted up front. */
+  readonly diffAt: (index: number) => KeyDiff | undefined
+}
+
+const rowBytes = 200
+const binaryBytes = 1024
+
+/** A virtualized list of key changes, with the selected key's value diff below it. */
+export function DiffView({ label, count, diffAt }: DiffViewProps) {
+  const id = useId()
+  const [chosen, setActive] = useState(-1)
+  const active = Math.min(chosen, count - 1)
+  const selected = active < 0 ? undefined : diffAt(active)
+  return (
+    <div class="diff">
+      <VirtualRows
+        role="listbox"
+        idPrefix={id}
+        label={label}
+        count={count}
+        active={active}
+        moves={listMoves(active, count, setActive)}
+        onFocus={(top) => active < 0 && setActive(top)}
+        render={(index) => {
+          const diff = diffAt(index)
+          if (diff === undefined) return null
+          const [kind, tag] = kindOf(diff)
+          return (
+            // biome-ignore lint/a11y/useKeyWithClickEvents: the list has the focus and handles the keys
+            <div
+              id={`${id}-${index}`}
+              class={index === active ? 'row active' : 'row'}
+              role="option"
+              aria-posinset={index + 1}
+              aria-setsize={count}
+              aria-selected={index === active}
+              tabIndex={-1}
+              onClick={() => setActive(index)}
+            >
+              <span class={tag}>{kind}</span>
+              <span class="name">{excerpt(diff.key, rowBytes)}</span>
+              <span class="name quiet">{excerpt(diff.after ?? diff.before ?? '', rowBytes)}</span>
+            </div>
+          )
+        }}
+      />
+      {selected !== undefined && <ValueDiff key={selected.key} diff={selected} />}
+    </div>
+  )
+}
+
+function kindOf({ before, after }: KeyDiff): readonly [kind: string, tag: string] {
+  if (before === undefined) return ['add', 'tag strong']
+  return after === undefined ? ['delete', 'tag bad'] : ['change', 'tag']
+}
+
+function ValueDiff({ diff: { key, before, after } }: { readonly diff: KeyDiff }) {
+  const original = textOf(before ?? '')
+  const text = textOf(after ?? '')
+  const binary = (kind: string, value: Bytes | undefined) =>
+    value !== undefined && (
+      <pre class={`editor ${kind}`}>
+        {`${kind === 'added' ? 'New' : 'Current'} (${formatBytes(value.length)}): ${excerpt(value, binaryBytes)}`}
+      </pre>
+    )
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region needs keyboard focus
+    <section class="value-diff" aria-label="Selected change" tabIndex={0}>
+      <p class="mono">{shown(key)}</p>
+      {original === undefined || text === undefined ? (
+        <>
+          {binary('removed', before)}
+          {binary('added', after)}
+        </>
+      ) : (
+        <LazyEditor
+          label={`Diff of ${shown(key)}`}
+          text={text}
+          original={original}
+          language={languageOf(text || original)}
+        />
+      )}
+    </section>
+  )
+}

@@ -1,0 +1,155 @@
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { bytesOf } from '../base/bytes.js'
+import { closeDialog, Dialog } from '../base/dialog.js'
+import { formatCount, formatCounted } from '../base/format.js'
+import { useSettled, useSurroundings } from '../base/hooks.js'
+import { describePreview, ImportPreview } from './import-preview.js'
+import { type ImportRequest, type Preview, previewImport, runImport } from './import-steps.js'
+
+interface Fields {
+  readonly file: File | undefined
+  readonly prefix: string
+  readonly prune: boolean
+}
+
+export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
+  const [fields, setFields] = useState<Fields>({ file: undefined, prefix: '', prune: false })
+  const { file, prefix, prune } = fields
+  const request = useMemo(
+    () => file && { file, prefix: prefix === '' ? undefined : bytesOf(prefix), prune },
+    [fields],
+  )
+  const { preview, summary, problem } = usePreview(request)
+  // After a failure, new fields start a new preview of what is left.
+  const { running, failure, start } = useImport(() => setFields({ ...fields }))
+  const count = preview?.changes.length ?? 0
+  const isReady = count > 0 && running === undefined
+  const waiting = request && problem === undefined ? 'Comparing…' : undefined
+  const progress = running && `Importing… ${formatCount(running.applied)} of ${formatCount(count)}`
+  return (
+    <Dialog title="Import keys" onClose={onClose}>
+      <form class="import" onSubmit={(event) => event.preventDefault()}>
+        <ImportFields fields={fields} isDisabled={running !== undefined} onChange={setFields} />
+        {[failure, problem].map(
+          (text) =>
+            text !== undefined && (
+              <p key={text} role="alert" class="failure">
+                {text}
+              </p>
+            ),
+        )}
+        <p role="status">{progress ?? summary ?? waiting}</p>
+        {preview !== undefined && <ImportPreview preview={preview} />}
+        <div class="actions">
+          <button type="button" onClick={running?.stop ?? closeDialog}>
+            {running === undefined ? 'Cancel' : 'Stop'}
+          </button>
+          {/* Not a submit button: Enter in a field must not start the import. */}
+          <button
+            type="button"
+            class="main"
+            aria-disabled={!isReady}
+            onClick={({ currentTarget }) => isReady && preview && start(preview, currentTarget)}
+          >
+            {count === 0 ? 'Apply' : `Apply ${formatCounted(count, 'change')}`}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}
+
+interface ImportFieldsProps {
+  readonly fields: Fields
+  readonly isDisabled: boolean
+  readonly onChange: (fields: Fields) => void
+}
+
+function ImportFields({ fields, isDisabled, onChange }: ImportFieldsProps) {
+  return (
+    <fieldset class="fields" disabled={isDisabled}>
+      <label>
+        File (JSON, YAML or .env)
+        <input
+          type="file"
+          onClick={({ currentTarget }) => {
+            // Otherwise, choosing the same file after correcting it would not be a change.
+            currentTarget.value = ''
+            onChange({ ...fields, file: undefined })
+          }}
+          onChange={({ currentTarget }) => onChange({ ...fields, file: currentTarget.files?.[0] })}
+        />
+      </label>
+      <label>
+        Folder or prefix
+        <input
+          class="mono"
+          placeholder="as in the file"
+          spellcheck={false}
+          autocapitalize="off"
+          value={fields.prefix}
+          onInput={({ currentTarget }) => onChange({ ...fields, prefix: currentTarget.value })}
+        />
+      </label>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={fields.prune}
+          onChange={({ currentTarget }) => onChange({ ...fields, prune: currentTarget.checked })}
+        />
+        Prune: delete keys in the folder that the file lacks
+      </label>
+    </fieldset>
+  )
+}
+
+interface Previewed {
+  readonly preview?: Preview
+  readonly summary?: string
+  readonly problem?: string
+}
+
+/** Returns nothing while loading, so that the preview of other settings can never be applied. */
+function usePreview(request: ImportRequest | undefined): Previewed {
+  const { server } = useSurroundings()
+  const [loaded, setLoaded] = useState<Previewed & { readonly request: ImportRequest }>()
+  const settled = useSettled(request)
+  useEffect(() => {
+    if (settled === undefined) return undefined
+    const outdated = new AbortController()
+    const show = (result: Previewed) =>
+      outdated.signal.aborted || setLoaded({ ...result, request: settled })
+    previewImport(server, settled, outdated.signal).then(
+      (preview) => show({ preview, summary: describePreview(preview) }),
+      (error: Error) => show({ problem: `${settled.file.name}: ${error.message}` }),
+    )
+    return () => outdated.abort()
+  }, [settled])
+  return loaded !== undefined && loaded.request === request ? loaded : {}
+}
+
+/** An import outlives its dialog, so that Escape does not leave it partly applied. */
+function useImport(onFailure: () => void) {
+  const { server, tell } = useSurroundings()
+  const [running, setRunning] = useState<{ readonly applied: number; stop(): void }>()
+  const [failure, setFailure] = useState<string>()
+  const start = async (preview: Preview, button: Element) => {
+    const stopping = new AbortController()
+    const report = (applied: number) => setRunning({ applied, stop: () => stopping.abort() })
+    const confirmLeaving = (event: Event) => event.preventDefault()
+    setFailure(undefined)
+    report(0)
+    addEventListener('beforeunload', confirmLeaving)
+    const { isComplete, message } = await runImport(server, preview, stopping.signal, report)
+    removeEventListener('beforeunload', confirmLeaving)
+    setRunning(undefined)
+    if (isComplete || !button.isConnected) {
+      closeDialog({ currentTarget: button })
+      tell(message)
+    } else {
+      setFailure(message)
+      onFailure()
+    }
+  }
+  return { running, failure, start }
+}

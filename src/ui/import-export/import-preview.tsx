@@ -1,0 +1,46 @@
+import { shown } from '../base/bytes.js'
+import { formatCount } from '../base/format.js'
+import { DiffView } from '../diff/diff-view.js'
+import type { Preview } from './import-steps.js'
+
+export function describePreview({ changes, unchanged, prefix }: Preview): string {
+  const added = changes.filter(({ before }) => before === undefined).length
+  const deleted = changes.filter(({ after }) => after === undefined).length
+  const counts = [
+    `${formatCount(added)} to add`,
+    `${formatCount(changes.length - added - deleted)} to change`,
+    `${formatCount(deleted)} to delete`,
+    `${formatCount(unchanged)} unchanged`,
+  ]
+  return `${prefix ? `${shown(prefix)}: ` : ''}${counts.join(' · ')}`
+}
+
+/** The warnings and the diff of an import. */
+export function ImportPreview({ preview }: { readonly preview: Preview }) {
+  const { changes, batches } = preview
+  const warnings = preview.warnings.map((warning) => `Warning: ${warning}.`)
+  if (batches.length > 1) {
+    warnings.unshift(
+      `This import takes ${formatCount(batches.length)} transactions, so it is not atomic. Clients can see it partly applied, and a failure leaves it that way.`,
+    )
+  }
+  return (
+    <>
+      {warnings.map((warning) => (
+        <p key={warning} role="alert" class="note">
+          {warning}
+        </p>
+      ))}
+      {changes.length > 0 && (
+        <DiffView
+          label="Changes to import"
+          count={changes.length}
+          diffAt={(index) => {
+            const change = changes[index]
+            return change && { key: change.key, before: change.before?.value, after: change.after }
+          }}
+        />
+      )}
+    </>
+  )
+}

@@ -1,0 +1,33 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Bytes } from '../base/bytes.js'
+import { useSurroundings } from '../base/hooks.js'
+
+/** Opens the export and import dialogs, which are loaded on demand. */
+export function TransferButtons({ folder }: { readonly folder: Bytes }) {
+  const { mayEdit, tell } = useSurroundings()
+  const [dialog, setDialog] = useState<ComponentChildren>()
+  const onClose = () => setDialog(undefined)
+  const fail = () => tell('The dialog could not be loaded. Reload the page and try again.')
+  const openExport = async () => {
+    const { ExportDialog } = await import('./export-dialog.js')
+    setDialog(<ExportDialog folder={folder} onClose={onClose} />)
+  }
+  const openImport = async () => {
+    const { ImportDialog } = await import('./import-dialog.js')
+    setDialog(<ImportDialog onClose={onClose} />)
+  }
+  return (
+    <div class="transfer">
+      <button type="button" onClick={() => openExport().catch(fail)}>
+        Export…
+      </button>
+      {mayEdit && (
+        <button type="button" onClick={() => openImport().catch(fail)}>
+          Import…
+        </button>
+      )}
+      {dialog}
+    </div>
+  )
+}

@@ -1,0 +1,130 @@
+import {
+  type Change,
+  defaultTransactionLimits,
+  type ExportFormat,
+  ExportWriter,
+  importLimits,
+  isTransferred,
+  type StoredEntry,
+} from '../../transfer/index.js'
+import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
+import { formatBytes, formatCount } from '../base/format.js'
+import type { KeyValue, RangeResponse } from '../base/messages.js'
+import type { Server } from '../base/server.js'
+
+const pageBytes = 4 * 1024 * 1024
+const firstPageKeys = 32
+const maxPageKeys = 2048
+
+interface Page {
+  readonly entries: readonly StoredEntry[]
+  readonly revision: number
+}
+
+/** Yields at least one page, all at one revision. The limits apply because callers keep them all. */
+export async function* scanPrefix(
+  server: Server,
+  prefix: Bytes,
+  signal: AbortSignal,
+): AsyncGenerator<Page> {
+  const request = { ...prefixRange(prefix), limit: firstPageKeys, revision: 0 }
+  let totalBytes = 0
+  for (;;) {
+    const response = await server.call<RangeResponse>('kv/range', request, signal)
+    const entries = (response.kvs ?? []).map(entryOf)
+    const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+    totalBytes += bytes
+    if (Number(response.count) > importLimits.keys || totalBytes > importLimits.bytes) {
+      const limits = `${formatCount(importLimits.keys)} keys or ${formatBytes(importLimits.bytes)}`
+      throw new Error(`the folder exceeds ${limits}; use the command line`)
+    }
+    request.revision ||= Number(response.header.revision)
+    const transferred = entries.filter(({ key }) => isTransferred(key, prefix))
+    yield { entries: transferred, revision: request.revision }
+    const last = entries.at(-1)
+    if (!response.more || last === undefined) return
+    request.key = toBase64(`${last.key}\0`)
+    const fitting = Math.ceil((entries.length * pageBytes) / bytes)
+    request.limit = Math.min(fitting, request.limit * 2, maxPageKeys)
+  }
+}
+
+export interface ExportOptions {
+  readonly prefix: Bytes
+  readonly format: ExportFormat
+  readonly signal: AbortSignal
+  readonly onProgress: (count: number) => void
+}
+
+export async function exportPrefix(
+  server: Server,
+  { prefix, format, signal, onProgress }: ExportOptions,
+): Promise<{ file: Blob; count: number }> {
+  const writer = new ExportWriter(format)
+  const parts: string[] = []
+  let count = 0
+  for await (const { entries, revision } of scanPrefix(server, prefix, signal)) {
+    if (parts.length === 0) parts.push(writer.start(prefix, revision))
+    parts.push(entries.map((entry) => writer.entry(entry)).join(''))
+    count += entries.length
+    onProgress(count)
+  }
+  parts.push(writer.end())
+  return { file: new Blob(parts, { type: `application/${format}` }), count }
+}
+
+/** Reads only these keys, so a small file needs no scan of, or permission for, a large folder. */
+export async function* readKeys(
+  server: Server,
+  keys: readonly Bytes[],
+  signal: AbortSignal,
+): AsyncGenerator<Pick<Page, 'entries'>> {
+  const { maxOperations, maxBytes } = defaultTransactionLimits
+  for (let at = 0; at < keys.length; ) {
+    const success: object[] = []
+    for (let bytes = 0; success.length < maxOperations && bytes < maxBytes / 2; at++) {
+      const key = keys[at]
+      if (key === undefined) break
+      success.push({ request_range: { key: toBase64(key) } })
+      bytes += key.length
+    }
+    const { responses } = await server.call<{ responses: { response_range: RangeResponse }[] }>(
+      'kv/txn',
+      { success },
+      signal,
+    )
+    yield {
+      entries: responses.flatMap(({ response_range }) => response_range.kvs ?? []).map(entryOf),
+    }
+  }
+}
+
+/** Applies the changes atomically. Returns false if one of the keys has changed since it was read. */
+export async function applyChanges(server: Server, changes: readonly Change[]): Promise<boolean> {
+  const { succeeded = false } = await server.call<{ succeeded?: boolean }>('kv/txn', {
+    compare: changes.map(({ key, before }) => ({
+      key: toBase64(key),
+      target: 'MOD',
+      result: 'EQUAL',
+      mod_revision: before?.modRevision ?? 0,
+    })),
+    success: changes.map(operationOf),
+  })
+  return succeeded
+}
+
+function operationOf({ key, before, after }: Change): object {
+  if (after === undefined) return { request_delete_range: { key: toBase64(key) } }
+  return {
+    request_put: { key: toBase64(key), value: toBase64(after), ignore_lease: before?.isLeased },
+  }
+}
+
+function entryOf({ key, value, mod_revision, lease = '0' }: KeyValue): StoredEntry {
+  return {
+    key: fromBase64(key),
+    value: fromBase64(value),
+    modRevision: Number(mod_revision),
+    isLeased: lease !== '0',
+  }
+}

@@ -1,0 +1,131 @@
+import { readFile } from 'node:fs/promises'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { ServedMember } from '../support/served-member.js'
+import { launchBrowser, serveKeys, visit } from './browser.js'
+
+const markup = '<img src=x onerror=alert(1)><b>bold'
+
+let browser: Browser
+let served: ServedMember
+
+beforeAll(async () => {
+  browser = await launchBrowser()
+  served = await serveKeys({ 'app/port': '80', 'app/same': 'x', 'app/old': 'y', apple: 'kept' })
+})
+
+afterAll(async () => {
+  await browser?.close()
+  await served?.[Symbol.asyncDispose]()
+})
+
+/** Keys and values are Latin-1, so that they can hold any byte. */
+function put(key: string, value: string) {
+  const [keyBytes, valueBytes] = [key, value].map((text) => Buffer.from(text, 'latin1'))
+  return served.member.store.put({ key: keyBytes, value: valueBytes })
+}
+
+async function stored(folder: string) {
+  const range = { key: Buffer.from(`${folder}/`), rangeEnd: Buffer.from(`${folder}0`) }
+  const { kvs } = await served.member.store.range(range)
+  return Object.fromEntries(
+    kvs.map(({ key, value }) => [
+      key.toString('latin1', folder.length + 1),
+      value.toString('latin1'),
+    ]),
+  )
+}
+
+async function openImport(page: Page, folder: string) {
+  await page.getByRole('button', { name: 'Import…' }).press('Enter')
+  const dialog = page.getByRole('dialog', { name: 'Import keys' })
+  await dialog.getByLabel('Folder or prefix').fill(folder)
+  const choose = (name: string, content: string | Buffer) =>
+    dialog
+      .getByLabel('File (')
+      .setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(content) })
+  return { dialog, choose }
+}
+
+test.each(['json', 'yaml'])('a folder survives a %s export in read-only mode', async (format) => {
+  await put('data/in/\xff\x00', '\x00\xfe\r\n')
+  await put('data/out', 'another folder')
+  for (let at = 0; at < 40; at++) await put(`data/in/${at}`, at === 0 ? '' : markup)
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  await page.getByRole('button', { name: 'Editing' }).click()
+  await page.getByRole('button', { name: 'Import…' }).waitFor({ state: 'detached' })
+  await page.getByRole('treeitem', { name: 'data/' }).click()
+  await page.getByRole('treeitem', { name: 'in/' }).click()
+  await page.getByRole('button', { name: 'Export…' }).click()
+  await page.getByLabel('Format').selectOption(format)
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByLabel('Folder or prefix').press('Enter'),
+  ])
+  await page.getByText('Exported 41 keys.').waitFor()
+  expect(download.suggestedFilename()).toBe(`data-in.${format}`)
+  const file = await readFile(await download.path())
+
+  await page.getByRole('button', { name: 'Read-only' }).click()
+  const { dialog, choose } = await openImport(page, `${format}/`)
+  await choose(download.suggestedFilename(), file)
+  await dialog.getByRole('button', { name: 'Apply 41 changes' }).click()
+  await page.getByText('Imported 41 changes.').waitFor()
+  expect(await stored(format)).toEqual(await stored('data/in'))
+})
+
+test('an import names a bad line, previews, detects conflicts and prunes', async () => {
+  const options = { viewport: { width: 360, height: 700 } }
+  await using visitor = await visit(browser, `${served.url}/#/keys`, options)
+  const { page } = visitor
+  const { dialog, choose } = await openImport(page, 'app/')
+  await choose('bad.json', '{\n  "port": 1,\n  oops\n}')
+  await dialog.getByRole('alert').getByText('bad.json: line 3:').waitFor()
+  expect(await dialog.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true)
+
+  const windowsFile = `\ufeffport=8080\r\nsame=x\r\nnote="${markup}"\r\n`
+  await choose('.env', Buffer.from(windowsFile, 'utf16le'))
+  await dialog.getByText('1 to add · 1 to change · 0 to delete · 1 unchanged').waitFor()
+  await dialog.getByLabel('Prune').check()
+  await dialog.getByText('1 to delete').waitFor()
+  expect(await dialog.getByRole('option').allTextContents()).toEqual([
+    `addapp/note${markup}`,
+    'deleteapp/oldy',
+    'changeapp/port8080',
+  ])
+  expect(await dialog.getByRole('alert').count()).toBe(0)
+  await dialog.getByRole('listbox').press('End')
+  await dialog.getByRole('textbox', { name: 'Diff of app/port' }).getByText('8080').waitFor()
+  expect(await dialog.evaluate((box) => box.scrollWidth - box.clientWidth)).toBe(0)
+
+  await put('app/old', 'edited')
+  await dialog.getByRole('button', { name: 'Apply 3 changes' }).click()
+  await dialog.getByText('a key changed after the preview. Applied 0 of 3 changes.').waitFor()
+  expect(await stored('app')).toEqual({ port: '80', same: 'x', old: 'edited' })
+  await dialog.getByRole('button', { name: 'Apply 3 changes' }).click()
+  await page.getByText('Imported 3 changes.').waitFor()
+  expect(await stored('app')).toEqual({ port: '8080', same: 'x', note: markup })
+  await page.getByRole('treeitem', { name: 'apple' }).waitFor()
+})
+
+test('a large import warns, renders only visible rows and resumes after a failure', async () => {
+  const wanted = Object.fromEntries(
+    Array.from({ length: 10_000 }, (_, at) => [`key${String(at).padStart(4, '0')}`, `${at}`]),
+  )
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  const { dialog, choose } = await openImport(page, 'big/')
+  await choose('big.json', JSON.stringify(wanted))
+  await dialog.getByRole('alert').getByText('takes 79 transactions').waitFor()
+  await dialog.getByRole('listbox').press('End')
+  await dialog.getByRole('option', { name: 'big/key9999', selected: true }).waitFor()
+  expect(await dialog.getByRole('option').count()).toBeLessThan(50)
+
+  await put('big/key0200', 'edited')
+  await dialog.getByRole('button', { name: 'Apply 10,000 changes' }).click()
+  await dialog.getByText('Applied 128 of 10,000 changes.').waitFor()
+  await dialog.getByRole('button', { name: 'Apply 9,872 changes' }).click()
+  await page.getByText('Imported 9,872 changes.').waitFor()
+  expect(await stored('big')).toEqual(wanted)
+})
