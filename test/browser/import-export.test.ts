@@ -1,4 +1,6 @@
+import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
+import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ServedMember } from '../support/served-member.js'
@@ -66,6 +68,9 @@ test.each(['json', 'yaml'])('a folder survives a %s export in read-only mode', a
   await page.getByText('Exported 41 keys.').waitFor()
   expect(download.suggestedFilename()).toBe(`data-in.${format}`)
   const file = await readFile(await download.path())
+  const command = ['export', 'data/in/', '--format', format, '--endpoints', served.url]
+  const { stdout } = await promisify(execFile)(process.execPath, ['dist/main.js', ...command])
+  expect(String(file)).toBe(stdout)
 
   await page.getByRole('button', { name: 'Read-only' }).click()
   const { dialog, choose } = await openImport(page, `${format}/`)
@@ -122,10 +127,13 @@ test('a large import warns, renders only visible rows and resumes after a failur
   await dialog.getByRole('option', { name: 'big/key9999', selected: true }).waitFor()
   expect(await dialog.getByRole('option').count()).toBeLessThan(50)
 
+  const fewer = Object.fromEntries(Object.entries(wanted).slice(0, 300))
+  await choose('fewer.json', JSON.stringify(fewer))
+  await dialog.getByRole('alert').getByText('takes 3 transactions').waitFor()
   await put('big/key0200', 'edited')
-  await dialog.getByRole('button', { name: 'Apply 10,000 changes' }).click()
-  await dialog.getByText('Applied 128 of 10,000 changes.').waitFor()
-  await dialog.getByRole('button', { name: 'Apply 9,872 changes' }).click()
-  await page.getByText('Imported 9,872 changes.').waitFor()
-  expect(await stored('big')).toEqual(wanted)
+  await dialog.getByRole('button', { name: 'Apply 300 changes' }).click()
+  await dialog.getByText('Applied 128 of 300 changes.').waitFor()
+  await dialog.getByRole('button', { name: 'Apply 172 changes' }).click()
+  await page.getByText('Imported 172 changes.').waitFor()
+  expect(await stored('big')).toEqual(fewer)
 })

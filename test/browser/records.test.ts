@@ -45,6 +45,7 @@ test('shows the latest records of all partitions or one, as text', async () => {
   await page.getByText('orders').click()
   await page.getByRole('heading', { name: 'Partition 0 latest 33 of 150 records' }).waitFor()
   await page.getByRole('heading', { name: 'Partition 2 0 records' }).waitFor()
+  await page.getByRole('heading', { name: 'Partition 1 3 records' }).waitFor()
   expect(await values(1)).toEqual([`a${'é'.repeat(99)}…`, '\\x00\\xffA', markup])
   await page.getByRole('button', { name: 'Show more' }).press('Enter')
   await page.getByText('éend').waitFor()
@@ -59,12 +60,18 @@ test('shows the latest records of all partitions or one, as text', async () => {
   expect(await values(1)).toEqual([])
 })
 
-test('keeps the newest records when they exceed the byte limit', async () => {
+test('keeps the newest records at the byte limit, and names a partition that fails', async () => {
   await call('create', { name: 'large', partitions: 3, replication_factor: 1 })
   for (const letter of 'abcd') await append('large', 0, [letter.repeat(400_000)])
   await using visitor = await visit(browser, `${served.url}/#/topics`)
   const { page } = visitor
+  await page.route('**/topics/read', (route) =>
+    route.request().postDataJSON().partition === 1
+      ? route.fulfill({ status: 503, json: { code: 14, message: 'etcdserver: no leader' } })
+      : route.continue(),
+  )
   await page.getByText('large').click()
+  await page.getByRole('heading', { name: 'Partition 1 the cluster has no leader' }).waitFor()
   await page.getByText('latest 2 of 4 records').waitFor()
   const rows = await page.locator('.records li').allTextContents()
   expect(rows.map((row) => row.slice(0, 4))).toEqual(['3ddd', '2ccc'])

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ExportFormat } from '../../transfer/index.js'
+import { type ExportFormat, fitsImport } from '../../transfer/index.js'
 import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
@@ -30,7 +30,10 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
       if (count === 0) throw new Error('no keys match this prefix')
       download(file, `${fileNameOf(prefix)}.${format}`)
       closeDialog({ currentTarget: form })
-      tell(`Exported ${formatCounted(count, 'key')}.`)
+      const warning = fitsImport(format, count, file.size)
+        ? ''
+        : ' The file is too large to import; export smaller folders.'
+      tell(`Exported ${formatCounted(count, 'key')}.${warning}`)
     } catch (error) {
       setProblem(`Export failed: ${(error as Error).message}`)
     }

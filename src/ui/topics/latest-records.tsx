@@ -4,7 +4,7 @@ import { formatBytes, formatCount, formatCounted } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import {
   maxPartitions,
-  type PartitionRecords,
+  type RecordQuery,
   readLatestRecords,
   type TopicRecord,
 } from './record-store.js'
@@ -19,14 +19,10 @@ export interface LatestRecordsProps {
 
 /** Records are grouped by partition, because they have no order across partitions. */
 export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
-  const { server } = useSurroundings()
+  const [round, setRound] = useState(0)
   const [chosen, setChosen] = useState('all')
   const all = Array.from({ length: partitionCount }, (_, partition) => partition)
   const partitions = chosen === 'all' ? all.slice(0, maxPartitions) : [Number(chosen)]
-  const { value, reload } = useLoaded(
-    () => readLatestRecords(server, topic, partitions),
-    [server, topic, chosen, partitionCount],
-  )
   return (
     <section class="records" aria-label={`Latest records of ${topic}`}>
       <header>
@@ -45,26 +41,38 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
             <option key={partition} value={partition}>{`Partition ${partition}`}</option>
           ))}
         </select>
-        <button type="button" onClick={reload}>
+        <button type="button" onClick={() => setRound(round + 1)}>
           Refresh
         </button>
       </header>
-      {value === undefined && <p class="quiet">Loading…</p>}
-      {value?.map((found) => (
-        <RecordList key={found.partition} {...found} />
+      {partitions.map((partition) => (
+        <RecordList
+          key={`${chosen} ${partition}`}
+          topic={topic}
+          partition={partition}
+          sharedBy={partitions.length}
+          round={round}
+        />
       ))}
     </section>
   )
 }
 
-function RecordList({ partition, records, total, problem }: PartitionRecords) {
+/** Loads separately, so that an offline partition does not hide the others. */
+function RecordList({ round, ...query }: RecordQuery & { readonly round: number }) {
+  const { server } = useSurroundings()
+  const { partition, sharedBy } = query
+  const { value, error } = useLoaded(() => readLatestRecords(server, query), [sharedBy, round])
+  const { records = [], total = 0 } = value ?? {}
   const counted = formatCounted(total, 'record')
   const summary = records.length < total ? `latest ${records.length} of ${counted}` : counted
   return (
     <>
       <h3>
         {`Partition ${partition} `}
-        <span class={problem === undefined ? 'quiet' : 'failure'}>{problem ?? summary}</span>
+        <span class={error === undefined ? 'quiet' : 'failure'}>
+          {error?.message ?? (value === undefined ? 'loading…' : summary)}
+        </span>
       </h3>
       {records.length > 0 && (
         <ol aria-label={`Records of partition ${partition}`}>
