@@ -7,7 +7,14 @@ import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const projectRoot = join(import.meta.dirname, '..', '..', '..')
-const usePages = ['embedding', 'testing-with-metastore', 'client', 'command-line', 'topics', 'http-api']
+const usePages = [
+  'embedding',
+  'testing-with-metastore',
+  'client',
+  'command-line',
+  'topics',
+  'http-api',
+]
 const pages = ['README.md', ...usePages.map((name) => `docs/${name}.md`)]
 /** The first starts the server for every page below; the second is what CI runs. */
 const readmeCommands = ['npm ci && npm start', 'npm test']
