@@ -44,7 +44,8 @@ type Listeners<Events> = { readonly [Name in keyof Events]: Set<(value: Events[N
 
 /**
  * A read-only local copy of the keys with a prefix, which follows the cluster until it is closed.
- * It stays readable during an outage, and does not keep the process alive.
+ * It stays readable during an outage. Like a pending watch loop, an open map with a `change` or
+ * `sync` listener keeps the process alive.
  */
 export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposable {
   readonly #context: ClientContext<Value>
@@ -57,6 +58,7 @@ export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposabl
     error: new Set(),
   }
   #inSync = false
+  #holdsProcess = false
 
   private constructor(context: ClientContext<Value>, range: Required<KeyRange>) {
     this.#context = context
@@ -147,6 +149,7 @@ export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposabl
     }
     if (typeof listener !== 'function') throw new TypeError('the listener must be a function')
     this.#listeners[name].add(listener)
+    this.#updateProcessRef()
     return this
   }
 
@@ -155,6 +158,7 @@ export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposabl
     listener: (value: LiveEvents<Value>[Name]) => unknown,
   ): this {
     this.#listeners[name].delete(listener)
+    this.#updateProcessRef()
     return this
   }
 
@@ -226,7 +230,18 @@ export class LiveMap<Value> implements Iterable<[string, Value]>, AsyncDisposabl
 
   #stop(reason: unknown): void {
     this.#closed.abort(reason)
+    this.#updateProcessRef()
     this.#setInSync(false)
+  }
+
+  #updateProcessRef(): void {
+    const { change, sync } = this.#listeners
+    const isAwaited = !this.#closed.aborted && change.size + sync.size > 0
+    if (isAwaited === this.#holdsProcess) return
+    this.#holdsProcess = isAwaited
+    const { processRef } = this.#context.connection
+    if (isAwaited) processRef.ref()
+    else processRef.unref()
   }
 
   #setInSync(inSync: boolean): void {

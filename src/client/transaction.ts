@@ -42,7 +42,8 @@ export interface Transaction<Value = string, Input = Value> {
 
 const defaultMaxAttempts = 100
 const firstBackoffMs = 4
-const maxBackoffMs = 250
+/** Contenders for one key commit one per round trip, so hundreds need seconds to spread out. */
+const maxBackoffMs = 2000
 const random = new SystemRandom()
 
 /** Runs `work` with optimistic concurrency control. Only a definite conflict is retried. */
