@@ -33,6 +33,8 @@ export interface ChannelOptions {
   readonly clock: Clock
   /** If undefined, requests are anonymous or authenticated by the client certificate. */
   readonly login: Login | undefined
+  /** Obtains a token from another member. A learner accepts tokens, but does not issue them. */
+  readonly authenticateElsewhere?: (request: AuthenticateRequest) => Promise<AuthenticateResponse>
   /** How long requests and watches retry if no server has ever been reached. */
   readonly firstContactTimeoutMs: number
 }
@@ -85,7 +87,7 @@ export class Channel {
     if (this.#options.login === undefined) return { connection, metadata: callMetadata }
     let link = this.#links.get(connection)
     if (link === undefined) {
-      link = logIn(connection, this.#options.login)
+      link = logIn(connection, this.#options.login, this.#options.authenticateElsewhere)
       this.#links.set(connection, link)
       link.catch(() => this.retire(connection))
     }
@@ -150,13 +152,23 @@ export class Channel {
   }
 }
 
-async function logIn(connection: ServerConnection, { user, password }: Login): Promise<Link> {
-  const request = AuthenticateRequest.encode({ name: user, password })
+async function logIn(
+  connection: ServerConnection,
+  { user, password }: Login,
+  authenticateElsewhere: ChannelOptions['authenticateElsewhere'],
+): Promise<Link> {
+  const request = { name: user, password }
   try {
     const link = { connection, metadata: callMetadata }
+    const start = callOn(link, authenticatePath, AuthenticateRequest.encode(request))
     // Never canceled, because all users of the connection share this login.
-    const response = await responseOf(callOn(link, authenticatePath, request), undefined)
-    const { token } = AuthenticateResponse.decode(response)
+    const { token } = await responseOf(start, undefined).then(
+      (response) => AuthenticateResponse.decode(response),
+      (error: unknown) => {
+        if (authenticateElsewhere === undefined || !hasCode(error, 'learner-refuses')) throw error
+        return authenticateElsewhere(request)
+      },
+    )
     return { connection, metadata: { ...callMetadata, token } }
   } catch (error) {
     // Like etcd's clients, work both before and after authentication is enabled.

@@ -8,6 +8,8 @@ import {
 import { type Clock, pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import {
+  AuthenticateRequest,
+  AuthenticateResponse,
   DeleteRangeRequest,
   DeleteRangeResponse,
   LeaseGrantRequest,
@@ -189,7 +191,10 @@ export class RemoteStore implements StoreCalls, Rpc {
 
   at(endpoint: string): RemoteStore {
     if (this.#closing.aborted) throw new MetastoreError('client-closed')
-    return new RemoteStore(this.#optionsFor(endpoint))
+    return new RemoteStore({
+      ...this.#optionsFor(endpoint),
+      authenticateElsewhere: (request) => this.#read(methods.authenticate, request),
+    })
   }
 
   /** Aborts `source` when `signal` aborts or the store closes, until the result is called. */
@@ -291,6 +296,7 @@ function etcdMethod<Request, Response>(
 }
 
 const methods = {
+  authenticate: etcdMethod('Auth/Authenticate', AuthenticateRequest, AuthenticateResponse),
   range: etcdMethod('KV/Range', RangeRequest, RangeResponse),
   put: etcdMethod('KV/Put', PutRequest, PutResponse),
   deleteRange: etcdMethod('KV/DeleteRange', DeleteRangeRequest, DeleteRangeResponse),

@@ -77,7 +77,7 @@ class Survey {
     const { endpoints } = this.#rpc
     const { header, members, source } = await firstOf(
       endpoints.map(async (source) => ({
-        ...(await this.#call(source, memberListMethod)),
+        ...(await this.#listMembers(source)),
         source,
       })),
     )
@@ -92,6 +92,16 @@ class Survey {
   stop(): void {
     this.#stopped.abort(undefined)
     for (const connection of this.#connections.values()) connection.close()
+  }
+
+  async #listMembers(endpoint: string): Promise<MemberListResponse> {
+    try {
+      return await this.#call(endpoint, memberListMethod)
+    } catch (error) {
+      if (!hasCode(error, 'learner-refuses')) throw error
+      const message = `${endpoint} is a learner, which does not list the members: add the endpoint of a voting member`
+      throw new MetastoreError(error.code, message, { cause: error })
+    }
   }
 
   /** Returns the first response that comes from this member. */
