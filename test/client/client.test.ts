@@ -194,7 +194,8 @@ describe.each(ways)('a watch (%s)', (way) => {
     await using served = await ServedClient.create(way)
     const { client, server } = served
     const changes = client.watch('k/')
-    const value = 'x'.repeat(100_000)
+    // Together, the values exceed the client's 16 MiB receive window.
+    const value = 'x'.repeat(300_000)
     for (let at = 0; at < 100; at++) await client.put(`k/${at}`, value)
     await expect.poll(() => server.store.watchStatus().behind).toBe(1)
     const taken = await take(changes, 100)

@@ -1,5 +1,5 @@
 import { castGrpcError, isRecoverableError } from 'etcd3'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import * as services from '../../../src/api/grpc/generated/services.js'
 import { errorMapping, memberServices, statusNumbers } from '../../../src/api/grpc/index.js'
 import { isWrite } from '../../../src/api/grpc/write-outcomes.js'
@@ -260,10 +260,11 @@ test('our client reports a timeout, not unreachable, for a put that was sent on 
   const clock = new FakeClock()
   const options = remoteStoreOptions(`127.0.0.1:${port}`, { timeoutMs: 1000 })
   const client = new RemoteStore({ ...options, clock })
+  const schedule = vi.spyOn(clock, 'schedule')
   try {
     const failed = client.put({ key: Buffer.from('k') }).catch((error: unknown) => error)
-    // After the refused connection, two timers remain: the request timeout and the retry delay.
-    await waitFor('the retry delay', () => clock.timerCount === 2)
+    // The timeouts of the request and the connection are longer.
+    await waitFor('the retry delay', () => schedule.mock.calls.some(([delayMs]) => delayMs <= 100))
     await using member = await serveStuckPuts('own', untilAborted, port)
     await clock.advance(100)
     await waitFor('the put', () => member.applied.length === 1)
