@@ -19,6 +19,12 @@ export interface Caller {
   readonly bypassesQuota?: boolean | undefined
   /** Why the token is invalid. Thrown by any operation that requires a permission. */
   readonly tokenError?: MetastoreError | undefined
+  /** The client certificate's name. Recorded as the author if there is no user; grants nothing. */
+  readonly certificateName?: string | undefined
+  /** The client's IP address, without the port. */
+  readonly address?: string | undefined
+  /** The reason in the request's metadata. */
+  readonly reason?: string | undefined
 }
 
 export const anonymous: Caller = {
@@ -29,6 +35,9 @@ export const anonymous: Caller = {
   keepsTopics: undefined,
   bypassesQuota: undefined,
   tokenError: undefined,
+  certificateName: undefined,
+  address: undefined,
+  reason: undefined,
 }
 
 /** A member or its embedding program. */

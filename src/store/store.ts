@@ -63,6 +63,8 @@ export interface CallOptions {
    * applied.
    */
   readonly signal?: CancelSignal
+  /** Why a write is made. Recorded with its revision; at most 1 KiB. */
+  readonly reason?: string | undefined
   /**
    * The identity to authorize. Defaults to the embedding program, which has all permissions.
    * @internal

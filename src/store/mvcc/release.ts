@@ -4,7 +4,7 @@ import type { Command } from '../../wire/index.js'
 import type { Engine } from '../engine/engine.js'
 import { clusterVersionRow, downgradeRow } from './rows/rows.js'
 
-export type CommandKind = Exclude<keyof Command, 'header'>
+export type CommandKind = Exclude<keyof Command, 'header' | 'stamp'>
 
 /**
  * Version information for mixed-version clusters. `version` is the metastore version, which
@@ -30,6 +30,9 @@ export const userPrefixVersion = '0.2.0'
 /** The first version that applies essential topic writes while the NOSPACE alarm is raised. */
 export const quotaBypassVersion = '0.2.1'
 
+/** The first version that records revision info and supports rollback. */
+export const historyVersion = '0.3.0'
+
 /**
  * Register each new kind of command here with the version that introduces it. A command is proposed
  * only once every member runs at least that version.
@@ -54,6 +57,7 @@ export const thisRelease: Release = {
     grantToken: firstVersion,
     changeMembers: firstVersion,
     stopCorruptMember: firstVersion,
+    rollback: historyVersion,
   },
 }
 

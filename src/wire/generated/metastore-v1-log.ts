@@ -23,6 +23,7 @@ import {
   LeaseRevokeRequest,
 } from './etcdserverpb-lease.js'
 import { AlarmRequest } from './etcdserverpb-maintenance.js'
+import { RollbackRequest } from './metastore-v1-history.js'
 
 export interface CommandHeader {
   user: string
@@ -126,6 +127,70 @@ function writeCommandHeader(message: CommandHeader, writer: Writer): void {
   if (message.requiredVersion) writer.string(26, message.requiredVersion)
   if (message.authRevision !== 0) writer.uint64(16, message.authRevision)
   if (message.user !== '') writer.string(10, message.user)
+}
+
+export interface Stamp {
+  timeMs: number
+  author: string
+  address: string
+  reason: string
+}
+
+export const Stamp: MessageCodec<Stamp> = {
+  name: 'metastore.v1.Stamp',
+  create: (init = {}) => ({
+    timeMs: init.timeMs ?? 0,
+    author: init.author ?? '',
+    address: init.address ?? '',
+    reason: init.reason ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeStamp(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readStamp(new Reader(bytes)),
+  read: readStamp,
+  write: writeStamp,
+}
+
+function readStamp(reader: Reader): Stamp {
+  let timeMs = 0
+  let author = ''
+  let address = ''
+  let reason = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        timeMs = reader.int64()
+        break
+      case 18:
+        author = reader.string()
+        break
+      case 26:
+        address = reader.string()
+        break
+      case 34:
+        reason = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    timeMs,
+    author,
+    address,
+    reason,
+  }
+}
+
+function writeStamp(message: Stamp, writer: Writer): void {
+  if (message.reason !== '') writer.string(34, message.reason)
+  if (message.address !== '') writer.string(26, message.address)
+  if (message.author !== '') writer.string(18, message.author)
+  if (message.timeMs !== 0) writer.int64(8, message.timeMs)
 }
 
 export interface ExpiredGrant {
@@ -1317,6 +1382,8 @@ export interface Command {
   grantToken: GrantToken | undefined
   changeMembers: ChangeMembers | undefined
   stopCorruptMember: StopCorruptMember | undefined
+  rollback: RollbackRequest | undefined
+  stamp: Stamp | undefined
 }
 
 export const Command: MessageCodec<Command> = {
@@ -1339,6 +1406,8 @@ export const Command: MessageCodec<Command> = {
     grantToken: init.grantToken,
     changeMembers: init.changeMembers,
     stopCorruptMember: init.stopCorruptMember,
+    rollback: init.rollback,
+    stamp: init.stamp,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1368,6 +1437,8 @@ function readCommand(reader: Reader): Command {
   let grantToken: GrantToken | undefined
   let changeMembers: ChangeMembers | undefined
   let stopCorruptMember: StopCorruptMember | undefined
+  let rollback: RollbackRequest | undefined
+  let stamp: Stamp | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1397,6 +1468,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1419,6 +1491,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1441,6 +1514,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1463,6 +1537,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1485,6 +1560,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1507,6 +1583,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1529,6 +1606,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1551,6 +1629,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1573,6 +1652,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1595,6 +1675,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1617,6 +1698,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1639,6 +1721,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1661,6 +1744,7 @@ function readCommand(reader: Reader): Command {
         grantToken = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1683,6 +1767,7 @@ function readCommand(reader: Reader): Command {
         changeAuth = undefined
         changeMembers = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1705,6 +1790,7 @@ function readCommand(reader: Reader): Command {
         changeAuth = undefined
         grantToken = undefined
         stopCorruptMember = undefined
+        rollback = undefined
         reader.leave(outer)
         break
       }
@@ -1727,6 +1813,37 @@ function readCommand(reader: Reader): Command {
         changeAuth = undefined
         grantToken = undefined
         changeMembers = undefined
+        rollback = undefined
+        reader.leave(outer)
+        break
+      }
+      case 154: {
+        const outer = reader.enter()
+        reader.once(rollback)
+        rollback = RollbackRequest.read(reader)
+        put = undefined
+        deleteRange = undefined
+        txn = undefined
+        compaction = undefined
+        leaseGrant = undefined
+        leaseRevoke = undefined
+        leaseCheckpoint = undefined
+        publishMember = undefined
+        setClusterVersion = undefined
+        alarm = undefined
+        setDowngrade = undefined
+        setQuota = undefined
+        changeAuth = undefined
+        grantToken = undefined
+        changeMembers = undefined
+        stopCorruptMember = undefined
+        reader.leave(outer)
+        break
+      }
+      case 146: {
+        const outer = reader.enter()
+        reader.once(stamp)
+        stamp = readStamp(reader)
         reader.leave(outer)
         break
       }
@@ -1752,10 +1869,22 @@ function readCommand(reader: Reader): Command {
     grantToken,
     changeMembers,
     stopCorruptMember,
+    rollback,
+    stamp,
   }
 }
 
 function writeCommand(message: Command, writer: Writer): void {
+  if (message.rollback !== undefined) {
+    const mark = writer.mark()
+    RollbackRequest.write(message.rollback, writer)
+    writer.message(154, mark)
+  }
+  if (message.stamp !== undefined) {
+    const mark = writer.mark()
+    writeStamp(message.stamp, writer)
+    writer.message(146, mark)
+  }
   if (message.stopCorruptMember !== undefined) {
     const mark = writer.mark()
     writeStopCorruptMember(message.stopCorruptMember, writer)

@@ -63,6 +63,8 @@ import {
   DescribeQuorumResponse,
   DescribeTopicRequest,
   DescribeTopicResponse,
+  DiffRequest,
+  DiffResponse,
   DowngradeRequest,
   DowngradeResponse,
   ElectPreferredLeadersRequest,
@@ -79,6 +81,8 @@ import {
   HashResponse,
   HealthCheckRequest,
   HealthCheckResponse,
+  KeyInfoRequest,
+  KeyInfoResponse,
   LeaderRequest,
   LeaderResponse,
   LeasedRequest,
@@ -95,6 +99,8 @@ import {
   LeaseTimeToLiveResponse,
   ListBrokersRequest,
   ListBrokersResponse,
+  ListHistoryRequest,
+  ListHistoryResponse,
   ListKeysRequest,
   ListKeysResponse,
   ListReassignmentsRequest,
@@ -132,6 +138,10 @@ import {
   RegisterBrokerResponse,
   ResignRequest,
   ResignResponse,
+  ResolveTimeRequest,
+  ResolveTimeResponse,
+  RollbackRequest,
+  RollbackResponse,
   reflectionV1,
   reflectionV1alpha,
   SearchRequest,
@@ -467,6 +477,39 @@ export const AdminService = {
     kind: 'unary',
     request: GetClusterStatusRequest,
     response: GetClusterStatusResponse,
+  },
+} as const satisfies Service
+
+export const HistoryService = {
+  list: {
+    path: '/metastore.v1.History/List',
+    kind: 'unary',
+    request: ListHistoryRequest,
+    response: ListHistoryResponse,
+  },
+  info: {
+    path: '/metastore.v1.History/Info',
+    kind: 'unary',
+    request: KeyInfoRequest,
+    response: KeyInfoResponse,
+  },
+  resolve: {
+    path: '/metastore.v1.History/Resolve',
+    kind: 'unary',
+    request: ResolveTimeRequest,
+    response: ResolveTimeResponse,
+  },
+  diff: {
+    path: '/metastore.v1.History/Diff',
+    kind: 'unary',
+    request: DiffRequest,
+    response: DiffResponse,
+  },
+  rollback: {
+    path: '/metastore.v1.History/Rollback',
+    kind: 'unary',
+    request: RollbackRequest,
+    response: RollbackResponse,
   },
 } as const satisfies Service
 

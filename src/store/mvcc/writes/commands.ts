@@ -146,6 +146,7 @@ export function applyAtOnce(context: CommandContext, command: Command): CommandR
     return { response: setClusterVersion(context, command.setClusterVersion) }
   }
   if (command.alarm !== undefined) return { response: changeAlarm(context, command.alarm) }
+  if (command.rollback !== undefined) throw new Rejection('not-capable')
   if (command.stopCorruptMember !== undefined) {
     const { memberId } = command.stopCorruptMember
     const alarm = Alarm.create({ kind: AlarmType.CORRUPT, memberId, memberStops: true })
