@@ -25,6 +25,7 @@ const writeMethods: Readonly<Record<string, readonly string[]>> = {
   ],
   'v3lockpb.Lock': ['Unlock'],
   'v3electionpb.Election': ['Proclaim', 'Resign'],
+  'metastore.v1.History': ['Rollback'],
   'metastore.v1.Topics': [
     'RegisterBroker',
     'UnregisterBroker',

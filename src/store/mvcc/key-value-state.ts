@@ -318,6 +318,16 @@ export class KeyValueState implements History, SweepTarget {
     return runSteps(closing(reader, executeTxn(context, request)))
   }
 
+  /** Runs a diff or a rollback plan on the current committed state. Checks no permissions. */
+  compare<Request, Result>(
+    read: (reader: CommittedReader, readable: Progress, request: Request) => Steps<Result>,
+    request: Request,
+    share?: ByteShare,
+  ): Result | Promise<Result> {
+    const reader = this.#reader(share)
+    return runSteps(closing(reader, read(reader, this.#committed, request)))
+  }
+
   /** The keys attached to a lease, in order. */
   attachedKeys(lease: bigint): Buffer[] {
     return this.#index.attached.of(lease)

@@ -33,6 +33,9 @@ export function permissionsForCommand(
   if (deleteRange !== undefined) return permissionsForDeleteRange(deleteRange)
   if (txn !== undefined) return permissionsForTxn(txn)
   if (leaseRevoke !== undefined) return ['user', { lease: leaseRevoke.id }]
+  if (command.rollback !== undefined) {
+    return [{ access: 'write', keys: keysOf(command.rollback.key, command.rollback.rangeEnd) }]
+  }
   if (command.leaseGrant !== undefined) return ['user']
   const { compaction, alarm, setDowngrade, changeAuth } = command
   const administration = compaction ?? alarm ?? setDowngrade ?? changeAuth

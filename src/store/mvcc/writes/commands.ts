@@ -28,6 +28,8 @@ import {
   type PutRequest,
   PutResponse,
   ResponseHeader,
+  type RollbackRequest,
+  RollbackResponse,
   type SetClusterVersion,
   SetClusterVersionResponse,
   type SetDowngrade,
@@ -48,6 +50,7 @@ import { clusterVersion, namedGrantsVersion } from '../release.js'
 import { clusterVersionRow, downgradeRow, leaseRow } from '../rows/rows.js'
 import { costOf, storedBytes } from '../space.js'
 import type { Steps } from '../steps.js'
+import { planRollback, requireUnchanged } from './rollback-plan.js'
 import type { Stage } from './stage.js'
 import { executeTxn } from './txn.js'
 import type { WriteTransaction } from './write-transaction.js'
@@ -70,6 +73,7 @@ export type CommandResponse =
   | SetQuotaResponse
   | ChangeAuthResponse
   | GrantTokenResponse
+  | RollbackResponse
 
 export interface CommandContext {
   readonly stage: Stage
@@ -98,8 +102,8 @@ export interface CommandResult {
  * Whether applying the command may have to wait for the disk. If so, use {@link applyCommand}, otherwise {@link
  * applyAtOnce}.
  */
-export function mayWait({ txn, deleteRange, leaseRevoke }: Command): boolean {
-  return (txn ?? deleteRange ?? leaseRevoke) !== undefined
+export function mayWait({ txn, deleteRange, leaseRevoke, rollback }: Command): boolean {
+  return (txn ?? deleteRange ?? leaseRevoke ?? rollback) !== undefined
 }
 
 /**
@@ -117,6 +121,8 @@ export function* applyCommand(context: CommandContext, command: Command): Steps<
   if (command.leaseRevoke !== undefined) {
     return { response: yield* revoke(context, command.leaseRevoke, command.header?.expiredGrant) }
   }
+  if (command.rollback !== undefined)
+    return { response: yield* rollBack(context, command.rollback) }
   return applyAtOnce(context, command)
 }
 
@@ -146,7 +152,6 @@ export function applyAtOnce(context: CommandContext, command: Command): CommandR
     return { response: setClusterVersion(context, command.setClusterVersion) }
   }
   if (command.alarm !== undefined) return { response: changeAlarm(context, command.alarm) }
-  if (command.rollback !== undefined) throw new Rejection('not-capable')
   if (command.stopCorruptMember !== undefined) {
     const { memberId } = command.stopCorruptMember
     const alarm = Alarm.create({ kind: AlarmType.CORRUPT, memberId, memberStops: true })
@@ -183,6 +188,17 @@ function* deleteRange(
 ): Steps<DeleteRangeResponse> {
   const { deleted, prevKvs } = yield* context.write.deleteRange(request)
   return DeleteRangeResponse.create({ header: header(context), deleted, prevKvs })
+}
+
+/** Every check precedes the first write, so a rejected rollback changes nothing. */
+function* rollBack(context: CommandContext, request: RollbackRequest): Steps<RollbackResponse> {
+  const { write, readable } = context
+  yield* requireUnchanged(write, readable, request)
+  const { writes, cost, summary } = yield* planRollback(write, readable, request)
+  const rejection = cost === 0 ? undefined : rejectionOfGrowth(context, cost)
+  if (rejection !== undefined) throw rejection
+  yield* write.writeKeys(writes)
+  return RollbackResponse.create({ ...summary, header: header(context) })
 }
 
 function grant(context: CommandContext, request: LeaseGrantRequest): LeaseGrantResponse {
@@ -323,11 +339,16 @@ const mostAwaited = 0.1
  * has `bypassesQuota`.
  */
 export function rejectionOf(context: CommandContext, command: Command): Rejection | undefined {
-  const { alarms, quota, stage } = context
+  const { alarms, quota } = context
   if (quota.bytes === 0 && alarms.all.length === 0) return undefined
   if (alarms.forbidChanges && changesData(command)) return new Rejection('cluster-corrupt')
   const cost = costOf(command)
   if (cost === 0 || command.header?.bypassesQuota === true) return undefined
+  return rejectionOfGrowth(context, cost)
+}
+
+function rejectionOfGrowth(context: CommandContext, cost: number): Rejection | undefined {
+  const { alarms, quota, stage } = context
   if (alarms.has(AlarmType.NOSPACE)) return new Rejection('no-space')
   if (cost < freeBytes(context)) return undefined
   const awaitedBytes = Math.max(1, Math.floor(Math.min(cost, quota.bytes * mostAwaited)))
@@ -343,7 +364,7 @@ export function rejectionOf(context: CommandContext, command: Command): Rejectio
 function changesData(command: Command): boolean {
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke } = command
   const request = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke
-  return request !== undefined
+  return (request ?? command.rollback) !== undefined
 }
 
 export interface Compaction {

@@ -6,7 +6,7 @@ import {
   Event,
   EventType,
   KeyValue,
-  type PutRequest,
+  PutRequest,
 } from '../../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import { type KeyRange, KeySet, singleKey } from '../key-set.js'
@@ -28,6 +28,12 @@ import type { Stage } from './stage.js'
 
 /** Maximum size of the keys and values in a write's response. */
 const maxResponseBytes = 256 * 1024 * 1024
+
+/** A put without a lease, or a deletion if there is no value. */
+export interface KeyWrite {
+  readonly key: Buffer
+  readonly value: Buffer | undefined
+}
 
 export interface WriteParts {
   readonly index: KeyIndex
@@ -58,8 +64,8 @@ export class WriteTransaction implements KeyReader {
   readonly #base: number
   /** Indexed by sub-revision. */
   readonly #changes: KeyValue[] = []
-  /** Maps the first sub-revision of a deletion of several keys to its last. The keys of a deletion are in order. */
-  #deletionEnds: Map<number, number> | undefined
+  /** Maps the first sub-revision of each run of sorted keys, such as a range deletion, to its last. */
+  #runEnds: Map<number, number> | undefined
 
   /** `isAwaited`: whether a caller on this member waits for the response. */
   constructor(parts: WriteParts, base: number, isAwaited: boolean) {
@@ -201,7 +207,7 @@ export class WriteTransaction implements KeyReader {
       const next = this.index.deleteSpan(rest, main, sub, this.keysPerTurn, (record) => {
         this.#addTombstone(record)
       })
-      if (next === undefined) return this.#endDeletion(before)
+      if (next === undefined) return this.#endRun(before)
       rest = { start: next, end: span.end }
       yield* this.#otherWork()
     }
@@ -214,15 +220,34 @@ export class WriteTransaction implements KeyReader {
       if (at > 0 && at % this.keysPerTurn === 0) yield* this.#otherWork()
       this.#deleteKey(key)
     }
-    this.#endDeletion(before)
+    this.#endRun(before)
   }
 
-  /** Returns the number of keys deleted since sub-revision `first`. */
-  #endDeletion(first: number): number {
+  /** Applies writes that are sorted by key, yielding periodically. */
+  *writeKeys(writes: readonly KeyWrite[]): Steps<void> {
+    const before = this.#changes.length
+    let keys = 0
+    let bytes = 0
+    for (const { key, value } of writes) {
+      if (keys >= this.keysPerTurn || bytes >= bytesPerTurn) {
+        yield* this.#otherWork()
+        keys = 0
+        bytes = 0
+      }
+      keys++
+      bytes += key.length + (value?.length ?? 0)
+      if (value === undefined) this.#deleteKey(key)
+      else this.put(PutRequest.create({ key, value }))
+    }
+    this.#endRun(before)
+  }
+
+  /** Returns the number of keys changed since sub-revision `first`. */
+  #endRun(first: number): number {
     const count = this.#changes.length - first
     if (count > 1) {
-      this.#deletionEnds ??= new Map()
-      this.#deletionEnds.set(first, first + count - 1)
+      this.#runEnds ??= new Map()
+      this.#runEnds.set(first, first + count - 1)
     }
     return count
   }
@@ -244,12 +269,12 @@ export class WriteTransaction implements KeyReader {
     return this.#changes.length
   }
 
-  /** All keys that were changed, and those between the keys of one deletion. */
+  /** All keys that were changed, and those between the keys of one run. */
   affectedKeys(): KeySet {
     const keyAt = (sub: number) => (this.#changes[sub] as KeyValue).byteKey
     const ranges: KeyRange[] = []
     for (let first = 0; first < this.#changes.length; ) {
-      const last = this.#deletionEnds?.get(first) ?? first
+      const last = this.#runEnds?.get(first) ?? first
       ranges.push({ start: keyAt(first), end: singleKey(keyAt(last)).end })
       first = last + 1
     }

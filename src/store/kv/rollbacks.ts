@@ -1,0 +1,61 @@
+import { program } from '../../base/caller.js'
+import { MetastoreError } from '../../base/errors.js'
+import { DiffRequest, DiffResponse, RollbackRequest, RollbackResponse } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
+import { keysOf, permissionsForRange, planRollback, readDiff } from '../mvcc/index.js'
+import type { CallOptions } from '../store.js'
+import type { ReadBudget } from './read-budget.js'
+import { checkKey } from './request-checks.js'
+
+type Parts = StoreContext & { readonly reads: ReadBudget }
+
+/** Reads one page of the differences between two revisions. */
+export async function diff(
+  { node, state, reads, headers }: Parts,
+  init: Partial<DiffRequest>,
+  options: CallOptions = {},
+): Promise<DiffResponse> {
+  const request = DiffRequest.create(init)
+  checkKey(request.key)
+  checkRevision('from_revision', request.fromRevision, 1)
+  checkRevision('to_revision', request.toRevision, 0)
+  await node.readIndex(options)
+  await reads.turn()
+  const { keyValues, revision } = state
+  keyValues.auth.require(options.caller ?? program, ...permissionsForRange(request))
+  const page = await reads.run((share) => keyValues.compare(readDiff, request, share))
+  return DiffResponse.create({ ...page, header: headers.at(revision) })
+}
+
+/**
+ * Plans the rollback locally before proposing it, to check its size against the free disk space and
+ * to keep a hopeless request from stalling the log. The state machine plans it again.
+ */
+export async function rollback(
+  { node, state, reads, proposer }: Parts,
+  init: Partial<RollbackRequest>,
+  options: CallOptions = {},
+): Promise<RollbackResponse> {
+  const request = RollbackRequest.create(init)
+  checkKey(request.key)
+  checkRevision('target_revision', request.targetRevision, 1)
+  checkRevision('if_unchanged_since', request.ifUnchangedSince, 0)
+  const { caller = program } = options
+  const keys = keysOf(request.key, request.rangeEnd)
+  await node.readIndex(options)
+  const { keyValues } = state
+  keyValues.auth.require(caller, { access: 'write', keys })
+  const growthBytes = await reads.run(
+    async (share) => (await keyValues.compare(planRollback, request, share)).cost,
+  )
+  const sized = { ...options, growthBytes }
+  const response = await proposer.propose<RollbackResponse>({ rollback: request }, sized)
+  if (keyValues.auth.mayRead(caller, keys)) return response
+  return RollbackResponse.create({ ...response, skippedKeys: [] })
+}
+
+function checkRevision(field: string, revision: number, minimum: number): void {
+  if (revision >= minimum) return
+  const message = `invalid revision: ${field} must be at least ${minimum}, but is ${revision}`
+  throw new MetastoreError('invalid-revision', message)
+}

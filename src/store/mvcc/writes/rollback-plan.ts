@@ -1,0 +1,136 @@
+import type { KeyValue, RollbackRequest, RollbackResponse } from '../../../wire/index.js'
+import { versionCost } from '../key-index/key-index.js'
+import { Comparison, isLeased, requireReadable } from '../reads/differences.js'
+import type { KeyReader } from '../reads/key-reader.js'
+import type { Readable } from '../reads/range.js'
+import { Rejection } from '../rejection.js'
+import type { Steps } from '../steps.js'
+import type { KeyWrite } from './write-transaction.js'
+
+// These limits decide the outcome of a log entry, so changing them needs a new required version.
+const maxKeys = 100_000
+/** The size of the keys and values to put, and of the keys to delete. */
+const maxMebibytes = 64
+
+/** Limits on the skipped keys that a response names. */
+const maxNamedKeys = 1000
+const maxNamedBytes = 256 * 1024
+
+export interface RollbackPlan {
+  /** In key order. */
+  readonly writes: readonly KeyWrite[]
+  /** Quota cost in bytes. */
+  readonly cost: number
+  readonly summary: Omit<RollbackResponse, 'header'>
+}
+
+/**
+ * Works out the writes that restore a range. The result depends only on the readable history, so it
+ * is the same on every member.
+ * @throws Rejection `compacted`, `future-revision`, `rollback-too-large`
+ */
+export function* planRollback(
+  reader: KeyReader,
+  readable: Readable,
+  request: RollbackRequest,
+): Steps<RollbackPlan> {
+  const { targetRevision } = request
+  requireReadable(targetRevision, readable)
+  const comparison = new Comparison(reader, request)
+  const writes: KeyWrite[] = []
+  const skippedKeys: Buffer[] = []
+  const summary = { restored: 0, recreated: 0, deleted: 0, skipped: 0, skippedKeys }
+  let cost = 0
+  let bytes = 0
+  let skippedBytes = 0
+  yield* comparison.walk((record) => {
+    const diff = comparison.difference(record, targetRevision, readable.revision)
+    if (diff === undefined) return true
+    // A copy, so that the plan does not retain the values that it replaces.
+    const key = reader.index.records.key(record)
+    if (diff.leased) {
+      skippedBytes += key.length
+      if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
+      return true
+    }
+    const value = diff.before?.value
+    writes.push({ key, value })
+    reader.share?.take(key.length + (value?.length ?? 0))
+    bytes += key.length + (value?.length ?? 0)
+    if (writes.length > maxKeys) throw tooLarge(`change more than ${maxKeys} keys`)
+    if (bytes > maxMebibytes * 1024 * 1024) throw tooLarge(`write more than ${maxMebibytes} MiB`)
+    if (value === undefined) summary.deleted++
+    else {
+      summary[diff.after === undefined ? 'recreated' : 'restored']++
+      cost += versionCost(key.length, value.length)
+    }
+    return true
+  })
+  return { writes, cost, summary }
+}
+
+function tooLarge(excess: string): Rejection {
+  const message = `rollback is too large: it would ${excess}; roll back smaller prefixes one at a time`
+  return new Rejection('rollback-too-large', message)
+}
+
+/**
+ * Checks `ifUnchangedSince`. Only the state machine can call this: the index must not change
+ * meanwhile.
+ * @throws Rejection `compacted`, `future-revision`, `rollback-conflict`
+ */
+export function* requireUnchanged(
+  reader: KeyReader,
+  readable: Readable,
+  request: RollbackRequest,
+): Steps<void> {
+  const { targetRevision, ifUnchangedSince } = request
+  if (ifUnchangedSince === 0) return
+  requireReadable(targetRevision, readable)
+  requireReadable(ifUnchangedSince, readable)
+  const { records } = reader.index
+  const comparison = new Comparison(reader, request)
+  const changed: number[] = []
+  yield* comparison.walk((record) => {
+    if (records.main(record) > ifUnchangedSince) changed.push(record)
+    return true
+  })
+  for (const record of changed) {
+    if (yield* isLeaseChurn(reader, comparison, record, request)) continue
+    // It names no key, because the user may lack read permission.
+    throw new Rejection(
+      'rollback-conflict',
+      `keys have changed since the preview: the preview is of revision ${ifUnchangedSince}, and a key changed at revision ${records.main(record)}; review the new diff and try again`,
+    )
+  }
+}
+
+/**
+ * Whether a key that changed after the preview was attached to a lease whenever it existed since,
+ * and the rollback does nothing to it that the preview did not show.
+ */
+function* isLeaseChurn(
+  { index }: KeyReader,
+  comparison: Comparison,
+  record: number,
+  { targetRevision, ifUnchangedSince }: RollbackRequest,
+): Steps<boolean> {
+  const { records, past } = index
+  function* read(version: number): Steps<KeyValue | undefined> {
+    yield* comparison.pace()
+    return comparison.read(record, version)
+  }
+  const target = yield* read(index.versionAt(record, targetRevision))
+  if (isLeased(target)) return true
+  const exists = records.createRevision(record) > 0
+  if (exists && records.lease(record) === 0n) return false
+  // The preview showed the key as skipped, but now it would be re-created.
+  if (!exists && target !== undefined && index.versionAt(record, ifUnchangedSince) >= 0)
+    return false
+  let version = past.lastPut(records.past(record), records.main(record))
+  while (version > 0 && past.until(version) > ifUnchangedSince) {
+    if (!isLeased(yield* read(version))) return false
+    version = past.lastPut(version, past.main(version) - 1)
+  }
+  return true
+}
