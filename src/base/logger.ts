@@ -29,7 +29,7 @@ export const silentLogger: Logger = {
 }
 
 /** Process-wide log counters, shared by all members in the process. */
-export const logCounts = { droppedLines: 0 }
+export const logCounts = { droppedLines: 0, droppedAuditLines: 0 }
 
 const warningIntervalMs = 30_000
 

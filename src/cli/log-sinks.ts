@@ -3,6 +3,7 @@
 import { constants, fstatSync, openSync, statSync, writeSync } from 'node:fs'
 import { configurationError, messageOf } from '../base/errors.js'
 import type { LogOutput } from '../member/configuration/index.js'
+import { canRotate } from '../member/system/log-backups.js'
 import { RotatingLog, type RotatingLogOptions } from './rotating-log.js'
 
 export interface LogSink {
@@ -31,12 +32,6 @@ export function openSink(output: LogOutput, rotating?: RotatingLogOptions): LogS
   } catch (error) {
     throw configurationError(`log-outputs: ${messageOf(error)}`, error)
   }
-}
-
-/** Pipes, devices and names such as /dev/stdout must not be renamed. */
-function canRotate(path: string): boolean {
-  if (/^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return false
-  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? true
 }
 
 function openFile(path: string): number {

@@ -4,7 +4,7 @@ import { boundFields, type TextFilter } from '../base/log-fields.js'
 import { type LogFields, type Logger, logCounts } from '../base/logger.js'
 import { abridge, escapeControls } from '../base/quoting.js'
 import type { LogLevel, LogOutput, LogRotation } from '../member/configuration/index.js'
-import { LogQueue } from './log-queue.js'
+import { LogQueue } from '../member/system/log-queue.js'
 import { type LogSink, openSink } from './log-sinks.js'
 
 /** Where log lines go; each call writes one whole line. */
@@ -21,6 +21,8 @@ export interface LoggingOptions {
   readonly outputs?: readonly LogOutput[]
   /** Applies to each file in {@link outputs}. */
   readonly rotation?: LogRotation | undefined
+  /** Whether there is an audit log, to which {@link rotation} applies too. */
+  readonly hasAuditLog?: boolean
   /** Overrides {@link outputs}. */
   readonly destination?: LogDestination
 }
@@ -89,7 +91,8 @@ export async function openLogger(options: LoggingOptions): Promise<ProcessLogger
   }
   // The console format prints some strings raw, so they are escaped before it sees them.
   logger = pinoLogger(root, {}, isConsole ? escapeControls : (text) => text)
-  if (rotation !== undefined && outputs.every((output) => typeof output === 'string')) {
+  const hasFile = options.hasAuditLog || outputs.some((output) => typeof output !== 'string')
+  if (rotation !== undefined && !hasFile) {
     logger.warn('--enable-log-rotation has no effect without a file in --log-outputs', {
       caller: 'cli/logging.ts',
     })

@@ -13,7 +13,7 @@ import {
 import { dirname } from 'node:path'
 import { systemCodeOf } from '../base/io-errors.js'
 import type { LogRotation } from '../member/configuration/index.js'
-import { LogBackups } from './log-backups.js'
+import { LogBackups } from '../member/system/log-backups.js'
 
 export interface RotatingLogOptions {
   readonly rotation: LogRotation

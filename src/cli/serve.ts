@@ -45,7 +45,14 @@ export async function serve(
   const { logLevel: level, logFormat: format, logOutputs: outputs } = configuration
   let log: ProcessLogger
   try {
-    log = await openLogger({ level, format, outputs, rotation: configuration.logRotation })
+    const { logRotation: rotation, auditLog } = configuration
+    log = await openLogger({
+      level,
+      format,
+      outputs,
+      rotation,
+      hasAuditLog: auditLog !== undefined,
+    })
   } catch (error) {
     printProblem(process.stderr, describeFailure(error))
     return 'failed'

@@ -127,6 +127,8 @@ export interface MetastoreOptions {
   readonly clock?: TestClock
   /** `console`, a pino logger or a `Logger`. Default: nothing is logged. */
   readonly logger?: LoggerOption
+  /** A file that gets a JSON line for each change, denied request and failed login. Default: none. */
+  readonly auditLog?: string
   /** Called once on a fatal error, such as a disk failure. The server then closes itself. */
   readonly onFatal?: (error: Error) => void
 }
@@ -173,6 +175,7 @@ const schema = v.strictObject({
       'must be console, a pino logger or an object with debug, info, warn and error methods',
     ),
   ),
+  auditLog: v.optional(v.pipe(v.string(), v.nonEmpty())),
   onFatal: v.optional(v.function()),
 })
 
@@ -218,6 +221,7 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
     ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
     ['max-partition-replicas', 'maxPartitionReplicas', options.maxPartitionReplicas?.toString()],
     ['grpc-server', 'grpcServer', options.grpcServer],
+    ['audit-log', 'auditLog', options.auditLog],
     ['bcrypt-cost', 'auth.bcryptCost', auth?.bcryptCost?.toString()],
     ['cert-file', 'tls.certFile', tls?.certFile],
     ['key-file', 'tls.keyFile', tls?.keyFile],
@@ -308,7 +312,7 @@ export class Metastore implements AsyncDisposable {
     this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     const close = async (): Promise<void> => {}
     this.client = textClient({
-      calls: withProcessRef(processRef, member.store),
+      calls: withProcessRef(processRef, member.programStore),
       rpc: rpcWithProcessRef(processRef, localRpc(member.callStarter, this.endpoints)),
       clock: systemClock,
       processRef,
@@ -324,10 +328,10 @@ export class Metastore implements AsyncDisposable {
   static async create(options: MetastoreOptions = {}): Promise<Metastore> {
     const { clock } = options
     const server = await Metastore.start(options, { leaseClock: clock })
-    const { store } = server.#member
+    const { store, programStore } = server.#member
     try {
       if (store.header().revision === 1)
-        await server.#processRef.during(server.#seedData.write(store))
+        await server.#processRef.during(server.#seedData.write(programStore))
     } catch (error) {
       await server.close()
       throw error
@@ -375,7 +379,7 @@ export class Metastore implements AsyncDisposable {
       prepare,
     })
     const member = await starting
-    const store = checkedStore(member.store, {
+    const store = checkedStore(member.programStore, {
       maxRequestBytes: maxMessageBytes(configuration),
       onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
     })
@@ -400,7 +404,7 @@ export class Metastore implements AsyncDisposable {
    * Concurrent calls run sequentially.
    */
   reset(): Promise<void> {
-    const { store } = this.#member
+    const { programStore: store } = this.#member
     return this.#processRef.during(this.#seedData.reset(store, [store]))
   }
 

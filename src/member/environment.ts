@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { MemberStatuses } from '../api/grpc/index.js'
+import type { AuditLog, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Clock } from '../base/clock.js'
 import type { FileSystem } from '../base/file-system.js'
@@ -16,7 +16,12 @@ import type { Release } from '../store/mvcc/index.js'
 import type { BackupDatabase, Topics } from '../topics/controller/index.js'
 import type { PartitionGroups } from '../topics/partitions/index.js'
 import type { PeerCluster, PeerClusterRequest } from '../wire/index.js'
-import type { HostUrl, MemberConfiguration, SocketUrl } from './configuration/index.js'
+import type {
+  AuditLogConfiguration,
+  HostUrl,
+  MemberConfiguration,
+  SocketUrl,
+} from './configuration/index.js'
 
 /** Everything outside a member that it uses. The simulator supplies its own. */
 export interface MemberEnvironment {
@@ -36,12 +41,28 @@ export interface MemberEnvironment {
    * `data-corrupt`
    */
   readonly importEtcdData?: ((options: EtcdImportOptions) => Promise<void>) | undefined
+  /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
+  readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
   /** Runs before clients are served. If it throws, startup fails. */
   readonly prepare?: ((store: ReplicatedStore) => Promise<void>) | undefined
   /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
   /** Called once if a running member hits a fatal error, such as a disk failure. */
   readonly onFatal: (error: Error) => void
+}
+
+export interface AuditOutputOptions extends AuditLogConfiguration {
+  readonly logger: Logger
+  /** Formats the line that stands for dropped ones. */
+  readonly describeGap: (droppedLines: number) => string
+  readonly onDropped: () => void
+}
+
+export interface AuditOutput {
+  /** Queues one whole line. Never blocks or throws. */
+  write(line: string): void
+  /** Waits briefly for queued lines to be written. */
+  close(): Promise<void>
 }
 
 export interface EtcdImportOptions {
@@ -157,6 +178,7 @@ export interface ClientListenerOptions extends ListenerOptions {
   readonly store: ReplicatedStore
   readonly topics: Topics
   readonly statuses: MemberStatuses
+  readonly audit?: AuditLog | undefined
 }
 
 export interface ClientListener {

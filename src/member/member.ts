@@ -1,4 +1,4 @@
-import { clusterStatus } from '../api/grpc/index.js'
+import { auditedStore, clusterStatus } from '../api/grpc/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
 import { ClusterWait } from './cluster-wait.js'
@@ -6,6 +6,7 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
 import type { MemberIdentity } from './data-directory/data-directory.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
+import { openAuditLog } from './open-audit-log.js'
 import { type OpenedData, openData } from './open-data.js'
 import { openTopics } from './open-topics.js'
 import type { PeerHost } from './peer-host.js'
@@ -24,6 +25,8 @@ export interface StartOptions {
 /** A cluster member, including its listeners and storage. */
 export class Member {
   readonly store: ReplicatedStore
+  /** The store for the embedding program, whose changes are audited. */
+  readonly programStore: ReplicatedStore
   /** Bound client URLs, in configuration order. */
   readonly clientUrls: readonly string[]
   readonly advertisedClientUrls: readonly string[]
@@ -34,8 +37,10 @@ export class Member {
   readonly #host: ClientListener
   readonly #cleanup: CleanupStack
 
-  private constructor({ store, peers, cleanup }: OpenedData, host: ClientListener) {
+  private constructor(data: OpenedData, host: ClientListener) {
+    const { store, peers, cleanup } = data
     this.store = store
+    this.programStore = programStoreOf(data)
     this.clientUrls = host.urls
     this.advertisedClientUrls = host.advertisedUrls
     this.metricsUrls = host.metricsUrls
@@ -76,7 +81,7 @@ export class Member {
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     const startup = { configuration, environment, cleanup, fatalErrors }
     try {
-      const data = await openData(startup, discardsData)
+      const data = await openData({ ...startup, audit: await openAuditLog(startup) }, discardsData)
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)
@@ -131,7 +136,7 @@ async function serveClients(data: OpenedData): Promise<{ host: ClientListener; t
     signal,
   })
   const isReady = await clusterWait.untilApplied(store)
-  await prepare?.(store)
+  await prepare?.(programStoreOf(data))
   const topics = openTopics(data)
   cleanup.defer(() => topics.close())
   const host = await network.listenForClients({
@@ -139,6 +144,7 @@ async function serveClients(data: OpenedData): Promise<{ host: ClientListener; t
     store,
     topics,
     statuses,
+    audit: data.audit,
     tls: tls.clients,
     work,
     logger,
@@ -159,6 +165,10 @@ async function serveClients(data: OpenedData): Promise<{ host: ClientListener; t
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
   return { host, topics }
+}
+
+function programStoreOf({ store, audit }: OpenedData): ReplicatedStore {
+  return audit === undefined ? store : auditedStore(store, audit)
 }
 
 function startCorruptionCheck(data: OpenedData): CorruptionCheck {

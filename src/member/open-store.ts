@@ -31,7 +31,7 @@ export interface MemberStoreOptions extends IdentifiedStartup {
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
 export async function openMemberStore(options: MemberStoreOptions): Promise<ReplicatedStore> {
-  const { configuration, identity, directory, peers, fatalErrors, space } = options
+  const { configuration, identity, directory, peers, fatalErrors, space, audit } = options
   const { clock, leaseClock, random, logger, tuning } = options.environment
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
@@ -75,7 +75,13 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
         logger.warn('failed to write the min-version file', { error })
       }),
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
-    onHealed: (learner, replaced) => log.healed(learner, replaced),
+    onHealed: (learner, replaced) => {
+      log.healed(learner, replaced)
+      audit?.record({ action: 'Cluster.AutoPromote', request: { id: learner.id } })
+      if (replaced) audit?.record({ action: 'Cluster.AutoRemove', request: { id: replaced.id } })
+    },
+    onOwnWrite:
+      audit && ((action, request, response) => audit.record({ action, request, response })),
     openToPeers: () => peers.listen().catch(rejectAddition),
     onMembers: (members) => {
       log.members(members)

@@ -1,3 +1,4 @@
+import type { AuditLog } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/data-directory.js'
@@ -9,6 +10,8 @@ export interface Startup {
   readonly environment: MemberEnvironment
   readonly cleanup: CleanupStack
   readonly fatalErrors: FatalErrorReporter
+  /** Undefined without `--audit-log`. */
+  readonly audit?: AuditLog | undefined
 }
 
 /** A start that has established which member this is. */

@@ -140,6 +140,7 @@ export interface OpenStoreOptions {
   readonly openToPeers?: (() => Promise<void>) | undefined
   /** Called with all members at startup, and whenever the membership, names or URLs change. */
   readonly onMembers?: ((members: readonly MemberInfo[]) => void) | undefined
+  readonly onOwnWrite?: StoreContext['onOwnWrite']
   /** Called when background work fails. The store recovers automatically. */
   readonly onBackgroundError: (what: string, error: unknown) => void
 }
@@ -258,6 +259,7 @@ function contextOf(
     random,
     nextTurn,
     backgroundTurn: backgroundTurnOf({ clock, nextTurn, hasWrites }),
+    onOwnWrite: options.onOwnWrite,
     onBackgroundError: options.onBackgroundError,
   }
 }

@@ -120,6 +120,11 @@ export class MetricsEndpoint {
       'Log lines dropped because an output was full or broken.',
       () => logCounts.droppedLines,
     )
+    counter(
+      'metastore_audit_lines_dropped_total',
+      'Audit lines dropped because the audit log was slow, full or broken.',
+      () => logCounts.droppedAuditLines,
+    )
     counter('etcd_server_health_success', 'Successful /health checks.', () => work.healthy)
     counter('etcd_server_health_failures', 'Failed /health checks.', () => work.unhealthy)
   }

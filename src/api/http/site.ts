@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.js'
 import type { CallStarter } from '../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../store/index.js'
-import { statusNumbers } from '../grpc/index.js'
+import { type AuditLog, statusNumbers } from '../grpc/index.js'
 import { type AccessRules, rejectIfForbidden } from './access.js'
 import { debugVariables } from './debug-variables.js'
 import type { Exchange } from './exchange.js'
@@ -25,6 +25,7 @@ export interface SiteOptions {
   readonly hasWebUi: boolean
   readonly maxReceiveBytes: number
   readonly logger: Logger
+  readonly audit?: AuditLog | undefined
 }
 
 /** Routes a member's HTTP requests, independent of the HTTP version. */
@@ -61,7 +62,11 @@ export class Site {
   }
 
   async #serve(exchange: Exchange): Promise<void> {
-    if (rejectIfForbidden(exchange, this.#options.access)) return
+    if (rejectIfForbidden(exchange, this.#options.access)) {
+      const origin = { address: exchange.peer.address }
+      this.#options.audit?.record({ action: 'HTTP.Request', origin, error: 'permission-denied' })
+      return
+    }
     if (exchange.method === 'OPTIONS') {
       exchange.respond(200, {}, '')
       return

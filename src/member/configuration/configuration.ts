@@ -135,6 +135,7 @@ export interface Configuration extends ListenerConfiguration {
   readonly logLevel: LogLevel
   readonly logOutputs: readonly LogOutput[]
   readonly logRotation: LogRotation | undefined
+  readonly auditLog?: AuditLogConfiguration | undefined
   /** Defaults to `console` on a terminal, otherwise `json`. */
   readonly logFormat: 'json' | 'console' | undefined
 }
@@ -147,6 +148,12 @@ export interface CorruptionCheckConfiguration {
   readonly compactionMs: number
   /** How often the leader compares all data; 0 disables this and the check after startup. */
   readonly everythingMs: number
+}
+
+export interface AuditLogConfiguration {
+  /** Absolute path. */
+  readonly path: string
+  readonly rotation: LogRotation | undefined
 }
 
 export interface BackupConfiguration {
@@ -213,6 +220,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
   const logRotation = logRotationOf(checks)
   checks.throwProblems()
   const walDirectory = values['wal-dir']
+  const auditPath = values['audit-log']
   return {
     name: values.name,
     engine: values.engine,
@@ -250,6 +258,8 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     logLevel: values['log-level'],
     logOutputs: values['log-outputs'],
     logRotation,
+    auditLog:
+      auditPath === undefined ? undefined : { path: resolve(auditPath), rotation: logRotation },
     logFormat: values['log-format'],
   }
 }

@@ -1,4 +1,5 @@
 export { readConfigText } from './config-file.js'
+export type { AuditLogConfiguration } from './configuration.js'
 export {
   type BackupConfiguration,
   type Configuration,

@@ -373,7 +373,13 @@ export const settings = {
     isList: true,
     schema: readWith(logOutputs),
   }),
-  'enable-log-rotation': logging.boolean(false, 'Rotate the files in --log-outputs'),
+  'audit-log': logging.path(
+    'Append a JSON line to this file for each change, denied request and failed login',
+  ),
+  'enable-log-rotation': logging.boolean(
+    false,
+    'Rotate the files in --log-outputs and --audit-log',
+  ),
   'log-rotation-config-json': logging.setting<string | undefined>({
     placeholder: '<json>',
     description:

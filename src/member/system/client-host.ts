@@ -1,4 +1,10 @@
-import { callCosts, errorMapping, loadTracing, memberServices } from '../../api/grpc/index.js'
+import {
+  callCosts,
+  errorMapping,
+  loadTracing,
+  memberServices,
+  withAudit,
+} from '../../api/grpc/index.js'
 import { type SiteOptions, WebServer } from '../../api/http/index.js'
 import { systemClock } from '../../base/clock.js'
 import { type Logger, RateLimitedLogger } from '../../base/logger.js'
@@ -23,7 +29,7 @@ export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): numbe
  * @throws MetastoreError `address-unusable`
  */
 export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
-  const { configuration, store, topics, statuses } = options
+  const { configuration, store, topics, statuses, audit } = options
   const logger = options.logger.with({ caller: 'member/system/client-host.ts' })
   const { electionTimeoutMs, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } =
     configuration
@@ -32,7 +38,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
       'ignoring --socket-reuse-port: it requires Linux or FreeBSD, and Node.js 22.12 or later',
     )
   }
-  const { routes, interceptors = [] } = memberServices({
+  const unaudited = memberServices({
     store,
     topics,
     statuses,
@@ -42,6 +48,8 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     maxTxnOps: configuration.maxTxnOps,
     maxReceiveBytes: maxMessageBytes(configuration),
   })
+  const { routes, interceptors = [] } =
+    audit === undefined ? unaudited : withAudit(unaudited, audit)
   const tracing = await loadTracing(systemClock)
   const services = {
     routes,
@@ -104,6 +112,7 @@ function siteOf({
   store,
   work,
   logger,
+  audit,
 }: ClientListenerOptions): Omit<SiteOptions, 'pages'> {
   const { corsOrigins, allowedHosts, hasGateway, hasWebUi } = configuration
   return {
@@ -115,6 +124,7 @@ function siteOf({
     hasWebUi,
     maxReceiveBytes: maxMessageBytes(configuration),
     logger,
+    audit,
   }
 }
 

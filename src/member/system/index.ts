@@ -10,7 +10,7 @@ import { systemNetwork } from './network.js'
 /** The real clock, disk, network, randomness and heap size. */
 export const system: Pick<
   MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'heapBytes' | 'importEtcdData'
+  'clock' | 'disk' | 'network' | 'random' | 'heapBytes' | 'importEtcdData' | 'openAuditOutput'
 > = {
   clock: {
     ...systemClock,
@@ -23,4 +23,5 @@ export const system: Pick<
   random: new SystemRandom(),
   heapBytes: heapBytes(),
   importEtcdData,
+  openAuditOutput: async (options) => (await import('./audit-file.js')).AuditFile.open(options),
 }

@@ -25,12 +25,13 @@ export async function expireLeases(
   const expired = ids.flatMap((id) => leases.get(id) ?? [])
   const namesGrants =
     !isOlder(requiredVersion, namedGrantsVersion) || (await enableNamedGrants(parts, term))
-  const revoke = ({ id, grantIndex = 0 }: Lease) => {
+  const revoke = async ({ id, grantIndex = 0 }: Lease) => {
     const header = namesGrants
       ? CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
       : internalHeader
     const leaseRevoke = LeaseRevokeRequest.create({ id })
-    return proposer.propose({ header, leaseRevoke }, { onlyInTerm: term })
+    const response = await proposer.propose({ header, leaseRevoke }, { onlyInTerm: term })
+    parts.onOwnWrite?.('Lease.Expire', leaseRevoke, response)
   }
   // A lease that changed during the wait is skipped. The lessor retries it if it is still expired.
   const unchanged = expired.filter((lease) => leases.get(lease.id) === lease)

@@ -1,0 +1,96 @@
+import { describe, expect, test } from 'vitest'
+import { type AuditEvent, AuditLog } from '../../../src/api/grpc/audit-log.js'
+import { auditClassOf } from '../../../src/api/grpc/audit-methods.js'
+import * as services from '../../../src/api/grpc/generated/services.js'
+import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
+import { TxnRequest, TxnResponse } from '../../../src/wire/index.js'
+
+const bytes = (text: string) => Buffer.from(text)
+
+function textOf(event: AuditEvent): string {
+  let text = ''
+  new AuditLog({ memberName: 'a', dateMs: () => 0, write: (line) => (text += line) }).record(event)
+  return text
+}
+
+const lineOf = (event: AuditEvent) => JSON.parse(textOf(event))
+const keysOf = (key: Buffer) => lineOf({ action: 'KV.Put', request: { key } }).keys
+
+test('every client method is classified as a change or a read', () => {
+  const paths = Object.values(services)
+    .flatMap((service) => Object.values<MethodDescriptor<unknown, unknown>>(service))
+    .map(({ path }) => path)
+    .filter((path) => !path.startsWith('/metastore.v1.Peer/'))
+  expect(paths.filter((path) => auditClassOf(path) === undefined)).toEqual([])
+  expect(auditClassOf('/etcdserverpb.KV/Invented')).toBeUndefined()
+})
+
+test.for<[string, object, object?]>([
+  ['KV.Put', { key: bytes('k'), value: bytes('secret') }, { prevKv: { value: bytes('secret') } }],
+  ['Auth.UserAdd', { name: 'ann', password: 'secret', hashedPassword: 'secret' }],
+  ['Auth.Authenticate', { name: 'ann', password: 'secret' }, { token: 'secret' }],
+  ['Election.Campaign', { name: bytes('e'), value: bytes('secret') }],
+  ['Keys.Search', { prefix: bytes('p'), text: bytes('secret') }],
+  ['Topics.Append', { topic: 't', records: [bytes('secret')] }],
+  ['Topics.AlterTopicConfig', { name: 't', config: [{ name: 'n', value: 'secret' }] }],
+  ['Cluster.MemberAdd', { peerUrls: ['http://ann:secret@b:2380', 'ann:secret@b'] }],
+])('%s leaks nothing', ([action, request, response]) => {
+  const text = textOf({ action, request, response })
+  expect(text).toContain(action)
+  expect(text).not.toMatch(/secret|c2VjcmV0|115,101,99/)
+})
+
+describe('a transaction', () => {
+  const action = 'KV.Txn'
+  const compare = [{ key: bytes('c'), value: bytes('secret') }]
+  const nested = { success: [{ requestPut: { key: bytes('p'), value: bytes('secret') } }] }
+  const failure = [{ requestDeleteRange: { key: bytes('d'), rangeEnd: bytes('e') } }]
+  const request = TxnRequest.create({ compare, success: [{ requestTxn: nested }], failure })
+  const put = { op: 'put', key: 'p' }
+  const deletion = { op: 'delete', key: 'd', rangeEnd: 'e' }
+
+  test('lists the writes that ran', () => {
+    const responses = [{ responseTxn: { succeeded: true } }]
+    const response = TxnResponse.create({ succeeded: true, responses })
+    expect(lineOf({ action, request, response }).keys).toEqual([put])
+    expect(lineOf({ action, request, response: TxnResponse.create() }).keys).toEqual([deletion])
+  })
+
+  test('lists all keys if it is denied', () => {
+    const { keys } = lineOf({ action, request, error: 'permission-denied' })
+    expect(keys).toEqual([put, deletion, { op: 'compare', key: 'c' }])
+  })
+
+  test('that only reads is logged only if it is denied', () => {
+    const reading = { action, request: TxnRequest.create({ compare }) }
+    expect(textOf(reading)).toBe('')
+    expect(lineOf({ ...reading, error: 'permission-denied' }).outcome).toBe('denied')
+  })
+
+  test('lists at most 128 keys', () => {
+    const large = TxnRequest.create({ success: Array(130).fill(nested.success[0]) })
+    const { keys, omittedKeys } = lineOf({ action, request: large, error: 'too-many-operations' })
+    expect([keys.length, omittedKeys]).toEqual([128, 2])
+  })
+})
+
+test('keys are bounded and binary-safe', () => {
+  expect(keysOf(Buffer.from([0xff, 0]))).toEqual([{ keyBase64: '/wA=' }])
+  expect(keysOf(bytes('€'.repeat(200)))).toEqual([{ key: '€'.repeat(170), keyBytes: 600 }])
+})
+
+test('user text cannot forge a line or control a terminal', () => {
+  const text = '"}\n\u001b[2J\u009b\u2028'
+  const event = { action: 'Auth.UserAdd', origin: { reason: text }, request: { name: text } }
+  expect(textOf(event)).toMatch(/^[ -~]+\n$/)
+  expect(lineOf(event)).toMatchObject({ reason: text, user: text })
+})
+
+test.for([
+  ['request-timed-out', 'unknown'],
+  ['no-leader', 'failed'],
+  ['lease-not-found', 'failed'],
+  ['invalid-auth-token', 'denied'],
+] as const)('the outcome of %s is %s', ([error, outcome]) => {
+  expect(lineOf({ action: 'KV.Put', error })).toMatchObject({ error, outcome })
+})
