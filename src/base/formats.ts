@@ -22,8 +22,8 @@ const storedFormats = {
   memberRecord: { name: 'member record', introducedIn: { 1: first } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** Used in LevelDB and in snapshot files. */
-  rows: { name: 'row', introducedIn: { 2: first, 3: second } },
+  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info. */
+  rows: { name: 'row', introducedIn: { 2: first, 3: second, 4: '0.3.0' } },
   /** Also covers partition logs and their record files, which are not versioned separately. */
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
   /** Earlier releases ignore the file, so it does not raise `min-version`. */

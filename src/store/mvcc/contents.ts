@@ -1,4 +1,4 @@
-import { type Alarm, KeyValue } from '../../wire/index.js'
+import { type Alarm, KeyValue, type RevisionInfo } from '../../wire/index.js'
 import type { Engine, EngineView, Row, RowRange } from '../engine/engine.js'
 import { AlarmTable } from './alarm-table.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
@@ -8,6 +8,8 @@ import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
+import { readAllInfo } from './revision-info/captured-info.js'
+import { RestoredInfo } from './revision-info/restored-info.js'
 import { readRows } from './rows/row-reader.js'
 import {
   changeRow,
@@ -23,7 +25,7 @@ import {
   subOf,
   tombstoneOf,
 } from './rows/rows.js'
-import { TableCensus } from './rows/table-census.js'
+import { TableCensus, type TableSizes } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import type { Pause } from './steps.js'
 import { indexChange, leaseOf } from './stored-state.js'
@@ -50,6 +52,8 @@ export interface StateContents {
   leases(): AsyncIterable<readonly Lease[]>
   /** All uncompacted changes, in order. The last one has the current revision. */
   changes(): AsyncIterable<readonly Change[]>
+  /** The known info of the revisions in {@link changes}, in order. A restore reads both at once. */
+  revisionInfos?(): AsyncIterable<readonly RevisionInfo[]>
 }
 
 /** A snapshot of a live state. The caller must close it. */
@@ -61,17 +65,24 @@ export interface CapturedContents extends StateContents {
   /** Upper bounds on the changes it contains. */
   readonly known: KnownChanges
   readonly leaseCount: number
+  revisionInfos(): AsyncIterable<readonly RevisionInfo[]>
   /** Idempotent. */
   close(): void
 }
 
 const changesPerCommit = 1024
 
+interface LogPosition {
+  readonly index: number
+  readonly term: number
+}
+
 interface Tables {
   readonly leaseCount: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
   readonly isReserved: boolean
+  readonly infoSizes: TableSizes
 }
 
 /**
@@ -81,7 +92,7 @@ interface Tables {
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { leaseCount, alarms, auth, isReserved }: Tables,
+  { leaseCount, alarms, auth, isReserved, infoSizes }: Tables,
   pause: Pause,
 ): CapturedContents {
   const { index } = reader
@@ -118,6 +129,7 @@ export function captureContents(
       }
       await allChanges.verify(tally, pause)
     },
+    revisionInfos: () => readAllInfo(view, infoSizes, pause),
     close: () => reader.close(),
   }
 }
@@ -146,12 +158,28 @@ async function* read(
 export async function restoreContents(
   engine: Engine,
   contents: StateContents,
-  { index, term }: { readonly index: number; readonly term: number },
+  position: LogPosition,
   folder?: IndexFolder,
+): Promise<void> {
+  const infos = new RestoredInfo(engine, contents.revisionInfos?.())
+  try {
+    await restoreRows(engine, contents, infos, position, folder)
+  } finally {
+    await infos.close()
+  }
+}
+
+async function restoreRows(
+  engine: Engine,
+  contents: StateContents,
+  infos: RestoredInfo,
+  { index, term }: LogPosition,
+  folder: IndexFolder | undefined,
 ): Promise<void> {
   const stage = new Stage(engine)
   const keys = folder && new KeyIndex()
   const commit = async () => {
+    infos.commit(stage)
     stage.commit(index)
     if (engine.congested) await engine.flush()
   }
@@ -168,6 +196,7 @@ export async function restoreContents(
       prefix.add(keyValue.key, isDeletion)
       if (keys !== undefined) indexChange(keys, { key, value })
     }
+    await infos.add(changes)
     uncommitted += changes.length
     if (uncommitted < changesPerCommit) continue
     uncommitted = 0
@@ -184,8 +213,9 @@ export async function restoreContents(
   const { compactedRevision } = contents
   // etcd may have removed the last change, if that was a deletion.
   revision = Math.max(revision, compactedRevision)
+  await infos.finish(stage, revision)
   const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
-  stage.set(metaRow, encodeMeta(meta))
+  stage.set(metaRow, encodeMeta(meta, infos.isRecording))
   await commit()
   await engine.flush()
   if (keys === undefined) return

@@ -6,6 +6,7 @@ import {
   type Command,
   type Event,
   type RangeRequest,
+  type RevisionInfo,
   SetQuota,
   type TxnRequest,
   type TxnResponse,
@@ -37,11 +38,12 @@ import {
   rangeOfKey,
 } from './reads/range.js'
 import { Rejection } from './rejection.js'
-import { type Release, requireVersion, thisRelease } from './release.js'
+import { historyVersion, type Release, requireVersion, thisRelease } from './release.js'
+import { InfoTable, type RevisionAtTime } from './revision-info/info-table.js'
+import { revisionKindOf } from './revision-info/revision-kind.js'
 import { RowCache } from './rows/row-cache.js'
 import {
   alarmPrefix,
-  changeRow,
   encodeMeta,
   leasePrefix,
   metaRow,
@@ -62,6 +64,7 @@ import {
 import { storedBytes } from './space.js'
 import { type Pause, runSteps, type Steps } from './steps.js'
 import { type Progress, readStoredState, recoverChanges, type StoredState } from './stored-state.js'
+import { estimateRowBytes, sweepStep } from './sweep-step.js'
 import type { SweepTarget } from './sweeper.js'
 import {
   type ApplyOutcome,
@@ -100,10 +103,6 @@ export interface KeyValueStateOptions {
 
 const defaultKeysPerTurn = 1024
 const defaultRowCacheBytes = 64 * 1024 * 1024
-/** Typical on-disk overhead of a row, beyond its key and value. */
-const rowOverheadBytes = 48
-/** Overhead of a row with large revisions and a lease. */
-const maxRowOverheadBytes = 96
 
 /**
  * The replicated state machine. `apply` stages an entry's changes and `commit` publishes them
@@ -123,6 +122,7 @@ export class KeyValueState implements History, SweepTarget {
   readonly #indexFolder: IndexFolder | undefined
   // The constructor sets these through `install`.
   #index!: KeyIndex
+  #infos!: InfoTable
   #savedIndex!: SavedIndex
   #reservation!: PrefixReservation
   #writeParts!: WriteParts
@@ -170,7 +170,8 @@ export class KeyValueState implements History, SweepTarget {
    * Call in the same tick as the received rows replace the engine's. In-flight reads keep their
    * original index and rows.
    */
-  install({ index, progress, requiredVersion, leases, alarms, auth }: ReceivedState): void {
+  install({ index, progress, requiredVersion, leases, alarms, auth, info }: ReceivedState): void {
+    this.#infos = new InfoTable(this.#engine, info)
     this.#index = index
     this.#savedIndex = new SavedIndex({
       engine: this.#engine,
@@ -259,6 +260,8 @@ export class KeyValueState implements History, SweepTarget {
     if (header !== undefined && header.requiredVersion !== '') {
       this.#require(header.requiredVersion, index)
     }
+    if (command.stamp !== undefined && !this.#infos.isRecording)
+      this.#require(historyVersion, index)
     const context = this.#newContext(index, isAwaited)
     try {
       this.auth.admit(command, (lease) => this.attachedKeys(lease))
@@ -266,7 +269,7 @@ export class KeyValueState implements History, SweepTarget {
       const rejection = rejectionOf(context, command)
       if (rejection !== undefined) throw rejection
       if (mayWait(command)) return runSteps(this.#applyInSteps(term, context, command))
-      return this.#applied(term, context, applyAtOnce(context, command))
+      return this.#applied(term, context, command, applyAtOnce(context, command))
     } catch (error) {
       return this.#rejected(index, term, error)
     }
@@ -275,7 +278,8 @@ export class KeyValueState implements History, SweepTarget {
   /** Publishes all staged changes atomically. */
   commit(): void {
     if (this.#staged.appliedIndex === this.#committed.appliedIndex) return
-    this.#stage.set(metaRow, encodeMeta(this.#staged))
+    this.#infos.commit(this.#stage)
+    this.#stage.set(metaRow, encodeMeta(this.#staged, this.#infos.isRecording))
     const { quota } = this.#staged
     if (quota !== this.#committed.quota) {
       if (quota.bytes > 0) this.#stage.set(quotaRow, SetQuota.encode(quota))
@@ -338,6 +342,21 @@ export class KeyValueState implements History, SweepTarget {
     return this.#index.lastChange(key, revision, this.compactedRevision)
   }
 
+  /** See {@link InfoTable.get}: before the compacted revision, `key` is required. */
+  revisionInfo(revision: number, key?: Uint8Array): RevisionInfo | undefined {
+    return this.#infos.get(revision, key, this.#index, this.#committed)
+  }
+
+  /** See {@link InfoTable.revisionAt}. */
+  revisionAt(timeMs: number): RevisionAtTime {
+    return this.#infos.revisionAt(timeMs, this.#committed)
+  }
+
+  /** See {@link InfoTable.lastTimeMs}. */
+  get lastTimeMs(): number {
+    return this.#infos.lastTimeMs
+  }
+
   async read(
     fromRevision: number,
     toRevision: number,
@@ -390,13 +409,15 @@ export class KeyValueState implements History, SweepTarget {
   /** Captures the current state for a backup. The caller must close the result. */
   capture(pause: Pause): CapturedContents {
     const { isReserved } = this.#reservation
-    const tables = { ...this.#committedTables, auth: this.auth, isReserved }
+    const infoSizes = this.#infos.tableSizes
+    const tables = { ...this.#committedTables, auth: this.auth, isReserved, infoSizes }
     return captureContents(this.#reader(), this.#committed, tables, pause)
   }
 
   /** Captures the current rows for a snapshot. The caller must close the result. */
   captureRows(): CapturedRows {
-    return captureRows(this.#reader(), this.#committed, this.#tableSizes)
+    const sizes = { ...this.#tableSizes, ...this.#infos.tableSizes }
+    return captureRows(this.#reader(), this.#committed, sizes)
   }
 
   /** See {@link SweepTarget.canSweep}. */
@@ -411,19 +432,20 @@ export class KeyValueState implements History, SweepTarget {
 
   /** See {@link SweepTarget.rowBytes}. */
   get rowBytes(): number {
-    const { changes, bytes } = this.#index.known
-    return bytes + (changes + this.leases.size) * maxRowOverheadBytes
+    return estimateRowBytes(this.#index, this.#infos, this.leases.size)
   }
 
   /** See {@link SweepTarget.sweep}. */
   sweep(limit: number): number {
-    const changes = new Map<string, undefined>()
-    let bytes = 0
-    const visit = (main: number, sub: number, keyValueBytes: number) => {
-      changes.set(changeRow(main, sub), undefined)
-      bytes += keyValueBytes + rowOverheadBytes
-    }
-    this.#index.sweep(this.compactedRevision, limit, visit, this.#savedIndex.deletionsBefore)
+    const { deletionsBefore } = this.#savedIndex
+    const { compactedRevision: compacted } = this.#committed
+    const { changes, bytes } = sweepStep(
+      this.#index,
+      this.#infos,
+      compacted,
+      deletionsBefore,
+      limit,
+    )
     if (changes.size > 0) this.#engine.commit(changes, this.#committed.appliedIndex)
     this.#index.forget(this.#forgettable, limit)
     return bytes
@@ -506,7 +528,7 @@ export class KeyValueState implements History, SweepTarget {
 
   *#applyInSteps(term: number, context: CommandContext, command: Command): Steps<ApplyOutcome> {
     try {
-      return this.#applied(term, context, yield* applyCommand(context, command))
+      return this.#applied(term, context, command, yield* applyCommand(context, command))
     } catch (error) {
       return this.#rejected(context.index, term, error)
     }
@@ -525,9 +547,13 @@ export class KeyValueState implements History, SweepTarget {
   #applied(
     term: number,
     { index, write, readable, quota: before }: CommandContext,
+    command: Command,
     { response, compactedRevision, quota = before }: CommandResult,
   ): ApplyOutcome {
     const { revision } = write
+    if (revision > readable.revision) {
+      this.#infos.add(revision, write.eventCount, revisionKindOf(command), command.stamp)
+    }
     const previousRevision = readable.compactedRevision
     this.#staged = {
       appliedIndex: index,

@@ -4,6 +4,7 @@ import { type AuthContents, readAuth } from './auth/auth-table.js'
 import type { KeyIndex } from './key-index/key-index.js'
 import { decodeLease, type Lease } from './lease-table.js'
 import { firstVersion, type Release, requireVersion } from './release.js'
+import { readStoredInfo, type StoredInfo } from './revision-info/info-table.js'
 import { readChanges } from './rows/change-sequence.js'
 import { readRows, readTable } from './rows/row-reader.js'
 import {
@@ -33,6 +34,7 @@ export interface StoredState {
   readonly leases: readonly Lease[]
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
+  readonly info: StoredInfo
 }
 
 /** @throws MetastoreError `program-too-old`, `data-directory-unusable`, `data-corrupt` */
@@ -45,15 +47,17 @@ export async function readStoredState(
     const requiredVersion = view.get(requiredVersionRow)?.toString() ?? firstVersion
     requireVersion(release.version, requiredVersion, 'the stored state')
     const quota = view.get(quotaRow)
+    const meta = decodeMeta(view.get(metaRow))
     return {
       progress: {
-        ...decodeMeta(view.get(metaRow)),
+        ...meta,
         quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
       },
       requiredVersion,
       leases: await readTable(view, leasePrefix, leaseOf),
       alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
       auth: await readAuth(view),
+      info: readStoredInfo(view, meta.revision),
     }
   } finally {
     view.close()

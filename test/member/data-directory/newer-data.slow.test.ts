@@ -112,7 +112,7 @@ const kinds: [string, () => Promise<void>, string][] = [
     needsNewer('member.json', 'member record format 2', 1),
   ],
   ['required version', () => putRow('r', Buffer.from('9.1.0')), needsNine],
-  ['rows', () => putRow('m', Buffer.of(4)), needsNewer('level', 'row format 4', 3)],
+  ['rows', () => putRow('m', Buffer.of(5)), needsNewer('level', 'row format 5', 4)],
   [
     'engine',
     () => putRow('\u0100format', Buffer.from('metastore level engine 2')),
@@ -144,8 +144,8 @@ const kinds: [string, () => Promise<void>, string][] = [
   ],
   [
     'rows in a snapshot',
-    () => putSnapshot({ m: '\x04', v: '' }),
-    needsNewer(snapshot, 'row format 4', 3),
+    () => putSnapshot({ m: '\x05', v: '' }),
+    needsNewer(snapshot, 'row format 5', 4),
   ],
   [
     'required version in a snapshot',

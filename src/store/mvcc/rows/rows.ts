@@ -21,6 +21,9 @@ import { KeyValue } from '../../../wire/index.js'
  *     g<lease8>          a lease: its TTL, checkpointed remaining TTL and grant index
  *     h<main8><sub8>     a key change: the KeyValue, or only the key for a deletion
  *     i                  describes the saved key index file, if any
+ *     j<block8>          the revision info of 128 revisions; see `revision-info/info-block.ts`
+ *     k<main8>           the reason given for a revision
+ *     l                  the first revision with info, and the number of `j` and `k` rows
  *     m                  applied index, term, revisions
  *     n<member8>         a member's published attributes
  *     o                  metadata of the installed snapshot
@@ -38,6 +41,9 @@ export const leasePrefix = 'g'
 const memberPrefix = 'n'
 const removedMemberPrefix = 'x'
 export const savedIndexRow = 'i'
+export const infoBlockPrefix = 'j'
+export const reasonPrefix = 'k'
+export const infoSummaryRow = 'l'
 export const metaRow = 'm'
 export const snapshotMetadataRow = 'o'
 export const prefixOwnerRow = 'p'
@@ -81,6 +87,14 @@ export function mainOf(row: ByteString): number {
 
 export function subOf(row: ByteString): number {
   return readOrderedNumber(row, 9)
+}
+
+export function infoBlockRow(block: number): ByteString {
+  return infoBlockPrefix + orderedNumber(block)
+}
+
+export function reasonRow(revision: number): ByteString {
+  return reasonPrefix + orderedNumber(revision)
 }
 
 export function leaseRow(lease: bigint): ByteString {
@@ -138,6 +152,8 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
 
 /** The layout of rows that this code reads and writes. */
 const rowsFormatVersion = currentFormat('rows')
+/** The same layout without revision info. Kept until recording starts, so that earlier releases can read it. */
+const formatWithoutInfo = 3
 
 /** The state's position, committed atomically with the rows it describes. */
 export interface Meta {
@@ -154,9 +170,9 @@ const freshMeta: Meta = { appliedIndex: 0, appliedTerm: 0, revision: 1, compacte
 
 const encodedLength = 1 + 4 * 8
 
-export function encodeMeta(meta: Meta): Buffer {
+export function encodeMeta(meta: Meta, hasRevisionInfo: boolean): Buffer {
   const bytes = Buffer.allocUnsafe(encodedLength)
-  bytes[0] = rowsFormatVersion
+  bytes[0] = hasRevisionInfo ? rowsFormatVersion : formatWithoutInfo
   bytes.writeDoubleLE(meta.appliedIndex, 1)
   bytes.writeDoubleLE(meta.appliedTerm, 9)
   bytes.writeDoubleLE(meta.revision, 17)
@@ -168,14 +184,14 @@ export function encodeMeta(meta: Meta): Buffer {
 export function decodeMeta(bytes: Buffer | undefined): Meta {
   if (bytes === undefined) return freshMeta
   const version = bytes[0] as number
-  if (version !== rowsFormatVersion) {
+  if (version !== rowsFormatVersion && version !== formatWithoutInfo) {
     const advice =
       version > rowsFormatVersion
         ? 'upgrade metastore'
         : 'use the metastore version that wrote them'
     throw new MetastoreError(
       'data-directory-unusable',
-      `the stored rows have format version ${version}, but this release reads version ${rowsFormatVersion}: ${advice}`,
+      `the stored rows have format version ${version}, but this release reads versions ${formatWithoutInfo} and ${rowsFormatVersion}: ${advice}`,
     )
   }
   invariant(bytes.length === encodedLength, `the meta row is ${bytes.length} bytes long`)

@@ -4,6 +4,7 @@ import {
   authRow,
   clusterVersionRow,
   downgradeRow,
+  infoSummaryRow,
   metaRow,
   prefixOwnerRow,
   quotaRow,
@@ -17,6 +18,7 @@ export type TableSizes = Readonly<Record<ByteString, number>>
 const singleRows = [
   downgradeRow,
   authRow,
+  infoSummaryRow,
   metaRow,
   prefixOwnerRow,
   requiredVersionRow,

@@ -1,0 +1,31 @@
+import { readOrderedNumber } from '../../../base/bytes.js'
+import type { RevisionInfo } from '../../../wire/index.js'
+import type { EngineView } from '../../engine/engine.js'
+import { readRows } from '../rows/row-reader.js'
+import { infoBlockPrefix, rowsWithPrefix } from '../rows/rows.js'
+import { TableCensus, type TableSizes } from '../rows/table-census.js'
+import type { Pause } from '../steps.js'
+import { decodeBlock } from './info-block.js'
+import { infoOf } from './info-table.js'
+
+/**
+ * Reads all revision info in a view, in order. `sizes` must be from the same tick as the view.
+ * @throws MetastoreError `disk-failed` instead of ending if the scan skipped a block, `data-corrupt`
+ */
+export async function* readAllInfo(
+  view: EngineView,
+  sizes: TableSizes,
+  pause: Pause,
+): AsyncGenerator<readonly RevisionInfo[], void> {
+  const census = new TableCensus({ [infoBlockPrefix]: sizes[infoBlockPrefix] ?? 0 })
+  const range = rowsWithPrefix(infoBlockPrefix)
+  for await (const rows of readRows(view, { ...range, priority: 'background' })) {
+    for (const { key, value } of rows) {
+      census.add(key)
+      const entries = decodeBlock(readOrderedNumber(key, 1), value)
+      yield entries.flatMap((entry) => infoOf(view, entry) ?? [])
+      await pause()
+    }
+  }
+  census.verify()
+}

@@ -1,0 +1,276 @@
+import type { ByteString } from '../../../base/bytes.js'
+import { invariant } from '../../../base/errors.js'
+import { RevisionInfo, RevisionKind } from '../../../wire/index.js'
+import type { Engine } from '../../engine/engine.js'
+import type { KeyIndex } from '../key-index/key-index.js'
+import type { Readable } from '../reads/range.js'
+import {
+  infoBlockPrefix,
+  infoBlockRow,
+  infoSummaryRow,
+  reasonPrefix,
+  reasonRow,
+} from '../rows/rows.js'
+import type { TableSizes } from '../rows/table-census.js'
+import type { Stage } from '../writes/stage.js'
+import {
+  BlockWriter,
+  blockOf,
+  damagedInfoError,
+  decodeBlock,
+  type InfoEntry,
+  nothingSwept,
+} from './info-block.js'
+import { afterSweep, type SweptChanges } from './swept-changes.js'
+
+type Rows = Pick<Engine, 'get'>
+
+/** What the table keeps in memory. */
+export interface StoredInfo {
+  /** Every uncompacted revision from this one on has an entry. 0 until recording starts. */
+  readonly firstRevision: number
+  readonly blockCount: number
+  readonly reasonCount: number
+  /** The entries of the current revision's block. */
+  readonly newest: readonly InfoEntry[]
+}
+
+/** A revision, or why none can be named: the time precedes the compacted revision, or all recorded times. */
+export type RevisionAtTime = number | 'compacted' | 'unknown'
+
+export const noStoredInfo: StoredInfo = {
+  firstRevision: 0,
+  blockCount: 0,
+  reasonCount: 0,
+  newest: [],
+}
+
+const summaryBytes = 3 * 8
+/** A high estimate of a row's size. */
+const blockBytes = 1024
+
+/** @throws MetastoreError `data-corrupt` */
+export function readStoredInfo(rows: Rows, revision: number): StoredInfo {
+  const summary = rows.get(infoSummaryRow)
+  if (summary === undefined) return noStoredInfo
+  invariant(summary.length === summaryBytes, `the info summary is ${summary.length} bytes long`)
+  return {
+    firstRevision: summary.readDoubleLE(0),
+    blockCount: summary.readDoubleLE(8),
+    reasonCount: summary.readDoubleLE(16),
+    newest: readBlock(rows, blockOf(revision)),
+  }
+}
+
+/** Returns undefined for an unknown revision. @throws MetastoreError `data-corrupt` */
+export function infoOf(rows: Rows, entry: InfoEntry): RevisionInfo | undefined {
+  const { revision, timeMs, author, address, kind } = entry
+  if (kind === RevisionKind.UNKNOWN) return undefined
+  const reason = entry.hasReason ? rows.get(reasonRow(revision))?.toString() : ''
+  if (reason === undefined) throw damagedInfoError(blockOf(revision))
+  return RevisionInfo.create({ revision, timeMs, author, address, reason, kind })
+}
+
+function readBlock(rows: Rows, block: number): InfoEntry[] {
+  const bytes = rows.get(infoBlockRow(block))
+  return bytes === undefined ? [] : decodeBlock(block, bytes)
+}
+
+/**
+ * The info of all revisions that still have a change row. Only the newest block and the one read last
+ * are in memory.
+ */
+export class InfoTable {
+  readonly #rows: Rows
+  #firstRevision: number
+  #blockCount: number
+  #reasonCount: number
+  #newest: BlockWriter
+  #lastTimeMs: number
+  #lastRead: Pick<BlockWriter, 'block' | 'entries'> | undefined
+  /** Kept out of the newest block until the commit, since a sweep may rewrite that in between. */
+  readonly #staged: InfoEntry[] = []
+  readonly #stagedReasons: string[] = []
+
+  constructor(rows: Rows, { firstRevision, blockCount, reasonCount, newest }: StoredInfo) {
+    const last = newest.at(-1)
+    this.#rows = rows
+    this.#firstRevision = firstRevision
+    this.#blockCount = blockCount
+    this.#reasonCount = reasonCount
+    this.#newest = new BlockWriter(last === undefined ? -1 : blockOf(last.revision), newest)
+    this.#lastTimeMs = last?.timeMs ?? 0
+  }
+
+  /** Whether any info has been committed. */
+  get isRecording(): boolean {
+    return this.#firstRevision > 0
+  }
+
+  /** The time of the newest revision, including staged ones, or 0 if none is known. */
+  get lastTimeMs(): number {
+    return this.#lastTimeMs
+  }
+
+  get tableSizes(): TableSizes {
+    return { [infoBlockPrefix]: this.#blockCount, [reasonPrefix]: this.#reasonCount }
+  }
+
+  /** A high estimate of the rows' size. */
+  get rowBytes(): number {
+    return (this.#blockCount + this.#reasonCount) * blockBytes
+  }
+
+  /** Stages a revision that wrote `changes` rows. Without a stamp it is unknown. Call in revision order. */
+  add(
+    revision: number,
+    changes: number,
+    kind: number,
+    stamp: Omit<RevisionInfo, 'revision' | 'kind'> | undefined,
+  ): void {
+    if (stamp === undefined && !this.isRecording && this.#staged.length === 0) return
+    this.#lastTimeMs = Math.max(this.#lastTimeMs, stamp?.timeMs ?? 0)
+    const reason = stamp?.reason ?? ''
+    if (reason !== '') this.#stagedReasons.push(reason)
+    this.#staged.push({
+      revision,
+      timeMs: this.#lastTimeMs,
+      kind: stamp === undefined ? RevisionKind.UNKNOWN : kind,
+      author: stamp?.author ?? '',
+      address: stamp?.address ?? '',
+      hasReason: reason !== '',
+      changes,
+      swept: nothingSwept,
+    })
+  }
+
+  /** Writes the staged revisions. Call in the same tick as `stage` is committed. */
+  commit(stage: Stage): void {
+    if (this.#staged.length === 0) return
+    let isSummaryStale = this.#stagedReasons.length > 0
+    let reasons = 0
+    for (const entry of this.#staged) {
+      const { revision } = entry
+      const { block, entries } = this.#newest
+      if (entries.at(-1)?.revision !== revision - 1) {
+        this.#firstRevision = revision
+        isSummaryStale = true
+      }
+      if (blockOf(revision) !== block) {
+        if (entries.length > 0) stage.set(infoBlockRow(block), this.#newest.encoded)
+        this.#newest = new BlockWriter(blockOf(revision))
+        this.#blockCount++
+        isSummaryStale = true
+      }
+      this.#newest.add(entry)
+      if (entry.hasReason) {
+        stage.set(reasonRow(revision), Buffer.from(this.#stagedReasons[reasons++] as string))
+      }
+    }
+    this.#reasonCount += reasons
+    this.#staged.length = 0
+    this.#stagedReasons.length = 0
+    stage.set(infoBlockRow(this.#newest.block), this.#newest.encoded)
+    if (isSummaryStale) stage.set(infoSummaryRow, this.#summary())
+  }
+
+  /**
+   * Returns undefined for an unknown or future revision. Before the compacted revision, info is returned
+   * only with a `key` whose version from that revision is still readable, so that the result does not
+   * depend on sweep progress.
+   * @throws MetastoreError `data-corrupt`
+   */
+  get(
+    revision: number,
+    key: Uint8Array | undefined,
+    index: KeyIndex,
+    { revision: current, compactedRevision }: Readable,
+  ): RevisionInfo | undefined {
+    if (!this.isRecording || revision > current) return undefined
+    if (revision < compactedRevision) {
+      const record = key === undefined ? 0 : index.find(key)
+      const version = index.versionAt(record, compactedRevision)
+      if (version < 0 || index.main(record, version) !== revision) return undefined
+    }
+    const entry = this.#find(revision)
+    return entry && infoOf(this.#rows, entry)
+  }
+
+  /**
+   * The last revision at or before a time. An unknown revision after recording started counts as
+   * simultaneous with its predecessor.
+   * @throws MetastoreError `data-corrupt`
+   */
+  revisionAt(timeMs: number, { revision, compactedRevision }: Readable): RevisionAtTime {
+    const first = this.isRecording ? this.#firstRevision : revision + 1
+    const oldest = Math.max(first, compactedRevision)
+    let after = oldest
+    for (let end = revision + 1; after < end; ) {
+      const middle = Math.floor((after + end) / 2)
+      if (this.#timeOf(middle) <= timeMs) after = middle + 1
+      else end = middle
+    }
+    if (after > oldest) return this.#timeOf(after - 1) > 0 ? after - 1 : 'unknown'
+    if (compactedRevision >= first) return 'compacted'
+    // Revision 1 is the empty store, which precedes any time.
+    return first === 2 ? 1 : 'unknown'
+  }
+
+  /**
+   * Adds to `changes` what removes the info of revisions without remaining changes, and returns the
+   * bytes freed. Commit it together with the removal of `swept`, in the same tick.
+   */
+  sweep(swept: SweptChanges, changes: Map<ByteString, Buffer | undefined>): number {
+    const rowCount = this.#blockCount + this.#reasonCount
+    for (const [block, revisions] of swept.blocks) {
+      const kept: InfoEntry[] = []
+      let isChanged = false
+      for (const entry of this.#entriesOf(block)) {
+        const subs = revisions.get(entry.revision)
+        const rest = subs === undefined ? entry : afterSweep(entry, subs)
+        isChanged ||= rest !== entry
+        if (rest !== undefined) kept.push(rest)
+        else if (entry.hasReason) {
+          changes.set(reasonRow(entry.revision), undefined)
+          this.#reasonCount--
+        }
+      }
+      if (!isChanged) continue
+      const writer = new BlockWriter(block, kept)
+      changes.set(infoBlockRow(block), kept.length > 0 ? writer.encoded : undefined)
+      if (kept.length === 0) this.#blockCount--
+      if (block === this.#newest.block) this.#newest = writer
+      else this.#lastRead = writer
+    }
+    const removed = rowCount - this.#blockCount - this.#reasonCount
+    if (removed > 0) changes.set(infoSummaryRow, this.#summary())
+    return (removed * blockBytes) / 2
+  }
+
+  #timeOf(revision: number): number {
+    return this.#find(revision)?.timeMs ?? 0
+  }
+
+  #find(revision: number): InfoEntry | undefined {
+    const block = blockOf(revision)
+    const entry = this.#entriesOf(block).find((entry) => entry.revision === revision)
+    if (entry === undefined && revision >= this.#firstRevision) throw damagedInfoError(block)
+    return entry
+  }
+
+  #entriesOf(block: number): readonly InfoEntry[] {
+    if (block === this.#newest.block) return this.#newest.entries
+    if (this.#lastRead?.block !== block) {
+      this.#lastRead = { block, entries: readBlock(this.#rows, block) }
+    }
+    return this.#lastRead.entries
+  }
+
+  #summary(): Buffer {
+    const bytes = Buffer.allocUnsafe(summaryBytes)
+    bytes.writeDoubleLE(this.#firstRevision, 0)
+    bytes.writeDoubleLE(this.#blockCount, 8)
+    bytes.writeDoubleLE(this.#reasonCount, 16)
+    return bytes
+  }
+}

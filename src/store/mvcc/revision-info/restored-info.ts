@@ -1,0 +1,85 @@
+import { type RevisionInfo, RevisionKind } from '../../../wire/index.js'
+import type { Engine } from '../../engine/engine.js'
+import { historyVersion } from '../release.js'
+import { requiredVersionRow } from '../rows/rows.js'
+import type { Stage } from '../writes/stage.js'
+import { InfoTable, noStoredInfo } from './info-table.js'
+
+/** Joins a backup's revision info with its changes. Info without a change is dropped. */
+export class RestoredInfo {
+  readonly #table: InfoTable
+  readonly #source: AsyncIterator<readonly RevisionInfo[]> | undefined
+  #chunk: readonly RevisionInfo[] = []
+  #at = 0
+  #isAtEnd = false
+  /** The revision whose changes are being counted. */
+  #revision = 0
+  #changes = 0
+
+  constructor(engine: Engine, infos: AsyncIterable<readonly RevisionInfo[]> | undefined) {
+    this.#table = new InfoTable(engine, noStoredInfo)
+    this.#source = infos?.[Symbol.asyncIterator]()
+  }
+
+  get isRecording(): boolean {
+    return this.#table.isRecording
+  }
+
+  /** Call with all changes, in order. */
+  async add(changes: readonly { readonly main: number }[]): Promise<void> {
+    if (this.#source === undefined) return
+    for (const { main } of changes) {
+      if (main !== this.#revision) {
+        this.#endRevision()
+        this.#revision = main
+        while (!this.#seek()) await this.#readChunk()
+      }
+      this.#changes++
+    }
+  }
+
+  /** Call in the same tick as `stage` is committed. */
+  commit(stage: Stage): void {
+    this.#table.commit(stage)
+  }
+
+  /** Call after the last change, with the current revision. */
+  async finish(stage: Stage, revision: number): Promise<void> {
+    if (this.#source === undefined) return
+    // The current revision has an entry even if the backup lacks its changes.
+    if (revision > this.#revision) await this.add([{ main: revision }])
+    this.#endRevision()
+    // The source may verify itself at its end.
+    while (!this.#isAtEnd) await this.#readChunk()
+    this.commit(stage)
+    if (this.isRecording) stage.set(requiredVersionRow, Buffer.from(historyVersion))
+  }
+
+  /** Releases the source if it was not read to its end. */
+  async close(): Promise<void> {
+    await this.#source?.return?.()
+  }
+
+  #endRevision(): void {
+    if (this.#changes === 0) return
+    const next = this.#chunk[this.#at]
+    const info = next?.revision === this.#revision ? next : undefined
+    this.#table.add(this.#revision, this.#changes, info?.kind ?? RevisionKind.UNKNOWN, info)
+    this.#changes = 0
+  }
+
+  /** Skips the info of earlier revisions. Returns false if it needs another chunk. */
+  #seek(): boolean {
+    for (; this.#at < this.#chunk.length; this.#at++) {
+      if ((this.#chunk[this.#at] as RevisionInfo).revision >= this.#revision) return true
+    }
+    return this.#isAtEnd
+  }
+
+  async #readChunk(): Promise<void> {
+    const next = await this.#source?.next()
+    this.#isAtEnd = next === undefined || next.done === true
+    this.#chunk = next === undefined || next.done ? [] : next.value
+    this.#at = 0
+  }
+}
