@@ -28,6 +28,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
     'The token is unknown, malformed or expired, so the client must authenticate again.',
   'invalid-downgrade-version':
     'The cluster cannot be downgraded from its current version to the requested one.',
+  'invalid-reason': 'The reason for a write is longer than 1 KiB or is not valid UTF-8.',
   'invalid-topic': 'The topic name or one of its settings is missing or invalid.',
   'invariant-violated': 'An internal consistency check failed, which indicates a bug in metastore.',
   'key-not-found': 'A put with `ignoreValue` or `ignoreLease` refers to a key that does not exist.',

@@ -114,6 +114,7 @@ export const errorCatalogue = {
   'member-urls-invalid': row('InvalidArgument', 'etcdserver: given member URLs are invalid'),
   'member-not-found': row('NotFound', 'etcdserver: member not found'),
   'lease-not-found': row('NotFound', 'etcdserver: requested lease not found'),
+  'invalid-reason': row('InvalidArgument', 'invalid reason'),
   'no-records': row('InvalidArgument', 'an append has at least one record'),
   'invalid-topic': row('InvalidArgument', 'invalid topic'),
   'topic-exists': row('AlreadyExists', 'topic already exists'),

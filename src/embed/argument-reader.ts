@@ -83,13 +83,17 @@ export class ArgumentReader {
     return this.#withPath(() => {
       if (value === undefined) return { values: {}, signal: undefined }
       this.#path.push('options')
-      const given = valuesOf(value, [...flags, 'signal'])
-      const values: Record<string, boolean> = {}
+      const given = valuesOf(value, [...flags, 'signal', 'reason'])
+      const values: Record<string, boolean | string> = {}
       for (const name of flags) {
         const flag = this.#enter(given, name)
         if (flag !== undefined) values[name] = readBool(flag)
         this.#path.pop()
       }
+      const reason = this.#enter(given, 'reason')
+      if (typeof reason === 'string') values.reason = reason
+      else if (reason !== undefined) throw invalidValue(reason, 'a string')
+      this.#path.pop()
       const signal = this.#enter(given, 'signal')
       return { values, signal: signal === undefined ? undefined : ProgramSignal.listenTo(signal) }
     })

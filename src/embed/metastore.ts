@@ -327,7 +327,7 @@ export class Metastore implements AsyncDisposable {
    */
   static async create(options: MetastoreOptions = {}): Promise<Metastore> {
     const { clock } = options
-    const server = await Metastore.start(options, { leaseClock: clock })
+    const server = await Metastore.start(options, { leaseClock: clock, revisionClock: clock })
     const { store, programStore } = server.#member
     try {
       if (store.header().revision === 1)

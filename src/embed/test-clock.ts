@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import type { Clock, Timer } from '../base/clock.js'
 import { configurationError } from '../base/errors.js'
 import { ProcessRef } from '../base/process-ref.js'
@@ -42,15 +43,27 @@ interface ScheduledTimer extends Timer {
 const amount = durationOrZero('must be a number of milliseconds or a duration such as 90s or 1h30m')
 
 /**
- * A clock that moves only when a test calls {@link TestClock.advance}. It controls lease expiry on
- * the servers that use it. Everything else uses real time.
+ * A clock that moves only when a test calls {@link TestClock.advance}. It controls lease expiry and
+ * the times of revisions on the servers that use it. Everything else uses real time.
  */
 export class TestClock implements Clock {
   readonly #processRef = new ProcessRef()
   readonly #users = new Set<ClockUser>()
   readonly #timers = new Set<ScheduledTimer>()
+  readonly #startMs: number
   #nowMs = 0
   #advancing: Promise<void> = Promise.resolve()
+
+  /**
+   * `start` is the initial date, as a Date or in milliseconds since the Unix epoch. Default: now.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  constructor({ start = Date.now() }: { readonly start?: Date | number | undefined } = {}) {
+    this.#startMs = new Date(types.isDate(start) || typeof start === 'number' ? start : 0).getTime()
+    if (!(this.#startMs > 0)) {
+      throw configurationError('start must be a Date or a number of milliseconds after 1970-01-01')
+    }
+  }
 
   /**
    * Advances the clock by milliseconds or by a duration such as `90s`. When this resolves, expired
@@ -69,6 +82,11 @@ export class TestClock implements Clock {
   /** Total time advanced, in milliseconds. */
   nowMs(): number {
     return this.#nowMs
+  }
+
+  /** The time that a write gets now, in milliseconds since the Unix epoch. */
+  dateMs(): number {
+    return this.#startMs + this.#nowMs
   }
 
   schedule(delayMs: number, callback: () => void): Timer {

@@ -8,7 +8,13 @@ import type { Logger } from '../base/logger.js'
 import type { PeerReceiver, Transport } from '../consensus/driver/index.js'
 import { incompatiblePeer } from '../consensus/peers/index.js'
 import type { HashOptions } from '../store/index.js'
-import { HashKVResponse, MemberStatus, ProcessRequest, TakenPartResponse } from '../wire/index.js'
+import {
+  HashKVResponse,
+  MemberStatus,
+  ProcessRequest,
+  TakenPartResponse,
+  WallClockResponse,
+} from '../wire/index.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import {
   type ConfiguredIdentity,
@@ -197,6 +203,8 @@ export interface BootstrapCheckOptions {
    */
   readonly hasData: boolean
   readonly clock: Clock
+  /** The wall clock to report to peers. */
+  readonly dateMs: () => number
   /** How long to wait for connected peers to respond. Default: 5,000. */
   readonly timeoutMs?: number
 }
@@ -297,13 +305,24 @@ export class BootstrapCheck implements PeerReceiver {
     return MemberStatus.decode(response)
   }
 
+  /** Reads another member's wall clock. */
+  async dateOf(id: bigint, signal: CancelSignal): Promise<number> {
+    const request = ProcessRequest.create({ wallClock: {} })
+    const { transport } = this.#options
+    const response = await transport.sendRequest(id, ProcessRequest.encode(request), signal)
+    return WallClockResponse.decode(response).timeMs
+  }
+
   /** Idempotent. */
   close(): Promise<void> {
     return this.#options.transport.close()
   }
 
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const { takenPart, hashKv, hashAnew, memberStatus } = ProcessRequest.decode(request)
+    const { takenPart, hashKv, hashAnew, memberStatus, wallClock } = ProcessRequest.decode(request)
+    if (wallClock !== undefined) {
+      return WallClockResponse.encode({ timeMs: Math.floor(this.#options.dateMs()) })
+    }
     if (hashKv !== undefined && this.#history !== undefined) {
       return HashKVResponse.encode(
         await this.#history.comparableHash(hashKv.revision, { signal, bypassCache: hashAnew }),

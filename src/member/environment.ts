@@ -28,6 +28,8 @@ export interface MemberEnvironment {
   readonly clock: MemberClock
   /** Clock for lease expiry. Default: {@link clock}. */
   readonly leaseClock?: Clock | undefined
+  /** The time of revisions, shared by all members. Default: the members' agreed wall time. */
+  readonly revisionClock?: Pick<MemberClock, 'dateMs'> | undefined
   readonly disk: MemberDisk
   readonly network: MemberNetwork
   readonly random: Random

@@ -53,6 +53,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       (space.data === space.log || space.data.admit('keys', bytes)),
     clock,
     leaseClock,
+    wallClocks: wallClocksOf(options),
     random,
     release: tuning?.release,
     electionTimeoutMs: configuration.electionTimeoutMs,
@@ -90,6 +91,17 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     },
     onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
   })
+}
+
+function wallClocksOf({ environment, peers }: MemberStoreOptions): OpenStoreOptions['wallClocks'] {
+  const { clock, revisionClock, logger } = environment
+  if (revisionClock !== undefined) return { ownMs: () => revisionClock.dateMs() }
+  return {
+    ownMs: clock.dateMs,
+    peerMs: (id, signal) => peers.bootstrapCheck.dateOf(id, signal),
+    onSkew: (aheadMs) =>
+      logger.warn("this member's clock differs from its peers'; recording their time", { aheadMs }),
+  }
 }
 
 function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {

@@ -61,6 +61,7 @@ export class PeerHost {
       isIncompatible: (id) => network.isIncompatible(id),
       hasData,
       clock: environment.clock,
+      dateMs: environment.clock.dateMs,
       timeoutMs: timeouts.requestTimeoutMs,
     })
   }

@@ -6,6 +6,7 @@ import { AuthService } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
+import { ClusterTime, type WallClocks } from './cluster-time.js'
 import type { StoreContext } from './context.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
@@ -27,6 +28,7 @@ import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
 import { ReplicatedStore } from './replicated-store.js'
+import { Stamps } from './stamps.js'
 import { WatchHub } from './watch/index.js'
 
 /** How far a gRPC message may exceed the request size limit, as in etcd. */
@@ -71,6 +73,8 @@ export interface OpenStoreOptions {
   readonly clock: Clock
   /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
+  /** The source of revision times. */
+  readonly wallClocks: WallClocks
   readonly random: Random
   /**
    * The minimum lease TTL is 1.5 election timeouts, and a leader change extends leases by one
@@ -246,13 +250,26 @@ function contextOf(
   const { maxRequestBytes } = options.limits
   const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
-  const versions = new MemberVersions({ engine, state, configuration, release })
+  const { memberId } = options.node
+  const versions = new MemberVersions({ engine, state, configuration, release, memberId })
+  const voters = () => node.configuration.voters
+  const time = new ClusterTime({ clock, wallClocks: options.wallClocks, memberId, voters })
+  const stamps = new Stamps(time, versions)
   return {
     engine,
     state,
     node,
     headers: new Headers(options.clusterId, state, node),
-    proposer: new Proposer({ engine, clock, node, versions, state, maxRequestBytes, admitsGrowth }),
+    proposer: new Proposer({
+      engine,
+      clock,
+      node,
+      versions,
+      stamps,
+      state,
+      maxRequestBytes,
+      admitsGrowth,
+    }),
     members: new Members({ engine, configuration, staticMembers }),
     versions,
     clock,

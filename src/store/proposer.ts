@@ -2,6 +2,7 @@ import { type Caller, program } from '../base/caller.js'
 import { abortable, writeCanceledError } from '../base/cancel-signal.js'
 import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { requireReason } from '../base/reason.js'
 import {
   type Envelope,
   type MemberChange,
@@ -21,6 +22,7 @@ import {
   userPrefixVersion,
 } from './mvcc/index.js'
 import type { Proposed, ReplicatedState } from './replicated-state.js'
+import { needsStamp, type Stamps } from './stamps.js'
 import type { CallOptions } from './store.js'
 
 /**
@@ -36,13 +38,14 @@ const idPlaceholder = new Uint8Array(proposalIdBytes)
 export const internalHeader = CommandHeader.create({ allRights: true })
 const topicKeeperHeader = CommandHeader.create({ allRights: true, keepsTopics: true })
 
-type WriteOptions = ProposeOptions & Pick<CallOptions, 'caller' | 'timing'>
+type WriteOptions = ProposeOptions & Pick<CallOptions, 'caller' | 'timing' | 'reason'>
 
 export interface ProposerParts {
   readonly engine: Engine
   readonly clock: Clock
   readonly node: RaftNode
   readonly versions: MemberVersions
+  readonly stamps: Stamps
   readonly state: Pick<ReplicatedState, 'keyValues'>
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
@@ -50,11 +53,17 @@ export interface ProposerParts {
   readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
 }
 
-/** The header, which names the user, is not counted: the limit is the same for all users. */
-function isTooLarge(envelope: Envelope, { header }: Command, maxBytes: number): boolean {
+/** The header and the stamp are not counted: the limit is the same for all users. */
+function isTooLarge(envelope: Envelope, { header, stamp }: Command, maxBytes: number): boolean {
   const excessBytes = envelope.bytes.length - proposalIdBytes + encodingOverheadBytes - maxBytes
   if (excessBytes <= 0) return false
-  return header === undefined || excessBytes > CommandHeader.encode(header).length + 2
+  return excessBytes > Command.encode(Object.assign(Command.create(), { header, stamp })).length
+}
+
+/** Revalidates the caller's token, and keeps what is recorded about the request. */
+function refreshed(caller: Caller): Caller {
+  const { certificateName, address, reason } = caller
+  return { ...(caller.refresh?.() ?? caller), certificateName, address, reason }
 }
 
 /** Proposes commands to the Raft log and returns their responses once they are applied. */
@@ -75,14 +84,19 @@ export class Proposer {
   /**
    * Resolves with the command's response once it is durable and applied. Waits first if the engine
    * has too many unflushed rows.
-   * @throws MetastoreError `not-capable`, `request-too-large`, `too-many-requests`, `no-space`, the
+   * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `too-many-requests`, `no-space`, the
    * errors of {@link RaftNode.propose}, and the errors of the command itself
    */
   propose<Response extends CommandResponse>(
     init: Partial<Command>,
     options: WriteOptions = {},
   ): Promise<Response> {
-    const { caller = program } = options
+    const { caller = program, reason } = options
+    try {
+      if (reason !== undefined) requireReason(reason)
+    } catch (error) {
+      return Promise.reject(error)
+    }
     if (caller.bypassesAuth === true) {
       const header = caller.keepsTopics === true ? topicKeeperHeader : internalHeader
       return caller.bypassesQuota === true
@@ -147,7 +161,7 @@ export class Proposer {
     if (refresh === undefined) return proposed
     return proposed.catch((error: unknown) => {
       if (!hasCode(error, 'auth-revision-old')) throw error
-      return this.propose(init, { ...options, caller: refresh() })
+      return this.propose(init, { ...options, caller: refreshed(caller) })
     })
   }
 
@@ -164,7 +178,7 @@ export class Proposer {
     await this.#parts.node.readIndex(options)
     if (auth.revision === revision) throw new MetastoreError('permission-denied')
     const { caller = program } = options
-    return this.propose(init, { ...options, caller: caller.refresh?.() ?? caller })
+    return this.propose(init, { ...options, caller: refreshed(caller) })
   }
 
   #propose<Response extends CommandResponse>(
@@ -172,7 +186,7 @@ export class Proposer {
     header: CommandHeader | undefined,
     options: WriteOptions,
   ): Promise<Response> {
-    const { versions, state, maxRequestBytes } = this.#parts
+    const { versions, state, stamps } = this.#parts
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
@@ -181,8 +195,36 @@ export class Proposer {
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
     const rejection = versions.rejectionOf(command)
     if (rejection !== undefined) return Promise.reject(rejection)
+    if (needsStamp(command) && stamps.isEnabled) {
+      const ready = stamps.ready()
+      if (ready !== undefined) return this.#stampLater(ready, command, options)
+      stamps.add(command, options.caller ?? program, options.reason)
+    }
+    return this.#submit(command, options)
+  }
+
+  /** The wait is short and every write takes the same steps, so writes stay in order. */
+  #stampLater<Response extends CommandResponse>(
+    ready: Promise<void>,
+    command: Command,
+    options: WriteOptions,
+  ): Promise<Response> {
+    const { stamps } = this.#parts
+    const { caller = program, reason, signal } = options
+    const proposed = ready.then(() => {
+      if (signal?.aborted) throw writeCanceledError(signal.reason)
+      if (stamps.isEnabled) stamps.add(command, caller, reason)
+      return this.#submit<Response>(command, options)
+    })
+    return abortable(proposed, signal, writeCanceledError)
+  }
+
+  #submit<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+  ): Promise<Response> {
     const envelope = this.#encode(command)
-    if (isTooLarge(envelope, command, maxRequestBytes)) {
+    if (isTooLarge(envelope, command, this.#parts.maxRequestBytes)) {
       return Promise.reject(new MetastoreError('request-too-large'))
     }
     return this.#throttle.isOpen
@@ -244,6 +286,11 @@ export class Proposer {
     if (rejection !== undefined) throw rejection
     const proposed: Proposed = { command, timing: undefined }
     await node.changeMembers(changes, this.#encode(command), proposed, options)
+  }
+
+  /** Reads the peers' clocks ahead of the first write, for which they may be unreachable. */
+  readClocks(): void {
+    void this.#parts.stamps.ready()
   }
 
   /** Rejects all throttled writes. Idempotent. */

@@ -19,6 +19,7 @@ interface Given {
 function checkOf(network: InMemoryNetwork, id: bigint, given: Given = {}): BootstrapCheck {
   const { hasData = false, isConnected = true, timeoutMs = 5000 } = given
   return new BootstrapCheck({
+    dateMs: Date.now,
     transport: given.transport ?? network.transport(id),
     isConnected: () => isConnected,
     hasData,

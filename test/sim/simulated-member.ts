@@ -19,6 +19,7 @@ export function openSimulatedMember(
     clusterId: 1n,
     limits: { maxTxnOperations: 128, maxRequestBytes: 100_000 },
     clock,
+    wallClocks: { ownMs: () => Date.UTC(2026, 0) + clock.nowMs() },
     random: seededRandom(1),
     electionTimeoutMs: 1000,
     progressIntervalMs: 600_000,

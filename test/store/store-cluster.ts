@@ -58,6 +58,7 @@ export class StoreCluster implements AsyncDisposable {
       clusterId: 5n,
       limits: { maxTxnOperations: 128, maxRequestBytes: 1.5 * 1024 * 1024 },
       clock,
+      wallClocks: { ownMs: () => Date.UTC(2026, 0) + clock.nowMs() },
       random,
       electionTimeoutMs,
       progressIntervalMs: 600_000,

@@ -25,6 +25,7 @@ export function openMemberStore(
     clusterId: 5n,
     limits: testLimits,
     clock: systemClock,
+    wallClocks: { ownMs: Date.now },
     random: seededRandom(1),
     electionTimeoutMs: 100,
     progressIntervalMs: 600_000,

@@ -4,6 +4,8 @@ import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Sender } from '../../net/rpc/request-limits.js'
 import type { Credentials, Store } from '../../store/index.js'
+import { KvService } from './generated/services.js'
+import { withOrigin } from './origin.js'
 
 /**
  * Who can call each method when authentication is enabled. `by-keys` leaves the check to the store.
@@ -42,18 +44,20 @@ export function allowedCallers(path: string): (typeof allowedTo)[string] | undef
 
 /** Identifies the caller. A client may use its token on any member as soon as it has logged in on one. */
 export function identity({ auth }: Store): Interceptor {
-  const identify = (context: CallContext, isStream: boolean): void => {
+  const identify = (context: CallContext, isStream: boolean, mayWrite: boolean): void => {
     const credentials = () => credentialsOf(context)
     if (context.peer === inProcessPeer) context.caller = program
     else context.caller = isStream ? auth.identifyStream(credentials) : auth.identify(credentials)
+    if (mayWrite) context.caller = withOrigin(context.caller, context)
   }
-  return ({ kind }) => ({
+  return ({ kind, path }) => ({
     onCall(context) {
       const isStream = kind !== 'unary'
-      identify(context, isStream)
+      const mayWrite = !isStream && path !== KvService.range.path
+      identify(context, isStream, mayWrite)
       return auth
         .catchUp(context.caller, () => tokenOf(context), context)
-        ?.then(() => identify(context, isStream))
+        ?.then(() => identify(context, isStream, mayWrite))
     },
   })
 }

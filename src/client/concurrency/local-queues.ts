@@ -72,7 +72,7 @@ export class LocalQueues {
     try {
       return await this.#acquire({ ...request, lease }, options)
     } catch (error) {
-      await this.#calls.leaseRevoke({ id: lease }).catch(leftToLease)
+      await this.#calls.leaseRevoke({ id: lease }, cleanupOptions(options)).catch(leftToLease)
       throw error
     }
   }
@@ -87,7 +87,7 @@ export class LocalQueues {
     } catch (error) {
       const { calls, pending } = shared
       if (calls === 1 && pending !== undefined && !hasCode(error, 'session-expired')) {
-        await dequeue(this.#calls, pending).catch(leftToLease)
+        await dequeue(this.#calls, pending, cleanupOptions(options)).catch(leftToLease)
       }
       throw error
     } finally {
@@ -142,6 +142,11 @@ export class LocalQueues {
     if (kvs[0]?.createRevision !== own.createRevision) throw new MetastoreError('session-expired')
     return header
   }
+}
+
+/** Cleanup is recorded under the caller's name, but must work after its token has expired. */
+function cleanupOptions({ caller }: CallOptions): CallOptions {
+  return { caller: caller && { ...caller, bypassesAuth: true } }
 }
 
 /** A key that cannot be deleted now is removed when its lease expires. */

@@ -229,6 +229,7 @@ export class MetastoreCluster implements AsyncDisposable {
     }
     return Metastore.start(options, {
       leaseClock: this.#clock,
+      revisionClock: this.#clock,
       disk: {
         ...system.disk,
         logStorage: { fileSystem: disk, directory: '/', segmentBytes, snapshotThresholdBytes },

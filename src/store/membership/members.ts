@@ -101,6 +101,7 @@ export interface MemberVersionsParts {
   readonly state: ReplicatedState
   readonly configuration: () => Configuration
   readonly release: Release
+  readonly memberId: bigint
 }
 
 /**
@@ -129,12 +130,21 @@ export class MemberVersions {
     }
     const required = command.header?.requiredVersion
     if (required === undefined || required === '') return undefined
-    // The state already requires this version, so any older member has stopped.
-    if (!isOlder(this.#parts.state.keyValues.requiredVersion, required)) return undefined
+    if (this.isRequired(required)) return undefined
     const problem = this.#problemWith(required)
     if (problem === undefined) return undefined
     const message = `etcdserver: not capable: metastore ${required} is required on every member, but ${problem}`
     return new MetastoreError('not-capable', message)
+  }
+
+  /** Whether the state already requires this version, so that any older member has stopped. */
+  isRequired(version: string): boolean {
+    return !isOlder(this.#parts.state.keyValues.requiredVersion, version)
+  }
+
+  /** Whether every member is known to run at least this version. */
+  allSupport(version: string): boolean {
+    return this.#problemWith(version) === undefined
   }
 
   /**
@@ -159,8 +169,13 @@ export class MemberVersions {
   }
 
   #problemWith(required: string): string | undefined {
-    for (const id of this.#members()) {
-      const { name = '', version = '' } = recordedMember(this.#parts.engine, id) ?? {}
+    const { engine, memberId, release } = this.#parts
+    const members = this.#members()
+    if (members.length === 0) return 'this member does not know the others yet'
+    for (const id of members) {
+      const { name = '', version: published = '' } = recordedMember(engine, id) ?? {}
+      // This member may write before it has published its version.
+      const version = id === memberId ? release.version : published
       const member =
         name === '' ? `member ${toHexId(id)}` : `member ${excerpt(name)} (${toHexId(id)})`
       if (version === '') return `${member} has not published its version yet`

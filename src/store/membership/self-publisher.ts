@@ -43,6 +43,7 @@ export class SelfPublisher {
         }
         await this.#raiseClusterVersion()
         await this.#setQuota(id)
+        proposer.readClocks()
         return
       } catch (error) {
         this.#report(error)

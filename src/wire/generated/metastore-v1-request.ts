@@ -319,6 +319,7 @@ export interface ProcessRequest {
   takenPart: TakenPartRequest | undefined
   hashKv: HashKVRequest | undefined
   memberStatus: MemberStatusRequest | undefined
+  wallClock: WallClockRequest | undefined
   hashAnew: boolean
 }
 
@@ -328,6 +329,7 @@ export const ProcessRequest: MessageCodec<ProcessRequest> = {
     takenPart: init.takenPart,
     hashKv: init.hashKv,
     memberStatus: init.memberStatus,
+    wallClock: init.wallClock,
     hashAnew: init.hashAnew ?? false,
   }),
   encode: (message) => {
@@ -344,6 +346,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
   let takenPart: TakenPartRequest | undefined
   let hashKv: HashKVRequest | undefined
   let memberStatus: MemberStatusRequest | undefined
+  let wallClock: WallClockRequest | undefined
   let hashAnew = false
   while (reader.more()) {
     const tag = reader.tag()
@@ -354,6 +357,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         takenPart = readTakenPartRequest(reader)
         hashKv = undefined
         memberStatus = undefined
+        wallClock = undefined
         reader.leave(outer)
         break
       }
@@ -363,6 +367,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         hashKv = HashKVRequest.read(reader)
         takenPart = undefined
         memberStatus = undefined
+        wallClock = undefined
         reader.leave(outer)
         break
       }
@@ -372,6 +377,17 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         memberStatus = readMemberStatusRequest(reader)
         takenPart = undefined
         hashKv = undefined
+        wallClock = undefined
+        reader.leave(outer)
+        break
+      }
+      case 42: {
+        const outer = reader.enter()
+        reader.once(wallClock)
+        wallClock = readWallClockRequest(reader)
+        takenPart = undefined
+        hashKv = undefined
+        memberStatus = undefined
         reader.leave(outer)
         break
       }
@@ -386,11 +402,13 @@ function readProcessRequest(reader: Reader): ProcessRequest {
     takenPart,
     hashKv,
     memberStatus,
+    wallClock,
     hashAnew,
   }
 }
 
 function writeProcessRequest(message: ProcessRequest, writer: Writer): void {
+  if (message.wallClock !== undefined) writer.message(42, writer.mark())
   if (message.hashAnew) writer.bool(32, message.hashAnew)
   if (message.memberStatus !== undefined) writer.message(26, writer.mark())
   if (message.hashKv !== undefined) {
@@ -415,6 +433,62 @@ export const MemberStatusRequest: MessageCodec<MemberStatusRequest> = {
 function readMemberStatusRequest(reader: Reader): MemberStatusRequest {
   while (reader.more()) reader.skip(reader.tag())
   return {}
+}
+
+export type WallClockRequest = Record<string, never>
+
+export const WallClockRequest: MessageCodec<WallClockRequest> = {
+  name: 'metastore.v1.WallClockRequest',
+  create: () => ({}),
+  encode: () => emptyBuffer,
+  decode: (bytes) => readWallClockRequest(new Reader(bytes)),
+  read: readWallClockRequest,
+  write: () => undefined,
+}
+
+function readWallClockRequest(reader: Reader): WallClockRequest {
+  while (reader.more()) reader.skip(reader.tag())
+  return {}
+}
+
+export interface WallClockResponse {
+  timeMs: number
+}
+
+export const WallClockResponse: MessageCodec<WallClockResponse> = {
+  name: 'metastore.v1.WallClockResponse',
+  create: (init = {}) => ({
+    timeMs: init.timeMs ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeWallClockResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readWallClockResponse(new Reader(bytes)),
+  read: readWallClockResponse,
+  write: writeWallClockResponse,
+}
+
+function readWallClockResponse(reader: Reader): WallClockResponse {
+  let timeMs = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        timeMs = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    timeMs,
+  }
+}
+
+function writeWallClockResponse(message: WallClockResponse, writer: Writer): void {
+  if (message.timeMs !== 0) writer.int64(8, message.timeMs)
 }
 
 export type TakenPartRequest = Record<string, never>

@@ -1,0 +1,153 @@
+import { type CancelSignal, CancelSource } from '../base/cancel-signal.js'
+import type { Clock } from '../base/clock.js'
+
+/** A member uses its own clock if that is within this distance of the others'. */
+const toleranceMs = 1000
+/** After this long, the next write refreshes the readings in the background. */
+const refreshAfterMs = 5000
+/** After this long, the next write waits for new readings. */
+const expireAfterMs = 30_000
+/** Bounds both that wait and the error of a reading. */
+const readingTimeoutMs = 500
+
+/**
+ * Chooses between this member's clock and those of its peers. The lower median is never later than
+ * the second fastest clock, so one clock cannot move it ahead. With three or more clocks, one
+ * cannot hold it back either.
+ */
+export function agreedTime(ownMs: number, peersMs: readonly number[]): number {
+  const sorted = [ownMs, ...peersMs].sort((left, right) => left - right)
+  const medianMs = sorted[(sorted.length - 1) >> 1] ?? ownMs
+  return Math.abs(ownMs - medianMs) <= toleranceMs ? ownMs : medianMs
+}
+
+/** The wall clocks of a cluster, in milliseconds since the Unix epoch. */
+export interface WallClocks {
+  readonly ownMs: () => number
+  /** Reads another member's clock. Undefined if all members share one clock. */
+  readonly peerMs?: ((memberId: bigint, signal: CancelSignal) => Promise<number>) | undefined
+  /** Called when this member's clock is first overruled, with how far it is ahead. */
+  readonly onSkew?: ((aheadMs: number) => void) | undefined
+}
+
+export interface ClusterTimeParts {
+  readonly clock: Clock
+  readonly wallClocks: WallClocks
+  readonly memberId: bigint
+  /** Returns the same array until the membership changes. */
+  readonly voters: () => readonly bigint[]
+}
+
+/**
+ * The time to record for a write. The state machine only keeps times from decreasing, so a clock
+ * that is far ahead must be caught here, before it reaches the log. Peers' clocks are read on
+ * demand and kept as offsets from the monotonic clock, which setting the local time does not move.
+ */
+export class ClusterTime {
+  readonly #parts: ClusterTimeParts
+  readonly #peerOffsets = new Map<bigint, number>()
+  #voters: readonly bigint[] = []
+  #peers: readonly bigint[] = []
+  /** This member's offset and the agreed one, when they were last compared. */
+  #ownOffsetMs = 0
+  #agreedOffsetMs = 0
+  #readAtMs = Number.NEGATIVE_INFINITY
+  #reading: Promise<void> | undefined
+  /** Set while writes wait for {@link #reading}, so that later ones do not overtake them. */
+  #isAwaited = false
+  #isSkewed = false
+
+  constructor(parts: ClusterTimeParts) {
+    this.#parts = parts
+  }
+
+  /** Returns undefined if {@link nowMs} can be called right away. Never rejects. */
+  ready(): Promise<void> | undefined {
+    if (!this.#hasPeers()) return undefined
+    if (this.#isAwaited) return this.#reading
+    const { clock, wallClocks } = this.#parts
+    const nowMs = clock.nowMs()
+    const ageMs = nowMs - this.#readAtMs
+    const wasSet = Math.abs(wallClocks.ownMs() - nowMs - this.#ownOffsetMs) > toleranceMs
+    this.#isAwaited = wasSet || ageMs > expireAfterMs || this.#peerOffsets.size === 0
+    if (this.#isAwaited || ageMs > refreshAfterMs) this.#reading ??= this.#read()
+    return this.#isAwaited ? this.#reading : undefined
+  }
+
+  /** Returns 0 if this member has peers but has never read any of their clocks. */
+  nowMs(): number {
+    const { clock, wallClocks } = this.#parts
+    const ownMs = wallClocks.ownMs()
+    if (!this.#hasPeers()) return Math.floor(ownMs)
+    if (this.#peerOffsets.size === 0) return 0
+    const agreedMs = clock.nowMs() + this.#agreedOffsetMs
+    return Math.floor(Math.abs(ownMs - agreedMs) <= toleranceMs ? ownMs : agreedMs)
+  }
+
+  #hasPeers(): boolean {
+    const { voters: currentVoters, memberId, wallClocks } = this.#parts
+    const voters = currentVoters()
+    if (voters !== this.#voters && wallClocks.peerMs !== undefined) {
+      this.#voters = voters
+      this.#peers = voters.filter((id) => id !== memberId)
+      for (const id of this.#peerOffsets.keys()) {
+        if (!voters.includes(id)) this.#peerOffsets.delete(id)
+      }
+    }
+    return this.#peers.length > 0
+  }
+
+  /** Resolves once enough peers have responded. The others' responses are still used. */
+  #read(): Promise<void> {
+    const { clock } = this.#parts
+    const signal = new CancelSource()
+    let confirmations = 0
+    return new Promise<void>((resolve) => {
+      const timer = clock.schedule(readingTimeoutMs, () => {
+        signal.abort(undefined)
+        resolve()
+      })
+      const readings = this.#peers.map(async (id) => {
+        if (await this.#readPeer(id, signal)) confirmations++
+        // With this member, that is a majority, so an unresponsive peer delays no write.
+        if (confirmations >= this.#voters.length >> 1) resolve()
+      })
+      void Promise.all(readings).then(() => {
+        timer.cancel()
+        resolve()
+      })
+    }).then(() => {
+      this.#agree()
+      this.#reportSkew()
+      this.#readAtMs = clock.nowMs()
+      this.#reading = undefined
+      this.#isAwaited = false
+    })
+  }
+
+  /** Returns whether the peer confirms this member's clock. */
+  async #readPeer(id: bigint, signal: CancelSignal): Promise<boolean> {
+    const { clock, wallClocks } = this.#parts
+    const startMs = clock.nowMs()
+    // An unreachable peer keeps its last reading.
+    const peerMs = await wallClocks.peerMs?.(id, signal).catch(() => undefined)
+    const endMs = clock.nowMs()
+    if (peerMs === undefined || endMs - startMs > 2 * readingTimeoutMs) return false
+    const offsetMs = peerMs - (startMs + endMs) / 2
+    this.#peerOffsets.set(id, offsetMs)
+    this.#agree()
+    return Math.abs(offsetMs - this.#ownOffsetMs) <= toleranceMs
+  }
+
+  #agree(): void {
+    const { clock, wallClocks } = this.#parts
+    this.#ownOffsetMs = wallClocks.ownMs() - clock.nowMs()
+    this.#agreedOffsetMs = agreedTime(this.#ownOffsetMs, [...this.#peerOffsets.values()])
+  }
+
+  #reportSkew(): void {
+    const aheadMs = Math.round(this.#ownOffsetMs - this.#agreedOffsetMs)
+    if (aheadMs !== 0 && !this.#isSkewed) this.#parts.wallClocks.onSkew?.(aheadMs)
+    this.#isSkewed = aheadMs !== 0
+  }
+}
