@@ -6,7 +6,7 @@ import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
 import type { MemberIdentity } from './data-directory/data-directory.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
-import { openAuditLog } from './open-audit-log.js'
+import { withAuditLog } from './open-audit-log.js'
 import { type OpenedData, openData } from './open-data.js'
 import { openTopics } from './open-topics.js'
 import type { PeerHost } from './peer-host.js'
@@ -81,7 +81,7 @@ export class Member {
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     const startup = { configuration, environment, cleanup, fatalErrors }
     try {
-      const data = await openData({ ...startup, audit: await openAuditLog(startup) }, discardsData)
+      const data = await withAuditLog(startup, (audited) => openData(audited, discardsData))
       const check = startCorruptionCheck(data)
       const { beforeServing } = configuration.corruptionChecks
       if (beforeServing) await check.checkThisMember(environment.signal)

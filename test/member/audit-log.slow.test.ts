@@ -56,7 +56,7 @@ test('logs changes from every source, and no reads', async () => {
   const address = expect.stringMatching(/^127\.0\.0\.1:\d+$/)
   expect(await closeAndRead()).toMatchObject([
     { member: 'a', action: 'KV.Put', outcome: 'ok', address, keys: [{ key: 'grpc' }], revision: 2 },
-    { action: 'KV.Put', address, keys: [{ key: 'json' }], revision: 3 },
+    { action: 'KV.Put', address, reason: 'why', keys: [{ key: 'json' }], revision: 3 },
     { action: 'KV.Put', address: 'embedded', keys: [{ key: 'embedded' }], revision: 4 },
     { action: 'Lease.LeaseGrant', lease: '00000000000000ff', ttl: 5 },
     { action: 'Election.Campaign', name: 'e', keys: [{ key: 'e/ff' }], revision: 5 },
@@ -96,6 +96,15 @@ test('logs changes of users, and each denial once', async () => {
     { action: 'HTTP.Request', outcome: 'denied' },
     { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'w' }] },
   ])
+})
+
+test('the file may be in a new data directory, and is appended to after a restart', async () => {
+  const options = { dataDirectory: folder, engine: 'memory' } as const
+  for (const revisions of [[2], [2, 3]]) {
+    const { server, closeAndRead } = await start(options)
+    await server.client.put('k', 'secret')
+    expect((await closeAndRead()).map(({ revision }) => revision)).toEqual(revisions)
+  }
 })
 
 test('an unusable path fails the start', async () => {
