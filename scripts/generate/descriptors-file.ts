@@ -9,7 +9,7 @@ type FileDescriptor = NonNullable<descriptor.IFileDescriptorSet['file']>[number]
 const packages = ['authpb', 'etcdserverpb', 'metastore.v1', 'mvccpb', 'v3electionpb', 'v3lockpb']
 
 /** The metastore services available as JSON. The rest of their package is left out. */
-const ownServices = ['Admin', 'Keys', 'Topics']
+const ownServices = ['Admin', 'History', 'Keys', 'Topics']
 
 /**
  * Generates the module with the base64-encoded descriptors of all messages used by the JSON

@@ -21,7 +21,10 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'deadline-exceeded': 'The request did not finish before its deadline.',
   'disk-failed': 'A disk read or write returned an I/O error.',
   'duplicate-key': 'A transaction branch modifies the same key more than once.',
-  'future-revision': 'The requested revision is greater than the current revision.',
+  'future-revision':
+    'The requested revision is greater than the current revision, or the time is in the future.',
+  'time-not-recorded':
+    'The time precedes the first revision with a [recorded time](history.md). Use a revision instead.',
   'invalid-auth-management':
     'The change would remove the root user or its root role while authentication is enabled.',
   'invalid-auth-token':

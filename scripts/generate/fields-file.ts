@@ -20,6 +20,9 @@ const requests: ReadonlySet<string> = new Set([
   'etcdserverpb.LeaseTimeToLiveRequest',
   'etcdserverpb.WatchCreateRequest',
   'metastore.v1.ChangesRequest',
+  'metastore.v1.KeyInfoRequest',
+  'metastore.v1.ListHistoryRequest',
+  'metastore.v1.ResolveTimeRequest',
 ])
 
 /**

@@ -139,6 +139,7 @@ export const errorCatalogue = {
   'sequence-out-of-order': row('FailedPrecondition', 'producer sequence number is out of order'),
   compacted: row('OutOfRange', 'etcdserver: mvcc: required revision has been compacted'),
   'future-revision': row('OutOfRange', 'etcdserver: mvcc: required revision is a future revision'),
+  'time-not-recorded': row('OutOfRange', 'the time precedes all recorded times'),
   'lease-ttl-too-large': row('OutOfRange', 'etcdserver: too large lease TTL'),
   'no-space': row('ResourceExhausted', 'etcdserver: mvcc: database space exceeded'),
   'too-many-requests': row('ResourceExhausted', 'etcdserver: too many requests'),

@@ -5,7 +5,7 @@ export const reasonHeader = 'metastore-reason'
 /** The reason as UTF-8 in binary metadata. Takes precedence over {@link reasonHeader}. */
 export const binaryReasonHeader = 'metastore-reason-bin'
 
-const maxReasonBytes = 1024
+export const maxReasonBytes = 1024
 
 /** @throws MetastoreError `invalid-reason` unless the reason is a string of at most 1 KiB */
 export function requireReason(reason: unknown): string {

@@ -2,6 +2,7 @@ import { endpointOf } from '../base/address.js'
 import { abortable, type CancelSignal } from '../base/cancel-signal.js'
 import type { Clock } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
+import { reasonHeader } from '../base/reason.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../wire/index.js'
 import { loadGrpc } from './load-grpc.js'
 import { responseOf, type StartCall } from './open-call.js'
@@ -175,6 +176,12 @@ async function logIn(
     if (hasCode(error, 'auth-not-enabled')) return { connection, metadata: callMetadata }
     throw error
   }
+}
+
+/** Returns a link whose requests carry the reason, if there is one. */
+export function withReason(link: Link, reason: string | undefined): Link {
+  if (!reason) return link
+  return { ...link, metadata: { ...link.metadata, [reasonHeader]: encodeURIComponent(reason) } }
 }
 
 /** Returns a function that sends `request` on the link. */

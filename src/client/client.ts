@@ -16,6 +16,21 @@ import {
   type Entry,
   type MalformedValueOptions,
 } from './context.js'
+import {
+  type DiffOptions,
+  type DiffResult,
+  diff,
+  type HistoryEntry,
+  type HistoryOptions,
+  history,
+  lastChange,
+  type RevisionInfo,
+  type RollbackOptions,
+  type RollbackResult,
+  revisionAt,
+  rollback,
+} from './history.js'
+import type { PointInTime } from './history-calls.js'
 import type { KeyRange } from './keys.js'
 import { grantLease, type Lease, type LeaseOptions } from './lease.js'
 import { LiveMap, type LiveOptions } from './live.js'
@@ -51,6 +66,7 @@ import {
   type PutOptions,
   type PutResult,
   putKey,
+  type ReasonOptions,
   type WithPrevious,
   type WriteOptions,
 } from './writes.js'
@@ -151,7 +167,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * Returns a key with its revision, which {@link put} and {@link delete} accept as `ifRevision`.
    */
   async getEntry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
-    checkOptions(options, 'revision', 'signal')
+    checkOptions(options, 'revision', 'at', 'signal')
     const range = { key: this.#context.keys.encode(key) }
     return (await readRange(this.#context, range, options)).entries[0]
   }
@@ -160,13 +176,13 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * Returns all keys that start with `prefix`, in byte order. An empty prefix matches every key.
    */
   async list(prefix: string, options: ReadOptions = {}): Promise<Entry<Value>[]> {
-    checkOptions(options, 'revision', 'signal')
+    checkOptions(options, 'revision', 'at', 'signal')
     return (await readRange(this.#context, this.#context.keys.range(prefix), options)).entries
   }
 
   /** Like {@link list}, for one page, with the revision that was read and the number of keys. */
   async range(prefix: string, options: RangeOptions = {}): Promise<RangeResult<Value>> {
-    checkOptions(options, 'limit', 'after', 'revision', 'signal')
+    checkOptions(options, 'limit', 'after', 'revision', 'at', 'signal')
     return readRange(this.#context, rangeAfter(this.#context.keys, prefix, options.after), options)
   }
 
@@ -197,16 +213,16 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Atomically deletes all keys that start with `prefix`, and returns their entries. */
   deletePrefix(
     prefix: string,
-    options: ClientCallOptions & WithPrevious,
+    options: ReasonOptions & WithPrevious,
   ): Promise<DeletePrefixResult<Value>>
   /**
    * Atomically deletes all keys that start with `prefix`, and returns their number. An empty prefix
    * matches every key.
    */
-  deletePrefix(prefix: string, options?: ClientCallOptions): Promise<number>
+  deletePrefix(prefix: string, options?: ReasonOptions): Promise<number>
   deletePrefix(
     prefix: string,
-    options: ClientCallOptions = {},
+    options: ReasonOptions = {},
   ): Promise<number | DeletePrefixResult<Value>> {
     return deletePrefix(this.#context, prefix, options)
   }
@@ -222,6 +238,43 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     options: TransactOptions = {},
   ): Promise<Result> {
     return transact(this.#context, work, options)
+  }
+
+  /**
+   * Yields the changes of a key or prefix with their time and author, newest revision first. Before
+   * the compacted revision, only the last change of each key that existed then is known.
+   */
+  history(
+    target: string | { readonly prefix: string },
+    options: HistoryOptions = {},
+  ): AsyncIterableIterator<HistoryEntry<Value>> {
+    return history(this.#context, target, options)
+  }
+
+  /** Returns when a key was last changed and by whom, or undefined if it does not exist. */
+  lastChange(key: string, options: ClientCallOptions = {}): Promise<RevisionInfo | undefined> {
+    return lastChange(this.#context, key, options)
+  }
+
+  /**
+   * Returns the last revision at or before a time.
+   * @throws MetastoreError `compacted` if the history does not reach back that far, `future-revision`
+   */
+  revisionAt(time: PointInTime, options: ClientCallOptions = {}): Promise<number> {
+    return revisionAt(this.#context, time, options)
+  }
+
+  /** Returns the keys with `prefix` that were added, changed or deleted since an earlier point. */
+  diff(prefix: string, options: DiffOptions): Promise<DiffResult<Value>> {
+    return diff(this.#context, prefix, options)
+  }
+
+  /**
+   * Restores the keys with `prefix` to an earlier point, in one new revision. Skips keys that are
+   * attached to a lease. Restored values are not validated against a schema.
+   */
+  rollback(prefix: string, options: RollbackOptions): Promise<RollbackResult> {
+    return rollback(this.#context, prefix, options)
   }
 
   /**

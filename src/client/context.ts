@@ -37,6 +37,8 @@ export interface ClientConnection {
   readonly calls: StoreCalls
   readonly rpc: Rpc
   readonly clock: Clock
+  /** The time that durations such as `15m` count back from. Defaults to `Date.now`. */
+  readonly wallTimeMs?: (() => number) | undefined
   /** Keeps the process alive while a request is in flight. */
   readonly processRef: ProcessRef
   /** Idempotent. */

@@ -9,6 +9,17 @@ export type { ClusterStatus, MemberStatus } from './cluster-status.js'
 export { Watch } from './concurrency/index.js'
 export { type ClientTlsOptions, type ConnectOptions, connect, connectStore } from './connect.js'
 export type { ClientCallOptions, Entry } from './context.js'
+export type {
+  DiffOptions,
+  DiffResult,
+  HistoryEntry,
+  HistoryOptions,
+  KeyDifference,
+  RevisionInfo,
+  RollbackOptions,
+  RollbackResult,
+} from './history.js'
+export { historyMethods, type PointInTime } from './history-calls.js'
 export type { Lease, LeaseOptions } from './lease.js'
 export type { LiveEvents, LiveMap, LiveOptions } from './live.js'
 export type { LiveChange } from './live-copy.js'
@@ -32,6 +43,7 @@ export type {
   DeleteResult,
   PutOptions,
   PutResult,
+  ReasonOptions,
   WithPrevious,
   WriteOptions,
 } from './writes.js'

@@ -1,4 +1,5 @@
 import { readCanceledError, writeCanceledError } from '../base/cancel-signal.js'
+import { reasonHeader } from '../base/reason.js'
 import { type CallStatus, statusCodes } from '../net/rpc/call-context.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import { inProcessPeer } from '../net/rpc/in-process-peer.js'
@@ -18,15 +19,16 @@ export function localRpc(starter: CallStarter | undefined, endpoints: readonly s
   const startOf = <Request>(
     method: Method<Request, unknown>,
     init: Partial<Request>,
+    reason?: string,
   ): StartCall => {
     const request = method.request.encode(method.request.create(init))
-    return (receiver) => new LocalCall(starter, method.path, request, receiver)
+    return (receiver) => new LocalCall(starter, method.path, { request, reason }, receiver)
   }
   const rpc: Rpc = {
     endpoints,
-    async call(method, request, { signal } = {}) {
+    async call(method, request, { signal, reason } = {}) {
       try {
-        return method.response.decode(await responseOf(startOf(method, request), signal))
+        return method.response.decode(await responseOf(startOf(method, request, reason), signal))
       } catch (error) {
         throw signal?.aborted ? writeCanceledError(signal.reason) : error
       }
@@ -54,6 +56,7 @@ class LocalCall implements CallTransport, OpenCall {
   readonly timeoutMs = undefined
   readonly peer = inProcessPeer
   readonly #call: ServerCall | undefined
+  readonly #reason: string | undefined
   #receiver: CallReceiver | undefined
   #request: Buffer | undefined
   #isPaused = false
@@ -63,11 +66,12 @@ class LocalCall implements CallTransport, OpenCall {
   constructor(
     starter: CallStarter | undefined,
     path: string,
-    request: Buffer,
+    { request, reason }: { readonly request: Buffer; readonly reason: string | undefined },
     receiver: CallReceiver,
   ) {
     this.#receiver = receiver
     this.#request = request
+    this.#reason = reason
     this.#call = starter?.add(path, this)
     void Promise.resolve().then(() => {
       if (this.#call !== undefined) this.#call.start()
@@ -75,8 +79,8 @@ class LocalCall implements CallTransport, OpenCall {
     })
   }
 
-  metadata(): undefined {
-    return undefined
+  metadata(name: string): string | undefined {
+    return name === reasonHeader && this.#reason ? encodeURIComponent(this.#reason) : undefined
   }
 
   startRead(): void {

@@ -1,7 +1,10 @@
 import { keyAfter } from '../base/bytes.js'
 import { readCanceledError } from '../base/cancel-signal.js'
+import type { PointInTime as ParsedPoint } from '../base/point-in-time.js'
+import { isPromise } from '../base/realm.js'
 import type { RangeRequest } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry } from './context.js'
+import { type PointInTime, parsePoint, revisionOf } from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
 import { readPages } from './pages.js'
 import { checkOptions } from './values.js'
@@ -12,6 +15,8 @@ export interface ReadOptions extends ClientCallOptions {
    * is not available.
    */
   readonly revision?: number | undefined
+  /** Like `revision`, but also accepts a time, which etcd does not support. */
+  readonly at?: PointInTime | undefined
 }
 
 export interface RangeOptions extends ReadOptions {
@@ -41,8 +46,11 @@ export interface RangeResult<Value> {
 export async function readRange<Value>(
   context: ClientContext<Value>,
   range: KeyRange,
-  { limit = 0, revision = 0, signal }: RangeOptions,
+  options: RangeOptions,
 ): Promise<RangeResult<Value>> {
+  const { limit = 0, signal } = options
+  const resolved = revisionOf(context.connection, pointOf(context, options), options)
+  const revision = isPromise(resolved) ? await resolved : resolved
   const request = { ...range, limit, revision }
   const { kvs, header, count, more } = await context.calls.range(request, { signal })
   const entries = await context.entriesOf(kvs)
@@ -56,18 +64,30 @@ export function scan<Value>(
   prefix: string,
   options: ScanOptions,
 ): AsyncIterableIterator<Entry<Value>> {
-  checkOptions(options, 'after', 'pageSize', 'revision', 'signal')
-  return scanRange(context, rangeAfter(context.keys, prefix, options.after), options)
+  checkOptions(options, 'after', 'pageSize', 'revision', 'at', 'signal')
+  const range = rangeAfter(context.keys, prefix, options.after)
+  return scanRange(context, range, pointOf(context, options), options)
+}
+
+/** Revision 0 is the current one. */
+function pointOf(
+  { connection }: ClientContext<unknown>,
+  { at, revision }: ReadOptions,
+): ParsedPoint {
+  if (at === undefined) return { revision: revision ?? 0 }
+  if (revision !== undefined) throw new TypeError('pass either at or revision, not both')
+  return parsePoint(connection, at)
 }
 
 async function* scanRange<Value>(
   context: ClientContext<Value>,
   range: Required<KeyRange>,
-  options: ScanOptions,
+  point: ParsedPoint,
+  { signal, pageSize }: ScanOptions,
 ): AsyncGenerator<Entry<Value>, void> {
-  const { signal } = options
+  const revision = await revisionOf(context.connection, point, { signal })
   const read = (request: Partial<RangeRequest>) => context.calls.range(request, { signal })
-  for await (const { kvs } of readPages(read, range, options)) {
+  for await (const { kvs } of readPages(read, range, { revision, pageSize })) {
     for (const keyValue of kvs) {
       // Returning instead would pass a partial scan off as a complete one.
       if (signal?.aborted) throw readCanceledError(signal.reason)

@@ -36,6 +36,7 @@ import {
   hadNoEffect,
   isTemporary,
   type Link,
+  withReason,
 } from './channel.js'
 import type { CallOptions, StoreCalls, WatchControl, WatchListener } from './concurrency/index.js'
 import type { GrpcCall } from './grpc-call.js'
@@ -239,7 +240,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     path: string,
     request: Buffer,
     signal: CancelSignal,
-    { repeatable = false, needsLeader }: RpcOptions,
+    { repeatable = false, needsLeader, reason }: RpcOptions,
   ): Promise<Buffer> {
     const startMs = this.#clock.nowMs()
     let unreachable: MetastoreError | undefined
@@ -250,7 +251,10 @@ export class RemoteStore implements StoreCalls, Rpc {
         link = await this.#connect(signal)
         // From here on the request may take effect, so a timeout must not claim that it was never sent.
         unreachable = undefined
-        return await responseOf(callOn(link, path, request, needsLeader), signal)
+        return await responseOf(
+          callOn(withReason(link, reason), path, request, needsLeader),
+          signal,
+        )
       } catch (error) {
         if (link !== undefined) this.#failOver(link, error)
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)

@@ -11,6 +11,8 @@ export interface Method<Request, Response> {
 
 export interface RpcOptions {
   readonly signal?: CancelSignal | undefined
+  /** Recorded with the revision that the request creates. */
+  readonly reason?: string | undefined
   /** The request is idempotent, so it can be retried if the response is lost. */
   readonly repeatable?: boolean
   /** If false, a member without a leader responds too. Default: true. */

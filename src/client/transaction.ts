@@ -1,22 +1,18 @@
 import { type ByteString, toByteString } from '../base/bytes.js'
-import {
-  abortable,
-  type CancelSignal,
-  CancelSource,
-  readCanceledError,
-} from '../base/cancel-signal.js'
+import { abortable, CancelSource, readCanceledError } from '../base/cancel-signal.js'
 import { pause } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { SystemRandom } from '../base/random.js'
 import { isPromise } from '../base/realm.js'
 import { DeleteRangeRequest, PutRequest, RequestOp } from '../wire/index.js'
-import type { ClientCallOptions, ClientContext, Entry } from './context.js'
+import type { ClientContext, Entry } from './context.js'
 import type { KeyRange } from './keys.js'
 import { type Lease, sessionOf } from './lease.js'
 import { ReadSet } from './read-set.js'
 import { andThen, checkOptions, encodeChecked } from './values.js'
+import type { ReasonOptions } from './writes.js'
 
-export interface TransactOptions extends ClientCallOptions {
+export interface TransactOptions extends ReasonOptions {
   /** How often the callback may run before the call fails with `revision-mismatch`. Defaults to 100. */
   readonly maxAttempts?: number | undefined
 }
@@ -53,12 +49,12 @@ export async function transact<Value, Result>(
   options: TransactOptions,
 ): Promise<Result> {
   if (typeof work !== 'function') throw new TypeError('transact needs a function')
-  checkOptions(options, 'maxAttempts', 'signal')
-  const { maxAttempts = defaultMaxAttempts, signal } = options
+  checkOptions(options, 'maxAttempts', 'reason', 'signal')
+  const { maxAttempts = defaultMaxAttempts, signal, reason } = options
   const { clock, processRef } = context.connection
   for (let attempts = 1; ; attempts++) {
     if (signal?.aborted) throw readCanceledError(signal.reason)
-    const outcome = await Attempt.run(context, work, signal)
+    const outcome = await Attempt.run(context, work, { signal, reason })
     if (outcome !== undefined) return outcome.result
     if (attempts === maxAttempts) {
       throw new MetastoreError(
@@ -92,8 +88,9 @@ class Attempt<Value> implements Transaction<Value, unknown> {
   static async run<Value, Result>(
     context: ClientContext<Value>,
     work: (transaction: Transaction<Value, unknown>) => Result | PromiseLike<Result>,
-    signal: CancelSignal | undefined,
+    options: ReasonOptions,
   ): Promise<{ readonly result: Result } | undefined> {
+    const { signal } = options
     const attempt = new Attempt(context, new ReadSet(context.calls, signal))
     let result: Result
     try {
@@ -104,7 +101,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
     } finally {
       attempt.#isOver = true
     }
-    return (await attempt.#commit(signal)) ? { result } : undefined
+    return (await attempt.#commit(options)) ? { result } : undefined
   }
 
   constructor(context: ClientContext<Value>, reads: ReadSet) {
@@ -173,7 +170,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
   }
 
   /** Returns false after a conflict. */
-  async #commit(signal: CancelSignal | undefined): Promise<boolean> {
+  async #commit(options: ReasonOptions): Promise<boolean> {
     // The callback may have caught the error, and drawn the wrong conclusion from it.
     if (this.#reads.isCompacted) return false
     // Reads of one revision are serializable without validation.
@@ -186,7 +183,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
     await Promise.all(this.#validations)
     const success = await Promise.all(Array.from(this.#writes.values(), operationOf))
     try {
-      return (await this.#context.calls.txn({ compare, success }, { signal })).succeeded
+      return (await this.#context.calls.txn({ compare, success }, options)).succeeded
     } catch (error) {
       if (!hasCode(error, 'too-many-operations')) throw error
       throw new MetastoreError(

@@ -1,8 +1,9 @@
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { isSignal } from '../base/cancel-signal.js'
 import { MetastoreError, messageOf } from '../base/errors.js'
 import { excerpt, quote } from '../base/quoting.js'
 import { isPromise, isUint8Array } from '../base/realm.js'
+import { maxReasonBytes } from '../base/reason.js'
 
 /** Encodes and decodes client values. Only an asynchronous schema makes it return promises. */
 export interface ValueCodec<Value> {
@@ -91,6 +92,11 @@ type OptionRule = readonly [expected: string, holds: (value: unknown) => boolean
 
 const positiveInteger: OptionRule = ['an integer greater than 0', (value) => isWhole(value, 1)]
 
+const pointInTime: OptionRule = [
+  'a Date after 1970, a revision or a string such as "15m"',
+  (value) => typeof value === 'string' || isWhole(types.isDate(value) ? value.getTime() : value, 1),
+]
+
 const optionRules: Readonly<Record<string, OptionRule>> = {
   ttlSeconds: [
     'a number greater than 0',
@@ -99,6 +105,20 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   ifRevision: ['a revision or 0', (value) => isWhole(value, 0)],
   from: ['a revision', (value) => isWhole(value, 1)],
   revision: ['a revision', (value) => isWhole(value, 1)],
+  ifUnchangedSince: ['a revision', (value) => isWhole(value, 1)],
+  at: pointInTime,
+  since: pointInTime,
+  until: pointInTime,
+  to: pointInTime,
+  time: pointInTime,
+  author: ['a non-empty string', (value) => typeof value === 'string' && value !== ''],
+  reason: [
+    `a well-formed string of at most ${maxReasonBytes} bytes`,
+    (value) =>
+      typeof value === 'string' &&
+      Buffer.byteLength(value) <= maxReasonBytes &&
+      !/\p{Surrogate}/u.test(value),
+  ],
   limit: positiveInteger,
   pageSize: positiveInteger,
   maxAttempts: positiveInteger,

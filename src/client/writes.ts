@@ -1,4 +1,3 @@
-import type { CancelSignal } from '../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { quote } from '../base/quoting.js'
 import { isPromise } from '../base/realm.js'
@@ -14,7 +13,12 @@ import { type Lease, sessionOf, writeWithLease } from './lease.js'
 import { isAtRevision } from './read-set.js'
 import { checkOptions, encodeChecked } from './values.js'
 
-export interface WriteOptions extends ClientCallOptions {
+export interface ReasonOptions extends ClientCallOptions {
+  /** Why the write is made, in at most 1 KiB. Recorded with its revision; etcd ignores it. */
+  readonly reason?: string | undefined
+}
+
+export interface WriteOptions extends ReasonOptions {
   /**
    * Write only if the key still has this revision, as returned by `getEntry`. Use 0 to require that
    * the key does not exist. Otherwise the call fails with `revision-mismatch` and nothing is
@@ -62,8 +66,9 @@ export async function putKey<Value>(
   value: unknown,
   options: PutOptions & Partial<WithPrevious>,
 ): Promise<number | PutResult<Value>> {
-  checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'previous', 'signal')
-  const { ifRevision, previous = false, signal } = options
+  checkOptions(options, 'ttlSeconds', 'lease', 'ifRevision', 'previous', 'reason', 'signal')
+  const { ifRevision, previous = false, signal, reason } = options
+  const call = { signal, reason }
   const stored = context.keys.encode(key)
   const bytes = encodeChecked(context.values, value)
   const request = PutRequest.create({
@@ -73,8 +78,8 @@ export async function putKey<Value>(
   })
   const { header, prevKv } = await withLease(context, options, async (lease) => {
     const requestPut = { ...request, lease }
-    if (ifRevision === undefined) return context.calls.put(requestPut, { signal })
-    const { header, responses } = await writeIf(context, key, ifRevision, { requestPut }, signal)
+    if (ifRevision === undefined) return context.calls.put(requestPut, call)
+    const { header, responses } = await writeIf(context, key, ifRevision, { requestPut }, call)
     return { header, prevKv: responses[0]?.responsePut?.prevKv }
   })
   const revision = header?.revision ?? 0
@@ -88,13 +93,14 @@ export async function deleteKey<Value>(
   key: string,
   options: WriteOptions & Partial<WithPrevious>,
 ): Promise<boolean | DeleteResult<Value>> {
-  checkOptions(options, 'ifRevision', 'previous', 'signal')
-  const { ifRevision, previous = false, signal } = options
+  checkOptions(options, 'ifRevision', 'previous', 'reason', 'signal')
+  const { ifRevision, previous = false, signal, reason } = options
+  const call = { signal, reason }
   const request = DeleteRangeRequest.create({ key: context.keys.encode(key), prevKv: previous })
   const response =
     ifRevision === undefined
-      ? await context.calls.deleteRange(request, { signal })
-      : (await writeIf(context, key, ifRevision, { requestDeleteRange: request }, signal))
+      ? await context.calls.deleteRange(request, call)
+      : (await writeIf(context, key, ifRevision, { requestDeleteRange: request }, call))
           .responses[0]?.responseDeleteRange
   const deleted = (response?.deleted ?? 0) > 0
   const last = response?.prevKvs[0]
@@ -104,12 +110,12 @@ export async function deleteKey<Value>(
 export async function deletePrefix<Value>(
   context: ClientContext<Value>,
   prefix: string,
-  options: ClientCallOptions & Partial<WithPrevious>,
+  options: ReasonOptions & Partial<WithPrevious>,
 ): Promise<number | DeletePrefixResult<Value>> {
-  checkOptions(options, 'previous', 'signal')
-  const { previous = false, signal } = options
+  checkOptions(options, 'previous', 'reason', 'signal')
+  const { previous = false, signal, reason } = options
   const request = { ...context.keys.range(prefix), prevKv: previous }
-  const { deleted, prevKvs } = await context.calls.deleteRange(request, { signal })
+  const { deleted, prevKvs } = await context.calls.deleteRange(request, { signal, reason })
   if (!previous) return deleted
   return { deleted, previous: await previousOf(context, prevKvs) }
 }
@@ -143,10 +149,10 @@ async function writeIf<Value>(
   key: string,
   revision: number,
   write: Partial<RequestOp>,
-  signal: CancelSignal | undefined,
+  options: ReasonOptions,
 ): Promise<TxnResponse> {
   const compare = [isAtRevision(keys.encode(key), revision)]
-  const response = await calls.txn({ compare, success: [RequestOp.create(write)] }, { signal })
+  const response = await calls.txn({ compare, success: [RequestOp.create(write)] }, options)
   if (response.succeeded) return response
   throw new MetastoreError(
     'revision-mismatch',

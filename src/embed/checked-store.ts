@@ -8,7 +8,7 @@ import * as fields from '../wire/generated/request-fields.js'
 import type { WatchResponse } from '../wire/index.js'
 import type { MessageFields } from '../wire/message-fields.js'
 import { ArgumentReader, type CheckedOptions } from './argument-reader.js'
-import type { EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
+import type { EmbeddedHistory, EmbeddedStore, EmbeddedWatchStream } from './embedded-store.js'
 
 export interface CheckedStoreOptions {
   /** Maximum request size, the same as for network requests. */
@@ -43,6 +43,7 @@ export function checkedStore(
   return {
     range: unary('range', fields.rangeRequestFields),
     changes: unary('changes', fields.changesRequestFields),
+    history: checkedHistory(store.history, readerFor),
     put: unary('put', fields.putRequestFields),
     deleteRange: unary('deleteRange', fields.deleteRangeRequestFields),
     txn: unary('txn', fields.txnRequestFields),
@@ -93,6 +94,30 @@ export function checkedStore(
     getRaftStatus: () => store.getRaftStatus(),
     storageStatus: () => store.storageStatus(),
     close: () => store.close(),
+  }
+}
+
+function checkedHistory(
+  history: Store['history'],
+  readerFor: (method: string) => ArgumentReader,
+): EmbeddedHistory {
+  const checked =
+    <Request, Response>(
+      name: keyof EmbeddedHistory,
+      description: MessageFields<Request>,
+      run: (request: Request, options: CallOptions) => Promise<Response>,
+    ) =>
+    async (request: unknown, options?: unknown): Promise<Response> => {
+      const reader = readerFor(`history.${name}`)
+      const own = reader.message(request, description)
+      return withOptions(reader.options(options), (ownOptions) =>
+        run.call(history, own, ownOptions),
+      )
+    }
+  return {
+    list: checked('list', fields.listHistoryRequestFields, history.list),
+    info: checked('info', fields.keyInfoRequestFields, history.info),
+    resolve: checked('resolve', fields.resolveTimeRequestFields, history.resolve),
   }
 }
 

@@ -13,6 +13,8 @@ import type {
   DowngradeResponse,
   HashKVRequest,
   HashKVResponse,
+  KeyInfoRequest,
+  KeyInfoResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
   LeaseKeepAliveRequest,
@@ -21,10 +23,14 @@ import type {
   LeaseRevokeResponse,
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
+  ListHistoryRequest,
+  ListHistoryResponse,
   PutRequest,
   PutResponse,
   RangeRequest,
   RangeResponse,
+  ResolveTimeRequest,
+  ResolveTimeResponse,
   TxnRequest,
   TxnResponse,
   WatchCreateRequest,
@@ -53,6 +59,7 @@ type CheckedMethod =
   | 'range'
   | 'rangeStream'
   | 'changes'
+  | 'history'
   | 'put'
   | 'deleteRange'
   | 'txn'
@@ -90,6 +97,7 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
    * bounded part of the history; continue from `nextBefore`.
    */
   changes(request: MessageInit<ChangesRequest>, options?: CallOptions): Promise<ChangesResponse>
+  readonly history: EmbeddedHistory
   put(request: MessageInit<PutRequest>, options?: CallOptions): Promise<PutResponse>
   deleteRange(
     request: MessageInit<DeleteRangeRequest>,
@@ -154,6 +162,28 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
     request: MessageInit<DowngradeRequest>,
     options?: CallOptions,
   ): Promise<DowngradeResponse>
+}
+
+/** Who changed what and when. */
+export interface EmbeddedHistory {
+  /**
+   * Lists changes with their revision info, newest revision first. Each request does bounded work;
+   * continue from `nextBefore` and `nextResumeAt`.
+   */
+  list(
+    request: MessageInit<ListHistoryRequest>,
+    options?: CallOptions,
+  ): Promise<ListHistoryResponse>
+  /** Returns the info of each key's last change, even if that revision has been compacted. */
+  info(request: MessageInit<KeyInfoRequest>, options?: CallOptions): Promise<KeyInfoResponse>
+  /**
+   * Returns the last revision at or before a time.
+   * @throws MetastoreError `compacted`, `time-not-recorded`, `future-revision`, `invalid-revision`
+   */
+  resolve(
+    request: MessageInit<ResolveTimeRequest>,
+    options?: CallOptions,
+  ): Promise<ResolveTimeResponse>
 }
 
 /** A stream that multiplexes watches. Watch IDs are unique within the stream. */

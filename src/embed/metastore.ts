@@ -300,6 +300,7 @@ export class Metastore implements AsyncDisposable {
     store: EmbeddedStore,
     seedData: SeedData,
     processRef: ProcessRef,
+    clock: TestClock | undefined,
   ) {
     // The private modifier is not enforced in plain JavaScript.
     if (member === undefined)
@@ -308,13 +309,15 @@ export class Metastore implements AsyncDisposable {
     this.#member = member
     this.#seedData = seedData
     this.#processRef = processRef
-    this.store = withProcessRef(processRef, store)
+    const history = withProcessRef(processRef, store.history)
+    this.store = withProcessRef(processRef, { ...store, history })
     this.endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     const close = async (): Promise<void> => {}
     this.client = textClient({
       calls: withProcessRef(processRef, member.programStore),
       rpc: rpcWithProcessRef(processRef, localRpc(member.callStarter, this.endpoints)),
       clock: systemClock,
+      wallTimeMs: clock && (() => clock.dateMs()),
       processRef,
       close,
     })
@@ -383,7 +386,7 @@ export class Metastore implements AsyncDisposable {
       maxRequestBytes: maxMessageBytes(configuration),
       onSinkFailure: (error) => logger.error('watch sink failed; closing its stream', { error }),
     })
-    return new Metastore(configuration.name, member, store, seedData, processRef)
+    return new Metastore(configuration.name, member, store, seedData, processRef, options.clock)
   }
 
   /** @internal */

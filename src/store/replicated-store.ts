@@ -42,6 +42,7 @@ import {
 import type { AuthService } from './auth/auth-service.js'
 import type { StoreContext } from './context.js'
 import { Changes } from './kv/changes.js'
+import { HistoryService } from './kv/history-service.js'
 import { RangeStreams } from './kv/range-streams.js'
 import type { ReadBudget } from './kv/read-budget.js'
 import {
@@ -94,6 +95,7 @@ export interface ReplicatedStoreParts extends StoreContext {
 export class ReplicatedStore implements Store {
   readonly auth: AuthService
   readonly cluster: ClusterService
+  readonly history: HistoryService
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   readonly #parts: ReplicatedStoreParts
@@ -106,6 +108,7 @@ export class ReplicatedStore implements Store {
     this.#parts = parts
     this.auth = parts.auth
     this.cluster = parts.cluster
+    this.history = new HistoryService(parts)
     this.operations = parts.operations
     this.#rangeStreams = new RangeStreams(parts)
     this.#changes = new Changes(parts)

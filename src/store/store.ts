@@ -26,6 +26,8 @@ import type {
   HashKVRequest,
   HashKVResponse,
   HashResponse,
+  KeyInfoRequest,
+  KeyInfoResponse,
   LeasedResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
@@ -36,6 +38,8 @@ import type {
   LeaseRevokeResponse,
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
+  ListHistoryRequest,
+  ListHistoryResponse,
   MemberAddRequest,
   MemberAddResponse,
   MemberPromoteRequest,
@@ -48,6 +52,8 @@ import type {
   PutResponse,
   RangeRequest,
   RangeResponse,
+  ResolveTimeRequest,
+  ResolveTimeResponse,
   ResponseHeader,
   SnapshotResponse,
   TxnRequest,
@@ -162,6 +168,24 @@ export interface Cluster {
     request: Partial<MemberPromoteRequest>,
     options?: CallOptions,
   ): Promise<MemberPromoteResponse>
+}
+
+/**
+ * Who changed what and when. Callers need read permission on the keys, and only root sees addresses.
+ */
+export interface StoreHistory {
+  /**
+   * Lists changes with their revision info, newest revision first. Each request does bounded work;
+   * continue from `nextBefore` and `nextResumeAt`.
+   */
+  list(request: Partial<ListHistoryRequest>, options?: CallOptions): Promise<ListHistoryResponse>
+  /** Returns the info of each key's last change, even if that revision has been compacted. */
+  info(request: Partial<KeyInfoRequest>, options?: CallOptions): Promise<KeyInfoResponse>
+  /**
+   * Returns the last revision at or before a time.
+   * @throws MetastoreError `compacted`, `time-not-recorded`, `future-revision`, `invalid-revision`
+   */
+  resolve(request: Partial<ResolveTimeRequest>, options?: CallOptions): Promise<ResolveTimeResponse>
 }
 
 /** This member's storage state, as reported by Maintenance.Status, health checks and metrics. */
@@ -282,6 +306,7 @@ export interface Store {
   snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse>
   readonly auth: Auth
   readonly cluster: Cluster
+  readonly history: StoreHistory
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(sink: WatchSink, options?: { readonly caller?: Caller }): WatchStream
   watchStatus(): WatchStatus

@@ -40,6 +40,21 @@ testKeyValueCases(() => ({
   compact: (revision) => store.call(compactMethod, { revision }),
 }))
 
+test('reads at a revision and ignores a reason, but explains that etcd has no times', async () => {
+  const at = await client.put('past', 'old', { reason: 'für etcd' })
+  await client.put('past', 'new')
+  expect(await client.get('past', { at })).toBe('old')
+  for (const read of [
+    () => client.get('past', { at: '1m' }),
+    () => client.history('past').next(),
+  ]) {
+    await expect(read()).rejects.toMatchObject({
+      code: 'unimplemented',
+      message: expect.stringContaining('does not record times'),
+    })
+  }
+})
+
 test('scans and loads thousands of keys', async () => {
   const keys = Array.from({ length: 2560 }, (_, index) => `many/${index}`).sort()
   for (let start = 0; start < keys.length; start += 128) {

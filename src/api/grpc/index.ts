@@ -5,6 +5,7 @@ import { adminRoutes, type MemberStatuses } from './admin.js'
 import { authRoutes } from './auth.js'
 import { clusterRoutes } from './cluster.js'
 import { healthRoutes } from './health.js'
+import { historyRoutes } from './history.js'
 import { type MemberInterceptorsOptions, memberInterceptors } from './interceptors.js'
 import { keysRoutes } from './keys.js'
 import { kvRoutes } from './kv.js'
@@ -48,6 +49,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
   const routes = [
     ...kvRoutes(store),
     ...keysRoutes(store),
+    ...historyRoutes(store),
     ...watchRoutes(store),
     ...leaseRoutes(store),
     ...maintenanceRoutes(store, versions),

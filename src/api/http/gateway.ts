@@ -78,6 +78,11 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'metastore/raft/status': 'GetRaftStatus',
     'metastore/cluster/status': 'GetClusterStatus',
   },
+  'metastore.v1.History': {
+    'metastore/history/list': 'List',
+    'metastore/history/info': 'Info',
+    'metastore/history/resolve': 'Resolve',
+  },
   'metastore.v1.Keys': {
     'metastore/keys/list': 'List',
     'metastore/keys/page': 'Page',

@@ -22,6 +22,8 @@ import type {
 
 export interface CallOptions {
   readonly signal?: CancelSignal | undefined
+  /** Recorded with the revision that the request creates. */
+  readonly reason?: string | undefined
   /** The request is idempotent, so it can be retried if the response is lost. */
   readonly repeatable?: boolean
   /**

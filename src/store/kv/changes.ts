@@ -14,17 +14,17 @@ import type { CallOptions } from '../store.js'
 import { checkKey } from './request-checks.js'
 
 const defaultChanges = 100
-const maxChanges = 1000
+export const maxChanges = 1000
 /** No more changes are added to a response once it reaches this size. */
-const maxResponseBytes = 1024 * 1024
+export const maxResponseBytes = 1024 * 1024
 /** The changes of a single revision are truncated at this size. */
-const maxRevisionBytes = 2 * maxResponseBytes
+export const maxRevisionBytes = 2 * maxResponseBytes
 /** Maximum changes scanned per request. Takes a few hundred milliseconds if none match. */
-const maxSeen = 30_000
+export const maxSeen = 30_000
 /**
  * Revisions per read. The window starts small, because most requests only need the newest changes.
  */
-const minWindow = 128
+export const minWindow = 128
 const maxWindow = 4096
 /** A larger window is reread in smaller parts, because the newest changes are returned first. */
 const maxPartBytes = 8 * 1024 * 1024
@@ -113,7 +113,7 @@ export class Changes {
     }
     for (let next = first; next <= last; ) {
       keyValues.auth.require(caller, ...permissionsForRange(request))
-      await keyValues.scan(next, last, visit)
+      await keyValues.scan({ fromRevision: next, toRevision: last, visit })
       if (isTooLarge()) return undefined
       // A scan stops early when it truncates a revision.
       if (part.truncatedRevision < next) break
@@ -158,7 +158,15 @@ class Part {
   }
 }
 
-function eventFilter({ key, rangeEnd, deletionsOnly }: ChangesRequest): (event: Event) => boolean {
+export function limitOf({ limit }: Pick<ChangesRequest, 'limit'>): number {
+  return Math.min(limit > 0 ? limit : defaultChanges, maxChanges)
+}
+
+export function eventFilter({
+  key,
+  rangeEnd,
+  deletionsOnly,
+}: ChangesRequest): (event: Event) => boolean {
   const { start, end } = keysOf(key, rangeEnd)
   return ({ type, kv }) => {
     if (deletionsOnly && type !== EventType.DELETE) return false
@@ -167,7 +175,7 @@ function eventFilter({ key, rangeEnd, deletionsOnly }: ChangesRequest): (event: 
   }
 }
 
-function withoutValue({ type, kv }: Event): Event {
+export function withoutValue({ type, kv }: Event): Event {
   return new Event(type, kv.withoutValue())
 }
 
@@ -178,8 +186,8 @@ class Page {
   readonly #limit: number
   #bytes = 0
 
-  constructor({ limit }: ChangesRequest) {
-    this.#limit = Math.min(limit > 0 ? limit : defaultChanges, maxChanges)
+  constructor(request: ChangesRequest) {
+    this.#limit = limitOf(request)
   }
 
   get isFull(): boolean {

@@ -4,7 +4,6 @@ import { isOlder } from '../../base/version.js'
 import {
   type Alarm,
   type Command,
-  type Event,
   type RangeRequest,
   type RevisionInfo,
   SetQuota,
@@ -24,6 +23,7 @@ import {
   type History,
   type HistoryChunk,
   type HistoryReadOptions,
+  type HistoryScan,
   readHistory,
   scanHistory,
 } from './reads/history.js'
@@ -369,10 +369,10 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /** See {@link scanHistory}. */
-  scan(fromRevision: number, toRevision: number, visit: (event: Event) => boolean): Promise<void> {
+  scan(scan: HistoryScan): Promise<void> {
     const { compactedRevision } = this.#committed
     return this.#withReader(compactedRevision, (reader) =>
-      scanHistory(reader, compactedRevision, fromRevision, toRevision, visit),
+      scanHistory(reader, compactedRevision, scan),
     )
   }
 

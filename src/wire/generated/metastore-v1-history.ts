@@ -109,6 +109,7 @@ export interface ListHistoryRequest {
   author: string
   keysOnly: boolean
   deletionsOnly: boolean
+  resumeAt: number
 }
 
 export const ListHistoryRequest: MessageCodec<ListHistoryRequest> = {
@@ -125,6 +126,7 @@ export const ListHistoryRequest: MessageCodec<ListHistoryRequest> = {
     author: init.author ?? '',
     keysOnly: init.keysOnly ?? false,
     deletionsOnly: init.deletionsOnly ?? false,
+    resumeAt: init.resumeAt ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -148,6 +150,7 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
   let author = ''
   let keysOnly = false
   let deletionsOnly = false
+  let resumeAt = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -184,6 +187,9 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
       case 88:
         deletionsOnly = reader.bool()
         break
+      case 96:
+        resumeAt = reader.int64()
+        break
       default:
         reader.skip(tag)
     }
@@ -200,10 +206,12 @@ function readListHistoryRequest(reader: Reader): ListHistoryRequest {
     author,
     keysOnly,
     deletionsOnly,
+    resumeAt,
   }
 }
 
 function writeListHistoryRequest(message: ListHistoryRequest, writer: Writer): void {
+  if (message.resumeAt !== 0) writer.int64(96, message.resumeAt)
   if (message.deletionsOnly) writer.bool(88, message.deletionsOnly)
   if (message.keysOnly) writer.bool(80, message.keysOnly)
   if (message.author !== '') writer.string(74, message.author)
@@ -223,6 +231,7 @@ export interface ListHistoryResponse {
   infos: readonly RevisionInfo[]
   nextBefore: number
   truncated: boolean
+  nextResumeAt: number
 }
 
 export const ListHistoryResponse: MessageCodec<ListHistoryResponse> = {
@@ -233,6 +242,7 @@ export const ListHistoryResponse: MessageCodec<ListHistoryResponse> = {
     infos: init.infos ?? [],
     nextBefore: init.nextBefore ?? 0,
     truncated: init.truncated ?? false,
+    nextResumeAt: init.nextResumeAt ?? 0,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -250,6 +260,7 @@ function readListHistoryResponse(reader: Reader): ListHistoryResponse {
   const infos: RevisionInfo[] = []
   let nextBefore = 0
   let truncated = false
+  let nextResumeAt = 0
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -275,6 +286,9 @@ function readListHistoryResponse(reader: Reader): ListHistoryResponse {
       case 40:
         truncated = reader.bool()
         break
+      case 48:
+        nextResumeAt = reader.int64()
+        break
       default:
         reader.skip(tag)
     }
@@ -285,10 +299,12 @@ function readListHistoryResponse(reader: Reader): ListHistoryResponse {
     infos,
     nextBefore,
     truncated,
+    nextResumeAt,
   }
 }
 
 function writeListHistoryResponse(message: ListHistoryResponse, writer: Writer): void {
+  if (message.nextResumeAt !== 0) writer.int64(48, message.nextResumeAt)
   if (message.truncated) writer.bool(40, message.truncated)
   if (message.nextBefore !== 0) writer.int64(32, message.nextBefore)
   for (let index = message.infos.length - 1; index >= 0; index--) {

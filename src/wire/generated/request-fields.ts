@@ -28,6 +28,7 @@ import {
   HashKVRequest,
 } from './etcdserverpb-maintenance.js'
 import { FilterType, WatchCreateRequest } from './etcdserverpb-watch.js'
+import { KeyInfoRequest, ListHistoryRequest, ResolveTimeRequest } from './metastore-v1-history.js'
 import { ChangesRequest } from './metastore-v1-keys.js'
 
 export const rangeRequestFields: MessageFields<RangeRequest> = {
@@ -152,6 +153,38 @@ export const watchCreateRequestFields: MessageFields<WatchCreateRequest> = {
     prevKv: { type: 'bool' },
     watchId: { type: 'signedId' },
     fragment: { type: 'bool' },
+  },
+}
+
+export const listHistoryRequestFields: MessageFields<ListHistoryRequest> = {
+  codec: ListHistoryRequest,
+  fields: {
+    key: { type: 'bytes' },
+    rangeEnd: { type: 'bytes' },
+    before: { type: 'int64' },
+    limit: { type: 'int64' },
+    sinceRevision: { type: 'int64' },
+    sinceTimeMs: { type: 'int64' },
+    untilRevision: { type: 'int64' },
+    untilTimeMs: { type: 'int64' },
+    author: { type: 'string' },
+    keysOnly: { type: 'bool' },
+    deletionsOnly: { type: 'bool' },
+    resumeAt: { type: 'int64' },
+  },
+}
+
+export const keyInfoRequestFields: MessageFields<KeyInfoRequest> = {
+  codec: KeyInfoRequest,
+  fields: {
+    keys: { type: 'bytes', isList: true },
+  },
+}
+
+export const resolveTimeRequestFields: MessageFields<ResolveTimeRequest> = {
+  codec: ResolveTimeRequest,
+  fields: {
+    timeMs: { type: 'int64' },
   },
 }
 

@@ -16,18 +16,21 @@ import {
   DowngradeResponse,
   HashKVResponse,
   HashResponse,
+  KeyInfoResponse,
   LeasedResponse,
   LeaseGrantResponse,
   LeaseKeepAliveResponse,
   LeaseLeasesResponse,
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
+  ListHistoryResponse,
   MemberAddResponse,
   MemberPromoteResponse,
   MemberRemoveResponse,
   MemberUpdateResponse,
   PutResponse,
   RangeResponse,
+  ResolveTimeResponse,
   ResponseHeader,
   SnapshotResponse,
   TxnResponse,
@@ -95,6 +98,14 @@ export class FakeStore implements Store {
       this.#answer('updateMember', request, options, MemberUpdateResponse.create({ header })),
     promoteMember: (request, options) =>
       this.#answer('promoteMember', request, options, MemberPromoteResponse.create({ header })),
+  }
+  readonly history: Store['history'] = {
+    list: (request, options) =>
+      this.#answer('history.list', request, options, ListHistoryResponse.create({ header })),
+    info: (request, options) =>
+      this.#answer('history.info', request, options, KeyInfoResponse.create({ header })),
+    resolve: (request, options) =>
+      this.#answer('history.resolve', request, options, ResolveTimeResponse.create({ header })),
   }
   readonly watches: FakeWatchStream[] = []
   raft: RaftStatus = leading

@@ -22,6 +22,7 @@ const services = [
   'grpc.reflection.v1.ServerReflection',
   'grpc.reflection.v1alpha.ServerReflection',
   'metastore.v1.Admin',
+  'metastore.v1.History',
   'metastore.v1.Keys',
   'v3electionpb.Election',
   'v3lockpb.Lock',

@@ -71,10 +71,10 @@ describe('write status codes', () => {
   test('every unary method is classified as a write or as safe to retry', () => {
     const others = unaryPaths.filter((path) => !isWrite(path)).map((path) => path.split('/')[2])
     expect(others.sort().join(' ')).toBe(
-      'AuthStatus Authenticate Campaign Changes Check DescribeQuorum DescribeTopic ExportRecords ' +
-        'GetClusterStatus GetRaftStatus Hash HashKV Leader LeaseLeases LeaseTimeToLive Leased List ListBrokers ' +
-        'ListReassignments ListTopics Lock MemberList Page Range Read RoleGet RoleList Search Status ' +
-        'UserGet UserList',
+      'AuthStatus Authenticate Campaign Changes Check DescribeQuorum DescribeTopic Diff ExportRecords ' +
+        'GetClusterStatus GetRaftStatus Hash HashKV Info Leader LeaseLeases LeaseTimeToLive Leased List List ' +
+        'ListBrokers ListReassignments ListTopics Lock MemberList Page Range Read Resolve RoleGet RoleList ' +
+        'Search Status UserGet UserList',
     )
   })
 

@@ -72,7 +72,8 @@ const scans: Record<string, Scan> = {
       next = (await state.read(next, 9, { maxRows: 1, maxBytes: 1000 })).nextRevision
     }
   },
-  'a listing of changes': (state) => state.scan(6, 9, () => true),
+  'a listing of changes': (state) =>
+    state.scan({ fromRevision: 6, toRevision: 9, visit: () => true }),
   'the index at startup': (_, engine) => KeyValueState.open(engine),
 }
 

@@ -4,7 +4,7 @@ import { Event, EventType, KeyValue } from '../../../wire/index.js'
 import type { Row } from '../../engine/engine.js'
 import type { KeySet } from '../key-set.js'
 import { readChanges } from '../rows/change-sequence.js'
-import { isTombstone, mainOf } from '../rows/rows.js'
+import { isTombstone, mainOf, subOf } from '../rows/rows.js'
 import type { CommittedReader } from './committed-reader.js'
 import { readKey } from './key-reader.js'
 
@@ -84,6 +84,16 @@ export async function readHistory(
   return { batches, nextRevision: collector.stoppedAt ?? toRevision + 1 }
 }
 
+export interface HistoryScan {
+  readonly fromRevision: number
+  /** The first sub-revision to visit of `fromRevision`. Defaults to 0. */
+  readonly fromSub?: number
+  readonly toRevision: number
+  /** Also visits the compacted changes that are still stored, instead of failing. */
+  readonly includesCompacted?: boolean
+  readonly visit: (event: Event, sub: number) => boolean
+}
+
 /**
  * Visits the events from `fromRevision` to `toRevision` in order, without `prevKv`, until `visit`
  * returns false. Memory use is independent of revision size.
@@ -92,16 +102,20 @@ export async function readHistory(
 export async function scanHistory(
   reader: CommittedReader,
   compactedRevision: number,
-  fromRevision: number,
-  toRevision: number,
-  visit: (event: Event) => boolean,
+  { fromRevision, fromSub = 0, toRevision, includesCompacted, visit }: HistoryScan,
 ): Promise<void> {
-  if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
+  if (fromRevision < compactedRevision && !includesCompacted) throw new MetastoreError('compacted')
   let count = 0
-  const range = { fromRevision, toRevision, compactedRevision, recent: reader.index.recent }
+  const range = {
+    fromRevision,
+    fromSub,
+    toRevision,
+    compactedRevision,
+    recent: reader.index.recent,
+  }
   for await (const rows of readChanges(reader.hold(), range)) {
     for (const { key, value } of rows) {
-      if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined))) return
+      if (!visit(eventOf(KeyValue.fromEncoded(value), mainOf(key), undefined), subOf(key))) return
       if (++count % eventsPerTurn === 0) await reader.pause?.()
     }
   }

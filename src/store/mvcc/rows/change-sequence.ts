@@ -10,6 +10,8 @@ const firstChangeRevision = 2
 
 export interface ChangeRange {
   readonly fromRevision: number
+  /** The first sub-revision to read of `fromRevision`. Defaults to 0. */
+  readonly fromSub?: number
   /** Inclusive, and at most the current revision. */
   readonly toRevision: number
   readonly compactedRevision: number
@@ -29,9 +31,10 @@ export async function* readChanges(
   view: EngineView,
   range: ChangeRange,
 ): AsyncGenerator<readonly Row[], void> {
-  const { fromRevision, toRevision, priority = 'read' } = range
+  const { fromRevision, fromSub = 0, toRevision, priority = 'read' } = range
   const sequence = new ChangeSequence(view, range)
   const rowRange = { ...changeRows(fromRevision, toRevision + 1), priority }
+  if (fromSub > 0) rowRange.gte = changeRow(fromRevision, fromSub)
   for await (const rows of readRows(view, rowRange)) {
     for (const { key } of rows) sequence.add(mainOf(key), subOf(key))
     await sequence.verify()
@@ -59,6 +62,7 @@ export class ChangeSequence {
     this.#view = view
     this.#range = range
     this.#main = Math.max(range.fromRevision, range.compactedRevision, firstChangeRevision)
+    if (this.#main === range.fromRevision) this.#sub = range.fromSub ?? 0
   }
 
   add(main: number, sub: number): void {

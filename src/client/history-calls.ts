@@ -1,0 +1,90 @@
+import { readCanceledError } from '../base/cancel-signal.js'
+import { hasCode, MetastoreError } from '../base/errors.js'
+import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/point-in-time.js'
+import {
+  DiffRequest,
+  DiffResponse,
+  KeyInfoRequest,
+  KeyInfoResponse,
+  ListHistoryRequest,
+  ListHistoryResponse,
+  type MessageCodec,
+  ResolveTimeRequest,
+  ResolveTimeResponse,
+  RollbackRequest,
+  RollbackResponse,
+} from '../wire/index.js'
+import type { ClientCallOptions, ClientConnection } from './context.js'
+import type { Method, RpcOptions } from './rpc.js'
+
+/**
+ * A revision, or a time that stands for the last revision at or before it. A string is a duration
+ * ago such as `15m`, RFC 3339, a local date and time, or a revision.
+ */
+export type PointInTime = Date | number | string
+
+function historyMethod<Request, Response>(
+  name: string,
+  request: MessageCodec<Request>,
+  response: MessageCodec<Response>,
+): Method<Request, Response> {
+  return { path: `/metastore.v1.History/${name}`, request, response }
+}
+
+export const historyMethods = {
+  list: historyMethod('List', ListHistoryRequest, ListHistoryResponse),
+  info: historyMethod('Info', KeyInfoRequest, KeyInfoResponse),
+  resolve: historyMethod('Resolve', ResolveTimeRequest, ResolveTimeResponse),
+  diff: historyMethod('Diff', DiffRequest, DiffResponse),
+  rollback: historyMethod('Rollback', RollbackRequest, RollbackResponse),
+}
+
+/** @throws MetastoreError `unimplemented` if the server has no History service */
+export async function callHistory<Request, Response>(
+  { rpc }: ClientConnection,
+  method: Method<Request, Response>,
+  request: Partial<Request>,
+  { signal, reason }: Pick<RpcOptions, 'signal' | 'reason'>,
+): Promise<Response> {
+  const isRead = method.path !== historyMethods.rollback.path
+  try {
+    return await rpc.call(method, request, { signal, reason, repeatable: isRead })
+  } catch (error) {
+    if (isRead && signal?.aborted) throw readCanceledError(signal.reason)
+    if (!hasCode(error, 'unimplemented')) throw error
+    throw new MetastoreError(
+      error.code,
+      'this server does not record times and authors, which needs metastore 0.3.0 or later; ' +
+        'with etcd or an earlier release, read at a revision instead',
+      { cause: error },
+    )
+  }
+}
+
+/**
+ * `point` must have passed `checkOptions`.
+ * @throws TypeError for a string that does not name one point
+ */
+export function parsePoint(
+  { wallTimeMs = Date.now }: ClientConnection,
+  point: PointInTime,
+): ParsedPoint {
+  if (typeof point === 'number') return { revision: point }
+  if (typeof point !== 'string') return { timeMs: point.getTime() }
+  try {
+    return parsePointInTime(point, wallTimeMs())
+  } catch (error) {
+    throw new TypeError((error as RangeError).message)
+  }
+}
+
+/** Only a time needs a request, so reads at a revision keep their order and work with etcd. */
+export function revisionOf(
+  connection: ClientConnection,
+  point: ParsedPoint,
+  { signal }: ClientCallOptions,
+): number | Promise<number> {
+  if ('revision' in point) return point.revision
+  const resolved = callHistory(connection, historyMethods.resolve, point, { signal })
+  return resolved.then(({ revision }) => revision)
+}

@@ -1,0 +1,265 @@
+import { emptyBuffer } from '../base/bytes.js'
+import { readCanceledError } from '../base/cancel-signal.js'
+import {
+  EventType,
+  type KeyDiff,
+  type KeyValue,
+  type ListHistoryRequest,
+  RevisionKind,
+  type RevisionInfo as WireInfo,
+} from '../wire/index.js'
+import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
+import {
+  callHistory,
+  historyMethods,
+  type PointInTime,
+  parsePoint,
+  revisionOf,
+} from './history-calls.js'
+import type { KeyCodec, KeyRange } from './keys.js'
+import { checkOptions } from './values.js'
+import type { ReasonOptions } from './writes.js'
+
+/** When a revision was written, by whom and why. Fields that were not recorded are undefined. */
+export interface RevisionInfo {
+  readonly revision: number
+  readonly time: Date | undefined
+  /** The user or certificate name. */
+  readonly author: string | undefined
+  /** The client's address. While authentication is enabled, only root sees it. */
+  readonly address: string | undefined
+  readonly reason: string | undefined
+  /** `program` is the program that embeds the store. `unknown` predates recording. */
+  readonly kind:
+    | 'unknown'
+    | 'client'
+    | 'program'
+    | 'lease-expiry'
+    | 'lease-revoke'
+    | 'rollback'
+    | 'internal'
+}
+
+export type HistoryEntry<Value> = RevisionInfo &
+  (
+    | { readonly type: 'put'; readonly key: string; readonly value: Value }
+    | { readonly type: 'delete'; readonly key: string; readonly value: undefined }
+  )
+
+export interface HistoryOptions extends ClientCallOptions, MalformedValueOptions {
+  /** Only changes after this point. */
+  readonly since?: PointInTime | undefined
+  /** Only changes at or before this point. */
+  readonly until?: PointInTime | undefined
+  /** Only changes by this user or certificate name. */
+  readonly author?: string | undefined
+}
+
+export interface DiffOptions extends ClientCallOptions, MalformedValueOptions {
+  readonly since: PointInTime
+  /** Defaults to now. */
+  readonly until?: PointInTime | undefined
+}
+
+export interface KeyDifference<Value> {
+  readonly type: 'added' | 'changed' | 'deleted'
+  readonly key: string
+  /** Undefined if the key was added, or its value is malformed and was reported. */
+  readonly before: Entry<Value> | undefined
+  /** Undefined if the key was deleted, or its value is malformed and was reported. */
+  readonly after: Entry<Value> | undefined
+  /** The key is attached to a lease at either point, so a rollback skips it. */
+  readonly leased: boolean
+}
+
+export interface DiffResult<Value> {
+  /** In byte order of their keys. */
+  readonly changes: KeyDifference<Value>[]
+  /** The earlier revision. Pass it to a rollback as `to`. */
+  readonly since: number
+  /** The later revision. Pass it to a rollback as `ifUnchangedSince`. */
+  readonly revision: number
+}
+
+export interface RollbackOptions extends ReasonOptions {
+  readonly to: PointInTime
+  /** Fails with `rollback-conflict` if the prefix has changed after this revision. */
+  readonly ifUnchangedSince?: number | undefined
+}
+
+export interface RollbackResult {
+  /** The new revision, or the current one if there was nothing to change. */
+  readonly revision: number
+  /** The number of keys whose earlier value was restored. */
+  readonly restored: number
+  /** The number of deleted keys that were re-created. */
+  readonly recreated: number
+  /** The number of added keys that were deleted. */
+  readonly deleted: number
+  /** The number of keys that were skipped because they are attached to a lease. */
+  readonly skipped: number
+  /** The first of the skipped keys. */
+  readonly skippedKeys: string[]
+}
+
+const pageSize = 1000
+
+const kindNames: Readonly<Record<number, RevisionInfo['kind']>> = {
+  [RevisionKind.CLIENT]: 'client',
+  [RevisionKind.PROGRAM]: 'program',
+  [RevisionKind.LEASE_EXPIRY]: 'lease-expiry',
+  [RevisionKind.LEASE_REVOKE]: 'lease-revoke',
+  [RevisionKind.ROLLBACK]: 'rollback',
+  [RevisionKind.INTERNAL]: 'internal',
+}
+
+/** Validates the arguments at once, and reads when the iteration starts. */
+export function history<Value>(
+  context: ClientContext<Value>,
+  target: string | { readonly prefix: string },
+  options: HistoryOptions,
+): AsyncIterableIterator<HistoryEntry<Value>> {
+  checkOptions(options, 'since', 'until', 'author', 'onError', 'signal')
+  const boundOf = (point: PointInTime | undefined) => {
+    const parsed = point === undefined ? undefined : parsePoint(context.connection, point)
+    return { revision: 0, timeMs: 0, ...parsed }
+  }
+  const since = boundOf(options.since)
+  const until = boundOf(options.until)
+  const request = {
+    ...rangeOf(context.keys, target),
+    sinceRevision: since.revision,
+    sinceTimeMs: since.timeMs,
+    untilRevision: until.revision,
+    untilTimeMs: until.timeMs,
+    author: options.author ?? '',
+  }
+  return readHistory(context, request, options)
+}
+
+function rangeOf(keys: KeyCodec, target: string | { readonly prefix: string }): KeyRange {
+  if (typeof target !== 'object' || target === null) return { key: keys.encode(target) }
+  checkOptions(target, 'prefix')
+  return keys.range(target.prefix)
+}
+
+async function* readHistory<Value>(
+  context: ClientContext<Value>,
+  filter: Partial<ListHistoryRequest>,
+  options: HistoryOptions,
+): AsyncGenerator<HistoryEntry<Value>, void> {
+  const { signal } = options
+  // Many loops stop after the newest few changes, so the first page is small.
+  let cursor = { before: 0, resumeAt: 0, limit: 100 }
+  do {
+    const request = { ...filter, ...cursor }
+    const page = await callHistory(context.connection, historyMethods.list, request, { signal })
+    const infos = new Map(page.infos.map((info) => [info.revision, info]))
+    for (const { type, kv } of page.events) {
+      if (signal?.aborted) throw readCanceledError(signal.reason)
+      const info = infoOf(infos.get(kv.modRevision) as WireInfo)
+      const key = context.keys.decode(kv.key)
+      if (type === EventType.DELETE) {
+        yield { type: 'delete', key, value: undefined, ...info }
+        continue
+      }
+      const entry = await context.entryOrReport(kv, options)
+      if (entry !== undefined) yield { type: 'put', key, value: entry.value, ...info }
+    }
+    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt, limit: pageSize }
+  } while (cursor.before !== 0)
+}
+
+export async function lastChange(
+  { connection, keys }: ClientContext<unknown>,
+  key: string,
+  options: ClientCallOptions,
+): Promise<RevisionInfo | undefined> {
+  checkOptions(options, 'signal')
+  const request = { keys: [keys.encode(key)] }
+  const [info] = (await callHistory(connection, historyMethods.info, request, options)).infos
+  return info === undefined || info.revision === 0 ? undefined : infoOf(info)
+}
+
+export async function revisionAt(
+  { connection }: ClientContext<unknown>,
+  time: PointInTime,
+  options: ClientCallOptions,
+): Promise<number> {
+  checkOptions(options, 'signal')
+  requirePoint('time', time)
+  return revisionOf(connection, parsePoint(connection, time), options)
+}
+
+export async function diff<Value>(
+  context: ClientContext<Value>,
+  prefix: string,
+  options: DiffOptions,
+): Promise<DiffResult<Value>> {
+  checkOptions(options, 'since', 'until', 'onError', 'signal')
+  requirePoint('since', options.since)
+  const { connection } = context
+  const { signal, until } = options
+  const range = context.keys.range(prefix)
+  const since = await revisionAt(context, options.since, { signal })
+  let revision = until === undefined ? 0 : await revisionAt(context, until, { signal })
+  const changes: KeyDifference<Value>[] = []
+  let after: Buffer = emptyBuffer
+  do {
+    const request = { ...range, fromRevision: since, toRevision: revision, after, limit: pageSize }
+    const page = await callHistory(connection, historyMethods.diff, request, { signal })
+    for (const each of page.diffs) changes.push(await differenceOf(context, each, options))
+    revision = page.toRevision
+    after = page.nextAfter
+  } while (after.length > 0)
+  return { changes, since, revision }
+}
+
+async function differenceOf<Value>(
+  context: ClientContext<Value>,
+  { before, after, leased }: KeyDiff,
+  options: MalformedValueOptions,
+): Promise<KeyDifference<Value>> {
+  const existingType = after === undefined ? 'deleted' : 'changed'
+  return {
+    type: before === undefined ? 'added' : existingType,
+    key: context.keys.decode(((before ?? after) as KeyValue).key),
+    before: before && (await context.entryOrReport(before, options)),
+    after: after && (await context.entryOrReport(after, options)),
+    leased,
+  }
+}
+
+export async function rollback(
+  context: ClientContext<unknown>,
+  prefix: string,
+  options: RollbackOptions,
+): Promise<RollbackResult> {
+  checkOptions(options, 'to', 'ifUnchangedSince', 'reason', 'signal')
+  requirePoint('to', options.to)
+  const { connection, keys } = context
+  const { to, ifUnchangedSince = 0, signal } = options
+  const range = keys.range(prefix)
+  const targetRevision = await revisionAt(context, to, { signal })
+  const request = { ...range, targetRevision, ifUnchangedSince }
+  const response = await callHistory(connection, historyMethods.rollback, request, options)
+  const { header, restored, recreated, deleted, skipped } = response
+  const skippedKeys = response.skippedKeys.map((key) => keys.decode(key))
+  return { revision: header?.revision ?? 0, restored, recreated, deleted, skipped, skippedKeys }
+}
+
+function requirePoint(name: string, point: unknown): void {
+  if (point === undefined) throw new TypeError(`${name} is required`)
+  checkOptions({ [name]: point }, name)
+}
+
+function infoOf({ revision, timeMs, author, address, reason, kind }: WireInfo): RevisionInfo {
+  return {
+    revision,
+    time: timeMs === 0 ? undefined : new Date(timeMs),
+    author: author || undefined,
+    address: address || undefined,
+    reason: reason || undefined,
+    kind: kindNames[kind] ?? 'unknown',
+  }
+}

@@ -1,0 +1,150 @@
+import { type Caller, program } from '../../base/caller.js'
+import { MetastoreError } from '../../base/errors.js'
+import {
+  KeyInfoRequest,
+  KeyInfoResponse,
+  ListHistoryRequest,
+  ListHistoryResponse,
+  RangeRequest,
+  ResolveTimeRequest,
+  ResolveTimeResponse,
+  RevisionInfo,
+} from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
+import { permissionsForRange } from '../mvcc/index.js'
+import type { CallOptions, StoreHistory } from '../store.js'
+import { HistoryList, type RevisionSpan } from './history-list.js'
+import { checkKey } from './request-checks.js'
+
+const maxInfoKeys = 1000
+const keysPerTurn = 100
+const maxDateMs = 8.64e15
+
+/** Serves the history with its revision info, and enforces who may see what. */
+export class HistoryService implements StoreHistory {
+  readonly #parts: StoreContext
+
+  constructor(parts: StoreContext) {
+    this.#parts = parts
+  }
+
+  async list(
+    init: Partial<ListHistoryRequest>,
+    options: CallOptions = {},
+  ): Promise<ListHistoryResponse> {
+    const request = ListHistoryRequest.create(init)
+    checkKey(request.key)
+    checkBounds(request)
+    const { state, node, headers } = this.#parts
+    const { caller = program } = options
+    await node.readIndex(options)
+    state.keyValues.auth.require(caller, ...permissionsForRange(request))
+    const header = headers.at(state.revision)
+    const infoOf = (revision: number, key: Buffer) => this.#infoOf(revision, key, caller)
+    const page = await new HistoryList(this.#parts, request, options, infoOf).read(
+      this.#spanOf(request),
+    )
+    return ListHistoryResponse.create({ ...page, header })
+  }
+
+  async info(init: Partial<KeyInfoRequest>, options: CallOptions = {}): Promise<KeyInfoResponse> {
+    const { keys } = KeyInfoRequest.create(init)
+    if (keys.length > maxInfoKeys) {
+      const message = `too many keys: ${keys.length}, but the limit is ${maxInfoKeys}`
+      throw new MetastoreError('request-too-large', message)
+    }
+    for (const key of keys) checkKey(key)
+    const { state, node, headers, nextTurn } = this.#parts
+    const { caller = program } = options
+    await node.readIndex(options)
+    state.keyValues.auth.require(caller, 'user')
+    const infos: RevisionInfo[] = []
+    for (const key of keys) {
+      const request = RangeRequest.create({ key, keysOnly: true })
+      const [live] = (await state.readsOf(caller).range(request)).keyValues
+      infos.push(live ? this.#infoOf(live.modRevision, key, caller) : RevisionInfo.create())
+      if (infos.length % keysPerTurn === 0) await nextTurn()
+    }
+    return KeyInfoResponse.create({ header: headers.now(), infos })
+  }
+
+  async resolve(
+    init: Partial<ResolveTimeRequest>,
+    options: CallOptions = {},
+  ): Promise<ResolveTimeResponse> {
+    const { timeMs } = ResolveTimeRequest.create(init)
+    if (!(timeMs > 0 && timeMs <= maxDateMs)) {
+      const message = `invalid time: time_ms must be between 1 and ${maxDateMs}, but is ${timeMs}`
+      throw new MetastoreError('invalid-revision', message)
+    }
+    const { state, node, headers } = this.#parts
+    await node.readIndex(options)
+    state.keyValues.auth.require(options.caller ?? program, 'user')
+    return ResolveTimeResponse.create({
+      header: headers.now(),
+      revision: this.#revisionAt(timeMs),
+    })
+  }
+
+  #revisionAt(timeMs: number): number {
+    const { keyValues } = this.#parts.state
+    const time = dateOf(timeMs)
+    const revision = keyValues.revisionAt(timeMs)
+    if (typeof revision === 'number') return revision
+    const { compactedRevision } = keyValues
+    if (revision === 'unknown') {
+      const message = `no revision is known for ${time}, because times were not yet recorded then; use a revision instead`
+      throw new MetastoreError('time-not-recorded', message)
+    }
+    const oldestMs = keyValues.revisionInfo(compactedRevision)?.timeMs
+    const written = oldestMs ? `, written at ${dateOf(oldestMs)}` : ''
+    const message = `the history at ${time} has been compacted: the oldest revision is ${compactedRevision}${written}`
+    throw new MetastoreError('compacted', message)
+  }
+
+  /** Narrows the scan. A time before the uncompacted, recorded history is left to the filter. */
+  #spanOf(request: ListHistoryRequest): RevisionSpan {
+    const { keyValues } = this.#parts.state
+    const revisionAt = (timeMs: number) => {
+      const revision = timeMs > 0 ? keyValues.revisionAt(timeMs) : undefined
+      return typeof revision === 'number' ? revision : undefined
+    }
+    const { revision } = keyValues
+    const { sinceRevision, sinceTimeMs, untilRevision, untilTimeMs } = request
+    return {
+      // Revision 1 is the empty store.
+      first: Math.max(sinceRevision, revisionAt(sinceTimeMs) ?? 1) + 1,
+      last: Math.min(untilRevision || revision, revisionAt(untilTimeMs) ?? revision),
+    }
+  }
+
+  /** The caller must have checked the permission to read `key`. */
+  #infoOf(revision: number, key: Buffer, caller: Caller): RevisionInfo {
+    const { keyValues } = this.#parts.state
+    const { auth } = keyValues
+    const info = keyValues.revisionInfo(revision, key) ?? RevisionInfo.create({ revision })
+    const isRoot =
+      !auth.isEnabled || caller.bypassesAuth === true || auth.hasRole(caller.user, 'root')
+    return isRoot ? info : RevisionInfo.create({ ...info, address: '' })
+  }
+}
+
+const boundFields = [
+  ['resumeAt', 'resume_at'],
+  ['sinceRevision', 'since_revision'],
+  ['sinceTimeMs', 'since_time_ms'],
+  ['untilRevision', 'until_revision'],
+  ['untilTimeMs', 'until_time_ms'],
+] as const
+
+function checkBounds(request: ListHistoryRequest): void {
+  for (const [field, name] of boundFields) {
+    if (request[field] >= 0) continue
+    const message = `${name} must not be negative, but is ${request[field]}`
+    throw new MetastoreError('invalid-revision', message)
+  }
+}
+
+function dateOf(timeMs: number): string {
+  return new Date(timeMs).toISOString()
+}
