@@ -9,7 +9,7 @@ const rowOverheadBytes = 48
 /** Overhead of a row with large revisions and a lease. */
 const maxRowOverheadBytes = 96
 /** A step ends early after touching this many blocks of revision info, each of which is rewritten. */
-const blocksPerStep = 32
+const blocksPerStep = 64
 
 /** A high estimate of the size of all rows. */
 export function estimateRowBytes(index: KeyIndex, infos: InfoTable, leaseCount: number): number {

@@ -200,6 +200,19 @@ describe('compaction', () => {
     expect((await infoRows(engine)).map((row) => row[0])).toEqual(['j', 'l'])
   })
 
+  test('removes entries in random order, one at a time, down to the block', async () => {
+    const { engine, state } = await stateAfter(...puts(126))
+    await applyAll(state, ...Array.from({ length: 126 }, (_, at) => put(`k${(at * 37) % 126}`)))
+    await applyAll(state, operation.compact(state.revision))
+    const kept = new Set(await storedRevisions(state))
+    for (let at = 0; at < 126; at++) {
+      state.sweep(1)
+      kept.delete(2 + ((at * 37) % 126))
+      expect((await storedRevisions(state)).join()).toBe([...kept].join())
+    }
+    expect(engine.get(infoBlockRow(0))).toBeUndefined()
+  })
+
   test('resumes after a crash at any point, although the saved index repeats changes', async () => {
     const clock = new SimulatedClock()
     const fileSystem = new SimulatedDisk(clock, seededRandom(1))
@@ -227,7 +240,7 @@ describe('compaction', () => {
 })
 
 test.each([false, true])('a restore has the same info (swept: %s)', async (isSwept) => {
-  const { engine, state } = await stateAfter(put('old'), ...puts(140, { author: 'ann' }))
+  const { state } = await stateAfter(put('old'), ...puts(140, { author: 'ann' }))
   await applyAll(state, stamped(putAll('k1', 'k2'), 1, { reason: 'r' }), put('k3'), ...puts(1))
   await applyAll(state, operation.compact(143))
   if (isSwept) sweepAll(state)
@@ -239,8 +252,7 @@ test.each([false, true])('a restore has the same info (swept: %s)', async (isSwe
   expect(restored.revisionInfo(50, bytes('k47'))).toMatchObject({ author: 'ann', timeMs: 490 })
   sweepAll(state)
   sweepAll(restored)
-  const withoutSummary = async (rows: RecordingEngine) => (await infoRows(rows)).slice(0, -1)
-  expect(await withoutSummary(target)).toEqual(await withoutSummary(engine))
+  expect(await storedRevisions(restored)).toEqual(await storedRevisions(state))
 })
 
 test('scans fail if they skip a row of info, and lookups if it is lost', async () => {

@@ -5,7 +5,7 @@ import { readRows } from '../rows/row-reader.js'
 import { infoBlockPrefix, rowsWithPrefix } from '../rows/rows.js'
 import { TableCensus, type TableSizes } from '../rows/table-census.js'
 import type { Pause } from '../steps.js'
-import { decodeBlock } from './info-block.js'
+import { decodeRow } from './block-mask.js'
 import { infoOf } from './info-table.js'
 
 /**
@@ -22,7 +22,7 @@ export async function* readAllInfo(
   for await (const rows of readRows(view, { ...range, priority: 'background' })) {
     for (const { key, value } of rows) {
       census.add(key)
-      const entries = decodeBlock(readOrderedNumber(key, 1), value)
+      const entries = decodeRow(readOrderedNumber(key, 1), value)
       yield entries.flatMap((entry) => infoOf(view, entry) ?? [])
       await pause()
     }

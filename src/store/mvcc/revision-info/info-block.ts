@@ -2,7 +2,7 @@ import { emptyBuffer } from '../../../base/bytes.js'
 import { MetastoreError } from '../../../base/errors.js'
 
 /** Part of the format: block `n` covers the revisions from `n * 128`. */
-const revisionsPerBlock = 128
+export const revisionsPerBlock = 128
 
 /** One revision in a block. Its reason, if any, has a row of its own. */
 export interface InfoEntry {

@@ -13,11 +13,11 @@ import {
 } from '../rows/rows.js'
 import type { TableSizes } from '../rows/table-census.js'
 import type { Stage } from '../writes/stage.js'
+import { decodeRow, maskOut, withMask } from './block-mask.js'
 import {
   BlockWriter,
   blockOf,
   damagedInfoError,
-  decodeBlock,
   type InfoEntry,
   nothingSwept,
 } from './info-block.js'
@@ -73,7 +73,7 @@ export function infoOf(rows: Rows, entry: InfoEntry): RevisionInfo | undefined {
 
 function readBlock(rows: Rows, block: number): InfoEntry[] {
   const bytes = rows.get(infoBlockRow(block))
-  return bytes === undefined ? [] : decodeBlock(block, bytes)
+  return bytes === undefined ? [] : decodeRow(block, bytes)
 }
 
 /**
@@ -222,29 +222,43 @@ export class InfoTable {
    */
   sweep(swept: SweptChanges, changes: Map<ByteString, Buffer | undefined>): number {
     const rowCount = this.#blockCount + this.#reasonCount
+    this.#lastRead = undefined
     for (const [block, revisions] of swept.blocks) {
-      const kept: InfoEntry[] = []
-      let isChanged = false
-      for (const entry of this.#entriesOf(block)) {
-        const subs = revisions.get(entry.revision)
-        const rest = subs === undefined ? entry : afterSweep(entry, subs)
-        isChanged ||= rest !== entry
-        if (rest !== undefined) kept.push(rest)
-        else if (entry.hasReason) {
-          changes.set(reasonRow(entry.revision), undefined)
-          this.#reasonCount--
-        }
-      }
-      if (!isChanged) continue
-      const writer = new BlockWriter(block, kept)
-      changes.set(infoBlockRow(block), kept.length > 0 ? writer.encoded : undefined)
-      if (kept.length === 0) this.#blockCount--
-      if (block === this.#newest.block) this.#newest = writer
-      else this.#lastRead = writer
+      const key = infoBlockRow(block)
+      const row = this.#rows.get(key)
+      if (row === undefined) continue
+      const masked = maskOut(row, [...revisions.keys()])
+      changes.set(key, masked ?? this.#rewrite(block, decodeRow(block, row), revisions, changes))
     }
     const removed = rowCount - this.#blockCount - this.#reasonCount
     if (removed > 0) changes.set(infoSummaryRow, this.#summary())
     return (removed * blockBytes) / 2
+  }
+
+  /** Returns the block's new row, or undefined if it is empty. */
+  #rewrite(
+    block: number,
+    entries: readonly InfoEntry[],
+    sweptSubs: ReadonlyMap<number, readonly number[]>,
+    changes: Map<ByteString, Buffer | undefined>,
+  ): Buffer | undefined {
+    const writer = new BlockWriter(block)
+    for (const entry of entries) {
+      const subs = sweptSubs.get(entry.revision)
+      const rest = subs === undefined ? entry : afterSweep(entry, subs)
+      if (rest !== undefined) writer.add(rest)
+      else if (entry.hasReason) {
+        changes.set(reasonRow(entry.revision), undefined)
+        this.#reasonCount--
+      }
+    }
+    const isNewest = block === this.#newest.block
+    if (isNewest) this.#newest = writer
+    if (writer.entries.length === 0) {
+      this.#blockCount--
+      return undefined
+    }
+    return isNewest ? writer.encoded : withMask(writer.encoded, writer.entries)
   }
 
   #timeOf(revision: number): number {
