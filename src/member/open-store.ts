@@ -75,6 +75,8 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       directory?.minVersion.raise(version).catch((error: unknown) => {
         logger.warn('failed to write the min-version file', { error })
       }),
+    onTimeStalled: (aheadMs) =>
+      logger.warn('the last revision is dated in the future; new ones get its time', { aheadMs }),
     onAlarms: (alarms, forbidWrites) => log.alarms(alarms, forbidWrites),
     onHealed: (learner, replaced) => {
       log.healed(learner, replaced)

@@ -3,6 +3,18 @@ import { type Command, CommandHeader, Stamp } from '../wire/index.js'
 import type { ClusterTime } from './cluster-time.js'
 import type { MemberVersions } from './membership/members.js'
 import { historyVersion } from './mvcc/release.js'
+import type { ReplicatedState } from './replicated-state.js'
+
+/** Clocks that are in sync never lag the last revision by this much. */
+const notableLagMs = 60_000
+
+export interface StampsParts {
+  readonly time: ClusterTime
+  readonly versions: MemberVersions
+  readonly state: Pick<ReplicatedState, 'keyValues'>
+  /** Called when revision times stop advancing because the last one is in the future. */
+  readonly onTimeStalled?: ((aheadMs: number) => void) | undefined
+}
 
 /** Whether the command can create a revision. */
 export function needsStamp({ put, txn, deleteRange, leaseRevoke, rollback }: Command): boolean {
@@ -11,24 +23,24 @@ export function needsStamp({ put, txn, deleteRange, leaseRevoke, rollback }: Com
 
 /** Adds the time, author, address and reason to commands, once every member can record them. */
 export class Stamps {
-  readonly #time: ClusterTime
-  readonly #versions: MemberVersions
+  readonly #parts: StampsParts
   /** Whether the state requires {@link historyVersion}. That is permanent. */
   #isRecording = false
+  #isStalled = false
 
-  constructor(time: ClusterTime, versions: MemberVersions) {
-    this.#time = time
-    this.#versions = versions
+  constructor(parts: StampsParts) {
+    this.#parts = parts
   }
 
   get isEnabled(): boolean {
-    this.#isRecording ||= this.#versions.isRequired(historyVersion)
-    return this.#isRecording || this.#versions.allSupport(historyVersion)
+    const { versions } = this.#parts
+    this.#isRecording ||= versions.isRequired(historyVersion)
+    return this.#isRecording || versions.allSupport(historyVersion)
   }
 
   /** Returns undefined if {@link add} can be called right away. */
   ready(): Promise<void> | undefined {
-    return this.#time.ready()
+    return this.#parts.time.ready()
   }
 
   /** Call only if {@link isEnabled}. */
@@ -36,7 +48,7 @@ export class Stamps {
     const { user, certificateName, address } = caller
     const author = user ?? certificateName
     command.stamp = Stamp.create({
-      timeMs: Math.max(0, this.#time.nowMs()),
+      timeMs: this.#nowMs(),
       author: author ?? '',
       address: address ?? '',
       reason: reason ?? '',
@@ -44,5 +56,15 @@ export class Stamps {
     if (this.#isRecording) return
     // The first stamps raise the state's required version, which stops an older member.
     command.header = CommandHeader.create({ ...command.header, requiredVersion: historyVersion })
+  }
+
+  #nowMs(): number {
+    const { time, state, onTimeStalled } = this.#parts
+    const nowMs = time.nowMs()
+    if (nowMs <= 0) return 0
+    const aheadMs = state.keyValues.lastTimeMs - nowMs
+    if (aheadMs > notableLagMs && !this.#isStalled) onTimeStalled?.(aheadMs)
+    this.#isStalled = aheadMs > notableLagMs
+    return nowMs
   }
 }

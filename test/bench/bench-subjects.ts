@@ -45,9 +45,10 @@ export interface BenchSubject {
   readonly hasTopics: boolean
 }
 
-/** A metastore subject with additional command-line flags. */
-export function member(name: string, flags: readonly string[]): BenchSubject {
+/** A metastore subject with additional command-line flags. `program` defaults to this build. */
+export function member(name: string, flags: readonly string[], program = entryPoint): BenchSubject {
   const common = {
+    entryPoint: program,
     engine: 'level',
     readyTimeoutMs: timeoutMs,
   } as const
@@ -71,7 +72,7 @@ export function member(name: string, flags: readonly string[]): BenchSubject {
         dataDirectory: spec.dataDirectory,
         flags: [...clusterFlags(spec, specs), ...flags],
       }),
-    restore: (snapshot, dataDirectory) => restoreWith(entryPoint, snapshot, dataDirectory),
+    restore: (snapshot, dataDirectory) => restoreWith(program, snapshot, dataDirectory),
     hasTopics: true,
   }
 }

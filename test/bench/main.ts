@@ -1,7 +1,15 @@
 import { constants, cpus, totalmem } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { builtRelease } from '../upgrade/released-builds.js'
 import { type BenchOptions, runBench } from './bench.js'
-import { etcdSubject, etcdVersion, member, memberColumn } from './bench-subjects.js'
+import {
+  type BenchSubject,
+  etcdSubject,
+  etcdVersion,
+  member,
+  memberColumn,
+} from './bench-subjects.js'
 
 const usage = `Usage: npm run bench -- [options]
 
@@ -16,6 +24,7 @@ const usage = `Usage: npm run bench -- [options]
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable
                       (default "metastore (level): --engine level")
   --memory            add a column for the memory engine
+  --baseline COMMIT   add a column for an earlier commit, which is built on first use
   --no-etcd           omit the column for the etcd on the PATH
   --patience N        total minutes to spend waiting out CPU steal on a virtual machine and
                       repeating affected rows (default 0)
@@ -37,6 +46,7 @@ const { values } = parseArgs({
     kills: { type: 'string', default: '3' },
     column: { type: 'string', multiple: true, default: ['metastore (level): --engine level'] },
     memory: { type: 'boolean', default: false },
+    baseline: { type: 'string' },
     etcd: { type: 'boolean', default: true },
     patience: { type: 'string', default: '0' },
     processes: { type: 'string', default: '2' },
@@ -57,6 +67,7 @@ async function bench(): Promise<void> {
     subjects: [
       ...values.column.map(memberColumn),
       ...(values.memory ? [member('metastore (memory)', ['--engine', 'memory'])] : []),
+      ...(values.baseline === undefined ? [] : [await baseline(values.baseline)]),
       ...(values.etcd && etcdVersion() !== undefined ? [etcdSubject()] : []),
     ],
     time: {
@@ -76,6 +87,10 @@ async function bench(): Promise<void> {
   const { markdown, failures } = await runBench(options)
   process.stdout.write(markdown)
   if (failures.length > 0) process.exitCode = 1
+}
+
+async function baseline(commit: string): Promise<BenchSubject> {
+  return member(commit, [], join(await builtRelease(commit), 'dist', 'main.js'))
 }
 
 function wholeNumber(

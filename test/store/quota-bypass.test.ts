@@ -8,8 +8,8 @@ const key = Buffer.from('__metastore/leaders/orders/0')
 const essential = { caller: essentialTopicKeeper }
 const noSpace = { code: 'no-space' }
 
-/** The third member runs `version`. Requests go to the first. */
-async function start(version = thisRelease.version) {
+/** The third member runs `version`, so that writes are not stamped. Requests go to the first. */
+async function start(version = quotaBypassVersion) {
   const required = new Map<bigint, string>()
   const cluster = await StoreCluster.start((id) => ({
     release: id === 3n ? { ...thisRelease, version } : thisRelease,
