@@ -216,7 +216,11 @@ function connect(
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
   const leases = new LeaseService({ ...options, ...context, requestTimeoutMs })
-  const compactions = new Compactions({ ...context, autoCompaction })
+  const compactions = new Compactions({
+    ...context,
+    autoCompaction,
+    wallMs: options.wallClocks.ownMs,
+  })
   const indexSaver = indexSaving && startIndexSaver({ ...context, saving: indexSaving })
   const cluster = openCluster(options, context, leases)
   const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })

@@ -6,6 +6,7 @@ import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
 import { Sweeper } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
+import { StoredRetention, type StoredTimes } from './stored-retention.js'
 
 /** A sweep that finds the disk full is repeated at this interval, for a request a few times. */
 const sweepRetryMs = 1000
@@ -14,6 +15,7 @@ const requestedSweepRetries = 3
 export interface CompactionParts extends StoreContext {
   /** Undefined if history is only compacted on request. */
   readonly autoCompaction: CompactionRetention | undefined
+  readonly wallMs: () => number
 }
 
 /**
@@ -72,7 +74,7 @@ export class Compactions {
     if (autoCompaction === undefined) return () => {}
     const compactor = new AutoCompactor({
       clock,
-      schedule: scheduleOf(autoCompaction),
+      schedule: scheduleOf(autoCompaction, storedTimesOf(this.#parts)),
       revision: () => state.revision,
       compactedRevision: () => state.compactedRevision,
       compact: (revision) => this.compact({ revision }),
@@ -118,6 +120,28 @@ export class Compactions {
   }
 }
 
+/** Damaged revision info is reported and counts as unknown, so that sampling still compacts. */
+function storedTimesOf({ state, wallMs, onBackgroundError }: CompactionParts): StoredTimes {
+  const read = (lookUp: () => number | undefined) => {
+    try {
+      return lookUp()
+    } catch (error) {
+      onBackgroundError('auto-compaction', error)
+      return undefined
+    }
+  }
+  return {
+    wallMs,
+    timeOf: (revision) => read(() => state.keyValues.revisionInfo(revision)?.timeMs || undefined),
+    revisionAt: (timeMs) =>
+      read(() => {
+        const revision = state.keyValues.revisionAt(timeMs)
+        // No history precedes revision 1.
+        return typeof revision === 'number' && revision > 1 ? revision : undefined
+      }),
+  }
+}
+
 export interface AutoCompactorOptions {
   readonly clock: Clock
   readonly schedule: CompactionSchedule
@@ -138,11 +162,14 @@ export class AutoCompactor implements LeaderDuties {
 
   constructor(options: AutoCompactorOptions) {
     this.#options = options
+    this.#anchor()
     this.#look()
   }
 
   promote(): void {
     this.#leads = true
+    // Only now is this member known to have caught up.
+    this.#anchor()
   }
 
   demote(): void {
@@ -153,6 +180,11 @@ export class AutoCompactor implements LeaderDuties {
   close(): void {
     this.#closed = true
     this.#timer?.cancel()
+  }
+
+  #anchor(): void {
+    const { clock, schedule, revision } = this.#options
+    schedule.anchor(clock.nowMs(), revision())
   }
 
   #look(): void {
@@ -189,6 +221,8 @@ export type CompactionRetention =
 export interface CompactionSchedule {
   /** Interval between checks. */
   readonly checkMs: number
+  /** Reports the current revision at startup and on becoming the leader. */
+  anchor(nowMs: number, revision: number): void
   /** Returns the revision to compact to, or undefined if no compaction is due. */
   look(nowMs: number, revision: number): number | undefined
   /** Records that the last requested compaction has completed. */
@@ -199,15 +233,16 @@ const longestIntervalMs = 3_600_000
 const looksPerInterval = 10
 const revisionCheckMs = 300_000
 
-export function scheduleOf(retention: CompactionRetention): CompactionSchedule {
+export function scheduleOf(retention: CompactionRetention, times: StoredTimes): CompactionSchedule {
   return retention.mode === 'periodic'
-    ? new PeriodicSchedule(retention.periodMs)
+    ? new PeriodicSchedule(retention.periodMs, new StoredRetention(times))
     : revisionSchedule(retention.revisions)
 }
 
 /**
  * Retains every version that was current within the last period. Compacts once per interval (the
- * period, capped at one hour) and samples the revision ten times per interval.
+ * period, capped at one hour) and samples the revision ten times per interval. The samples need
+ * no wall clock, so they decide once they cover a period. Until then, the stored times do.
  */
 class PeriodicSchedule implements CompactionSchedule {
   readonly checkMs: number
@@ -215,19 +250,27 @@ class PeriodicSchedule implements CompactionSchedule {
   readonly #intervalMs: number
   /** Sampled revisions, oldest first, going back one period. */
   readonly #seen: { readonly atMs: number; readonly revision: number }[] = []
-  #dueMs: number | undefined
+  readonly #stored: StoredRetention
+  #dueMs = Number.NEGATIVE_INFINITY
 
-  constructor(periodMs: number) {
+  constructor(periodMs: number, stored: StoredRetention) {
+    this.#stored = stored
     this.#periodMs = periodMs
     this.#intervalMs = Math.min(periodMs, longestIntervalMs)
     this.checkMs = this.#intervalMs / looksPerInterval
   }
 
+  anchor(nowMs: number, revision: number): void {
+    this.#stored.anchor(nowMs, revision)
+  }
+
   look(nowMs: number, revision: number): number | undefined {
-    this.#dueMs ??= nowMs + this.#periodMs
     this.#seen.push({ atMs: nowMs, revision })
     while ((this.#seen[1]?.atMs ?? nowMs) <= nowMs - this.#periodMs) this.#seen.shift()
-    return nowMs < this.#dueMs ? undefined : this.#seen[0]?.revision
+    if (nowMs < this.#dueMs) return undefined
+    const [oldest] = this.#seen
+    if (oldest !== undefined && oldest.atMs + this.#periodMs <= nowMs) return oldest.revision
+    return this.#stored.expired(nowMs, this.#periodMs)
   }
 
   done(nowMs: number): void {
@@ -239,6 +282,7 @@ class PeriodicSchedule implements CompactionSchedule {
 function revisionSchedule(kept: number): CompactionSchedule {
   return {
     checkMs: revisionCheckMs,
+    anchor: () => {},
     look: (_nowMs, revision) => (revision > kept ? revision - kept : undefined),
     done: () => {},
   }
