@@ -32,6 +32,8 @@ const storedFormats = {
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
+  /** A bucket in a backup. etcd and earlier releases ignore it. */
+  backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */

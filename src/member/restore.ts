@@ -18,6 +18,7 @@ import {
   type StateContents,
 } from '../store/mvcc/index.js'
 import { type RecordsSummary, RestorePlan, SavedTopics } from '../topics/backup/index.js'
+import type { RevisionInfo } from '../wire/index.js'
 import { configuredIdentity } from './bootstrap.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import {
@@ -189,6 +190,10 @@ class ReadContents implements StateContents {
     return this.#read(this.#snapshot.leases(), (count) => {
       this.leaseCount += count
     })
+  }
+
+  revisionInfos(): AsyncIterable<readonly RevisionInfo[]> {
+    return this.#read(this.#snapshot.revisionInfos(), () => {})
   }
 
   async *#read<T>(

@@ -3,7 +3,15 @@ import { emptyBuffer } from '../../base/bytes.js'
 import { MetastoreError, messageOf } from '../../base/errors.js'
 import type { FileHandle } from '../../base/file-system.js'
 import { excerpt } from '../../base/quoting.js'
-import { Alarm, AlarmMember, KeyValue, Role, StoredLease, User } from '../../wire/index.js'
+import {
+  Alarm,
+  AlarmMember,
+  KeyValue,
+  type RevisionInfo,
+  Role,
+  StoredLease,
+  User,
+} from '../../wire/index.js'
 import type {
   AuthContents,
   CapturedContents,
@@ -20,6 +28,7 @@ import {
   encodeBoltFile,
   type RowLimits,
 } from './bolt-writer.js'
+import { readRevisionInfos, revisionInfoBucket } from './revision-info-bucket.js'
 
 /** A member of the cluster that took the snapshot. */
 export interface SnapshotMember {
@@ -49,11 +58,16 @@ export interface SnapshotOrigin {
  * - `members`: member attributes as JSON
  * - `cluster`: empty
  * - `meta`: applied index and term, compacted revision, and the owner of `__metastore/`
+ * - `metastoreRevisionInfo`, which etcd ignores: see `revision-info-bucket.ts`
  *
  * It declares neither a storage version nor a cluster version, because etcd rejects one above its
  * own. etcd 3.6 and later take such a file for 3.5's format, and upgrade it at startup.
  */
-export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigin): BoltFile {
+export async function encodeSnapshot(
+  contents: CapturedContents,
+  origin: SnapshotOrigin,
+): Promise<BoltFile> {
+  const revisionInfo = await revisionInfoBucket(contents)
   const { auth } = contents
   // The format cannot limit an alarm to one stopped member, so such an alarm would block all writes
   // after a restore.
@@ -78,6 +92,7 @@ export function encodeSnapshot(contents: CapturedContents, origin: SnapshotOrigi
     bucket('members', origin.members.map(rowOfMember)),
     bucket('members_removed', []),
     bucket('meta', metaRows(origin, contents)),
+    ...(revisionInfo === undefined ? [] : [revisionInfo]),
   ])
 }
 
@@ -291,6 +306,7 @@ export class EtcdSnapshot implements StateContents {
       onChanges?.(changes)
     }
     for await (const some of this.leases()) leases += some.length
+    for await (const _verified of this.revisionInfos());
     await this.checkChecksum()
     return { revision: this.revision, changes, leases, sizeBytes: this.#bolt.sizeBytes }
   }
@@ -323,6 +339,12 @@ export class EtcdSnapshot implements StateContents {
       const remainingSeconds = remainingTtl === 0 ? undefined : remainingTtl
       return { id, ttlSeconds: ttl, remainingSeconds }
     })
+  }
+
+  revisionInfos(): AsyncGenerator<RevisionInfo[], void> {
+    const { compactedRevision } = this
+    const revision = Math.max(this.revision, compactedRevision)
+    return readRevisionInfos(this.#bolt, { revision, compactedRevision })
   }
 
   changes(): AsyncGenerator<Change[], void> {
@@ -370,6 +392,9 @@ export function raiseRevision(contents: StateContents, revision: number): StateC
     prefixOwner: contents.prefixOwner,
     compactedRevision: revision,
     leases: () => contents.leases(),
+    async *revisionInfos() {
+      yield* contents.revisionInfos?.() ?? []
+    },
     async *changes() {
       yield* contents.changes()
       yield [{ main: revision, sub: 0, isDeletion: false, keyValue }]

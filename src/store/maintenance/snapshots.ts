@@ -30,7 +30,7 @@ export class Snapshots {
     })
     try {
       const { appliedIndex, appliedTerm } = contents
-      const { sizeBytes, pieces } = encodeSnapshot(contents, {
+      const { sizeBytes, pieces } = await encodeSnapshot(contents, {
         appliedIndex,
         appliedTerm,
         members: members.list(),

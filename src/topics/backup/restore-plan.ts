@@ -73,6 +73,9 @@ export class RestorePlan {
       prefixOwner,
       compactedRevision,
       leases: () => contents.leases(),
+      async *revisionInfos() {
+        yield* contents.revisionInfos?.() ?? []
+      },
       async *changes() {
         yield* contents.changes()
         yield changes

@@ -17,6 +17,7 @@ import {
   LeaseCheckpointRequest,
   Permission,
   RangeRequest,
+  Stamp,
 } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
 import { Commands } from '../mvcc/random-commands.js'
@@ -33,7 +34,7 @@ const origin = {
 async function snapshotOf(state: KeyValueState): Promise<Buffer> {
   const contents = state.capture(pause)
   try {
-    const { pieces } = encodeSnapshot(contents, origin)
+    const { pieces } = await encodeSnapshot(contents, origin)
     return Buffer.concat(await collect(pieces))
   } finally {
     contents.close()
@@ -80,7 +81,14 @@ describe('a snapshot', () => {
       for (const command of others) await harness.apply(command)
       for (let count = random.below(800); count >= 0; count--) {
         if (random.below(40) === 0) commands.narrow()
-        await harness.apply(commands.any(harness.state.revision))
+        const stamp = Stamp.create({
+          timeMs: 5000 - count,
+          author: `user ${count % 7}`,
+          reason: 'why'.repeat(count % 3),
+        })
+        const command = commands.any(harness.state.revision)
+        // The oldest revisions are unknown.
+        await harness.apply(count > 600 ? command : { ...command, stamp })
         if (random.below(200) === 0) await harness.sweep()
       }
       const before = harness.state
@@ -92,6 +100,9 @@ describe('a snapshot', () => {
         expect(hash, `seed ${seed}`).toEqual(await before.hashKeyValues(revision, pause))
       }
       await expectSameKeys(before, after)
+      for (let revision = oldest; revision <= before.revision; revision++) {
+        expect(after.revisionInfo(revision), `seed ${seed}`).toEqual(before.revisionInfo(revision))
+      }
     }
   })
 
@@ -110,7 +121,7 @@ describe('a snapshot', () => {
       await harness.apply(operation.put('k7', 'b', 0n))
       await harness.apply(operation.deleteRange('k8', 'k9'))
     })
-    const { pieces } = encodeSnapshot(contents, origin)
+    const { pieces } = await encodeSnapshot(contents, origin)
     const after = await restored(Buffer.concat(await collect(pieces)))
     contents.close()
     expect(await after.hashAll(pause)).toEqual(hash)
@@ -133,6 +144,9 @@ async function expectSameKeys(before: KeyValueState, after: KeyValueState): Prom
   expect(right.keyValues.map(({ encoded }) => encoded)).toEqual(
     left.keyValues.map(({ encoded }) => encoded),
   )
+  for (const { key, modRevision } of left.keyValues) {
+    expect(after.revisionInfo(modRevision, key)).toEqual(before.revisionInfo(modRevision, key))
+  }
 }
 
 test('declares no version that an older etcd would reject', async () => {
@@ -148,7 +162,9 @@ describe('keys under __metastore/ after a restore', () => {
     await harness.state.apply(1, 1, { ...operation.put('__metastore/brokers/1', '{}', 0n), header })
     harness.state.commit()
     const contents = harness.state.capture(pause)
-    const pieces = await collect(encodeSnapshot({ ...contents, prefixOwner }, origin).pieces)
+    const pieces = await collect(
+      (await encodeSnapshot({ ...contents, prefixOwner }, origin)).pieces,
+    )
     contents.close()
     return Buffer.concat(pieces)
   }
