@@ -72,6 +72,11 @@ export class Channel {
     return isLate && wereAllTried && !this.#wasReached && hasCode(error, 'unreachable')
   }
 
+  /** Whether a learner rejected a request, which had no effect, and another server can be tried. */
+  needsVoter(error: unknown): boolean {
+    return hasCode(error, 'learner-refuses') && this.#options.addresses.length > 1
+  }
+
   /** Whether a request was rejected for its token. Reconnecting obtains a new one. */
   needsLogin(error: unknown): boolean {
     const isRejected = hasCode(error, 'invalid-auth-token', 'auth-revision-old', 'user-name-empty')

@@ -260,7 +260,7 @@ export class RemoteStore implements StoreCalls, Rpc {
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
         if (!(this.#canBeSentAgain(error) || (repeatable && isTemporary(error)))) throw error
         if (this.#channel.isHopeless(error, startMs)) throw error
-        unreachable = hasCode(error, 'unreachable') ? error : undefined
+        unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
       }
       await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
     }
@@ -275,17 +275,19 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 
   #canBeSentAgain(error: unknown): boolean {
-    return hadNoEffect(error) || this.#channel.needsLogin(error)
+    return hadNoEffect(error) || this.#channel.needsLogin(error) || this.#channel.needsVoter(error)
   }
 
-  /** Leaves a server that has no leader or is not responding. */
+  /** Leaves a server that has no leader, is a learner or is not responding. */
   #failOver({ connection }: Link, error: unknown): void {
     const isOfNoUse = hasCode(error, 'no-leader', 'deadline-exceeded', 'request-timed-out')
-    if (isOfNoUse || this.#channel.needsLogin(error)) this.#channel.retire(connection)
+    const channel = this.#channel
+    if (isOfNoUse || channel.needsLogin(error) || channel.needsVoter(error))
+      channel.retire(connection)
   }
 }
 
-/** Reports a timeout as `unreachable` if no server could be reached. */
+/** Reports a timeout as `unreachable` or `learner-refuses` if no server took the request. */
 function errorOfTimeout(reason: unknown, unreachable: MetastoreError | undefined): unknown {
   const isLate = hasCode(reason, 'deadline-exceeded', 'request-timed-out')
   return isLate && unreachable !== undefined ? unreachable : reason
@@ -384,7 +386,7 @@ class RemoteWatch implements WatchControl {
       // A server that is shutting down may cancel the watch; retry in that case.
       const isRejected =
         !isTemporary(error) && !hasCode(error, 'watch-canceled', 'request-canceled')
-      const isOver = isRejected && !channel.needsLogin(error)
+      const isOver = isRejected && !channel.needsLogin(error) && !channel.needsVoter(error)
       if (isOver || channel.isHopeless(error, startMs)) {
         this.end(error instanceof MetastoreError ? error : new MetastoreError('server-failed'))
         return
@@ -402,7 +404,8 @@ class RemoteWatch implements WatchControl {
       const link = await channel.connect(this.#closed)
       if (this.#closed.aborted) return undefined
       const error = await this.#watchOn(link, request)
-      if (hasCode(error, 'no-leader') || channel.needsLogin(error)) channel.retire(link.connection)
+      const isOfNoUse = hasCode(error, 'no-leader') || channel.needsVoter(error)
+      if (isOfNoUse || channel.needsLogin(error)) channel.retire(link.connection)
       return error
     } catch (error) {
       return error
