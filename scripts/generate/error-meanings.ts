@@ -23,6 +23,10 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'duplicate-key': 'A transaction branch modifies the same key more than once.',
   'future-revision':
     'The requested revision is greater than the current revision, or the time is in the future.',
+  'rollback-conflict':
+    'Nothing was changed. Review the new diff, then [roll back](history.md#rollback) again.',
+  'rollback-too-large':
+    'Nothing was changed. [Roll back](history.md#rollback) smaller prefixes one at a time.',
   'time-not-recorded':
     'The time precedes the first revision with a [recorded time](history.md). Use a revision instead.',
   'invalid-auth-management':

@@ -20,9 +20,11 @@ const requests: ReadonlySet<string> = new Set([
   'etcdserverpb.LeaseTimeToLiveRequest',
   'etcdserverpb.WatchCreateRequest',
   'metastore.v1.ChangesRequest',
+  'metastore.v1.DiffRequest',
   'metastore.v1.KeyInfoRequest',
   'metastore.v1.ListHistoryRequest',
   'metastore.v1.ResolveTimeRequest',
+  'metastore.v1.RollbackRequest',
 ])
 
 /**

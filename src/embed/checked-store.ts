@@ -118,6 +118,8 @@ function checkedHistory(
     list: checked('list', fields.listHistoryRequestFields, history.list),
     info: checked('info', fields.keyInfoRequestFields, history.info),
     resolve: checked('resolve', fields.resolveTimeRequestFields, history.resolve),
+    diff: checked('diff', fields.diffRequestFields, history.diff),
+    rollback: checked('rollback', fields.rollbackRequestFields, history.rollback),
   }
 }
 

@@ -9,6 +9,8 @@ import type {
   CompactionResponse,
   DeleteRangeRequest,
   DeleteRangeResponse,
+  DiffRequest,
+  DiffResponse,
   DowngradeRequest,
   DowngradeResponse,
   HashKVRequest,
@@ -31,6 +33,8 @@ import type {
   RangeResponse,
   ResolveTimeRequest,
   ResolveTimeResponse,
+  RollbackRequest,
+  RollbackResponse,
   TxnRequest,
   TxnResponse,
   WatchCreateRequest,
@@ -184,6 +188,18 @@ export interface EmbeddedHistory {
     request: MessageInit<ResolveTimeRequest>,
     options?: CallOptions,
   ): Promise<ResolveTimeResponse>
+  /**
+   * Returns one page of the keys that differ between two revisions, in key order.
+   * @throws MetastoreError `compacted`, `future-revision`, `invalid-revision`
+   */
+  diff(request: MessageInit<DiffRequest>, options?: CallOptions): Promise<DiffResponse>
+  /**
+   * Restores a range to an earlier revision, in one new revision. Skips leased keys and topic
+   * metadata.
+   * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
+   * and of other writes
+   */
+  rollback(request: MessageInit<RollbackRequest>, options?: CallOptions): Promise<RollbackResponse>
 }
 
 /** A stream that multiplexes watches. Watch IDs are unique within the stream. */

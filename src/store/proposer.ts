@@ -38,7 +38,11 @@ const idPlaceholder = new Uint8Array(proposalIdBytes)
 export const internalHeader = CommandHeader.create({ allRights: true })
 const topicKeeperHeader = CommandHeader.create({ allRights: true, keepsTopics: true })
 
-type WriteOptions = ProposeOptions & Pick<CallOptions, 'caller' | 'timing' | 'reason'>
+type WriteOptions = ProposeOptions &
+  Pick<CallOptions, 'caller' | 'timing' | 'reason'> & {
+    /** The data that the command adds, if the command itself does not show it. */
+    readonly growthBytes?: number
+  }
 
 export interface ProposerParts {
   readonly engine: Engine
@@ -190,7 +194,7 @@ export class Proposer {
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
-    const storageError = this.#storageErrorOf(command)
+    const storageError = this.#storageErrorOf(command, options.growthBytes)
     if (storageError !== undefined) return Promise.reject(storageError)
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
     const rejection = versions.rejectionOf(command)
@@ -236,7 +240,7 @@ export class Proposer {
    * On a full disk, commands that add no data are still accepted, because they are the way out. So
    * are topic metadata and a broker's own lease, which deleting and truncating topics need.
    */
-  #storageErrorOf(command: Command): MetastoreError | undefined {
+  #storageErrorOf(command: Command, growthBytes: number | undefined): MetastoreError | undefined {
     const { engine, admitsGrowth } = this.#parts
     const { failure } = engine
     if (failure !== undefined && failure.code !== 'no-space') return failure
@@ -245,7 +249,7 @@ export class Proposer {
       header?.keepsTopics === true ||
       header?.bypassesQuota === true ||
       (header === internalHeader && leaseGrant !== undefined)
-    const bytes = isExempt ? 0 : costOf(command)
+    const bytes = isExempt ? 0 : (growthBytes ?? costOf(command))
     if (bytes === 0) return undefined
     return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)
   }

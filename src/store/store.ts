@@ -21,6 +21,8 @@ import type {
   CompactionResponse,
   DeleteRangeRequest,
   DeleteRangeResponse,
+  DiffRequest,
+  DiffResponse,
   DowngradeRequest,
   DowngradeResponse,
   HashKVRequest,
@@ -55,6 +57,8 @@ import type {
   ResolveTimeRequest,
   ResolveTimeResponse,
   ResponseHeader,
+  RollbackRequest,
+  RollbackResponse,
   SnapshotResponse,
   TxnRequest,
   TxnResponse,
@@ -186,6 +190,18 @@ export interface StoreHistory {
    * @throws MetastoreError `compacted`, `time-not-recorded`, `future-revision`, `invalid-revision`
    */
   resolve(request: Partial<ResolveTimeRequest>, options?: CallOptions): Promise<ResolveTimeResponse>
+  /**
+   * Returns one page of the keys that differ between two revisions, in key order.
+   * @throws MetastoreError `compacted`, `future-revision`, `invalid-revision`
+   */
+  diff(request: Partial<DiffRequest>, options?: CallOptions): Promise<DiffResponse>
+  /**
+   * Restores a range to an earlier revision, in one new revision. Skips leased keys and topic
+   * metadata. Needs write permission on the whole range.
+   * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
+   * and of other writes
+   */
+  rollback(request: Partial<RollbackRequest>, options?: CallOptions): Promise<RollbackResponse>
 }
 
 /** This member's storage state, as reported by Maintenance.Status, health checks and metrics. */

@@ -9,5 +9,7 @@ export function historyRoutes({ history }: Store): Route[] {
     storeRoute(HistoryService.list, (request, options) => history.list(request, options)),
     storeRoute(HistoryService.info, (request, options) => history.info(request, options)),
     storeRoute(HistoryService.resolve, (request, options) => history.resolve(request, options)),
+    storeRoute(HistoryService.diff, (request, options) => history.diff(request, options)),
+    storeRoute(HistoryService.rollback, (request, options) => history.rollback(request, options)),
   ]
 }

@@ -82,6 +82,8 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'metastore/history/list': 'List',
     'metastore/history/info': 'Info',
     'metastore/history/resolve': 'Resolve',
+    'metastore/history/diff': 'Diff',
+    'metastore/history/rollback': 'Rollback',
   },
   'metastore.v1.Keys': {
     'metastore/keys/list': 'List',

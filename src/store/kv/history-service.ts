@@ -1,6 +1,8 @@
 import { type Caller, program } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors.js'
 import {
+  type DiffRequest,
+  type DiffResponse,
   KeyInfoRequest,
   KeyInfoResponse,
   ListHistoryRequest,
@@ -9,12 +11,14 @@ import {
   ResolveTimeRequest,
   ResolveTimeResponse,
   RevisionInfo,
+  type RollbackRequest,
+  type RollbackResponse,
 } from '../../wire/index.js'
-import type { StoreContext } from '../context.js'
 import { permissionsForRange } from '../mvcc/index.js'
 import type { CallOptions, StoreHistory } from '../store.js'
 import { HistoryList, type RevisionSpan } from './history-list.js'
 import { checkKey } from './request-checks.js'
+import { diff, type RollbackParts, rollback } from './rollbacks.js'
 
 const maxInfoKeys = 1000
 const keysPerTurn = 100
@@ -22,9 +26,9 @@ const maxDateMs = 8.64e15
 
 /** Serves the history with its revision info, and enforces who may see what. */
 export class HistoryService implements StoreHistory {
-  readonly #parts: StoreContext
+  readonly #parts: RollbackParts
 
-  constructor(parts: StoreContext) {
+  constructor(parts: RollbackParts) {
     this.#parts = parts
   }
 
@@ -45,6 +49,14 @@ export class HistoryService implements StoreHistory {
       this.#spanOf(request),
     )
     return ListHistoryResponse.create({ ...page, header })
+  }
+
+  diff(init: Partial<DiffRequest>, options?: CallOptions): Promise<DiffResponse> {
+    return diff(this.#parts, init, options)
+  }
+
+  rollback(init: Partial<RollbackRequest>, options?: CallOptions): Promise<RollbackResponse> {
+    return rollback(this.#parts, init, options)
   }
 
   async info(init: Partial<KeyInfoRequest>, options: CallOptions = {}): Promise<KeyInfoResponse> {

@@ -7,11 +7,11 @@ import type { CallOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
 import { checkKey } from './request-checks.js'
 
-type Parts = StoreContext & { readonly reads: ReadBudget }
+export type RollbackParts = StoreContext & { readonly reads: ReadBudget }
 
 /** Reads one page of the differences between two revisions. */
 export async function diff(
-  { node, state, reads, headers }: Parts,
+  { node, state, reads, headers }: RollbackParts,
   init: Partial<DiffRequest>,
   options: CallOptions = {},
 ): Promise<DiffResponse> {
@@ -32,7 +32,7 @@ export async function diff(
  * to keep a hopeless request from stalling the log. The state machine plans it again.
  */
 export async function rollback(
-  { node, state, reads, proposer }: Parts,
+  { node, state, reads, proposer }: RollbackParts,
   init: Partial<RollbackRequest>,
   options: CallOptions = {},
 ): Promise<RollbackResponse> {

@@ -28,7 +28,13 @@ import {
   HashKVRequest,
 } from './etcdserverpb-maintenance.js'
 import { FilterType, WatchCreateRequest } from './etcdserverpb-watch.js'
-import { KeyInfoRequest, ListHistoryRequest, ResolveTimeRequest } from './metastore-v1-history.js'
+import {
+  DiffRequest,
+  KeyInfoRequest,
+  ListHistoryRequest,
+  ResolveTimeRequest,
+  RollbackRequest,
+} from './metastore-v1-history.js'
 import { ChangesRequest } from './metastore-v1-keys.js'
 
 export const rangeRequestFields: MessageFields<RangeRequest> = {
@@ -185,6 +191,29 @@ export const resolveTimeRequestFields: MessageFields<ResolveTimeRequest> = {
   codec: ResolveTimeRequest,
   fields: {
     timeMs: { type: 'int64' },
+  },
+}
+
+export const diffRequestFields: MessageFields<DiffRequest> = {
+  codec: DiffRequest,
+  fields: {
+    key: { type: 'bytes' },
+    rangeEnd: { type: 'bytes' },
+    fromRevision: { type: 'int64' },
+    toRevision: { type: 'int64' },
+    after: { type: 'bytes' },
+    limit: { type: 'int64' },
+    keysOnly: { type: 'bool' },
+  },
+}
+
+export const rollbackRequestFields: MessageFields<RollbackRequest> = {
+  codec: RollbackRequest,
+  fields: {
+    key: { type: 'bytes' },
+    rangeEnd: { type: 'bytes' },
+    targetRevision: { type: 'int64' },
+    ifUnchangedSince: { type: 'int64' },
   },
 }
 

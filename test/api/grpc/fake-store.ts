@@ -13,6 +13,7 @@ import {
   ChangesResponse,
   CompactionResponse,
   DeleteRangeResponse,
+  DiffResponse,
   DowngradeResponse,
   HashKVResponse,
   HashResponse,
@@ -32,6 +33,7 @@ import {
   RangeResponse,
   ResolveTimeResponse,
   ResponseHeader,
+  RollbackResponse,
   SnapshotResponse,
   TxnResponse,
   type WatchResponse,
@@ -106,6 +108,10 @@ export class FakeStore implements Store {
       this.#answer('history.info', request, options, KeyInfoResponse.create({ header })),
     resolve: (request, options) =>
       this.#answer('history.resolve', request, options, ResolveTimeResponse.create({ header })),
+    diff: (request, options) =>
+      this.#answer('history.diff', request, options, DiffResponse.create({ header })),
+    rollback: (request, options) =>
+      this.#answer('history.rollback', request, options, RollbackResponse.create({ header })),
   }
   readonly watches: FakeWatchStream[] = []
   raft: RaftStatus = leading

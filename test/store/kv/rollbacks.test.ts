@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest'
+import { anonymous } from '../../../src/base/caller.js'
+import { thisRelease } from '../../../src/store/mvcc/index.js'
+import { type ChangeAuth, PermissionType, UserAddOptions } from '../../../src/wire/index.js'
+import { bytes, rejection } from '../../support/requests.js'
+import { type ClusterOptions, idOf, StoreCluster } from '../store-cluster.js'
+
+const range = { key: bytes('k'), rangeEnd: bytes('l') }
+const { READ, WRITE, READWRITE } = PermissionType
+
+/** Three members. k1 is put at revision 2 and deleted at 3; k2 is put at 4, and k3 leased at 5. */
+async function start(options: (id: bigint) => ClusterOptions = () => ({})) {
+  const cluster = await StoreCluster.start(options)
+  for (const store of cluster.all()) {
+    const self = { id: idOf(store), name: `m${idOf(store)}`, peerUrls: [], clientUrls: [] }
+    await cluster.wait(store.publish(self))
+  }
+  await cluster.settled()
+  const store = cluster.store(1n)
+  await cluster.wait(store.put({ key: bytes('k1'), value: bytes('v'.repeat(5000)) }))
+  await cluster.wait(store.deleteRange({ key: bytes('k1') }))
+  await cluster.wait(store.put({ key: bytes('k2') }))
+  await cluster.wait(store.leaseGrant({ id: 7n, ttl: 600 }))
+  await cluster.wait(store.put({ key: bytes('k3'), lease: 7n }))
+  const change = (init: Partial<ChangeAuth>) => cluster.wait(store.auth.change(init))
+  async function addUser(name: string, permType: number, rangeEnd: string) {
+    const options = UserAddOptions.create({ noPassword: true })
+    await change({ userAdd: { name, password: '', hashedPassword: '', options } })
+    await change({ roleAdd: { name } })
+    const perm = { permType, key: range.key, rangeEnd: bytes(rangeEnd) }
+    await change({ roleGrantPermission: { name, perm } })
+    await change({ userGrantRole: { user: name, role: name } })
+    return { caller: { ...anonymous, user: name } }
+  }
+  const dispose = () => cluster[Symbol.asyncDispose]()
+  return { cluster, history: store.history, change, addUser, [Symbol.asyncDispose]: dispose }
+}
+
+test('a diff needs read permission on the whole range, and a rollback write permission', async () => {
+  await using setup = await start()
+  const { cluster, history, addUser } = setup
+  const root = await addUser('root', READWRITE, 'l')
+  const reader = await addUser('reader', READ, 'l')
+  const writer = await addUser('writer', WRITE, 'l')
+  const partial = await addUser('partial', READWRITE, 'k9')
+  await setup.change({ enable: {} })
+  const diff = (options: typeof root) =>
+    cluster.wait(history.diff({ ...range, fromRevision: 2 }, options))
+  const rollback = (options: typeof root) =>
+    cluster.wait(history.rollback({ ...range, targetRevision: 2 }, options))
+  for (const user of [writer, partial])
+    expect(await rejection(diff(user))).toBe('permission-denied')
+  for (const user of [reader, partial]) {
+    expect(await rejection(rollback(user))).toBe('permission-denied')
+  }
+  expect((await diff(reader)).diffs).toHaveLength(3)
+  expect(await rollback(writer)).toMatchObject({ recreated: 1, skipped: 1, skippedKeys: [] })
+  expect(await rollback(root)).toMatchObject({ recreated: 0, skippedKeys: [bytes('k3')] })
+})
+
+test('on a full disk, only a rollback that adds no data is accepted', async () => {
+  let freeBytes = Number.POSITIVE_INFINITY
+  await using setup = await start(() => ({ admitsGrowth: (size) => size < freeBytes }))
+  const rollback = (targetRevision: number) =>
+    setup.cluster.wait(setup.history.rollback({ ...range, targetRevision }))
+  freeBytes = 4000
+  expect(await rejection(rollback(2))).toBe('no-space')
+  freeBytes = 0
+  expect(await rollback(3)).toMatchObject({ deleted: 1, header: { revision: 6 } })
+})
+
+test('a rollback is rejected while a member runs 0.2.1', async () => {
+  await using setup = await start((id) =>
+    id === 3n ? { release: { ...thisRelease, version: '0.2.1' } } : {},
+  )
+  const rollback = setup.history.rollback({ ...range, targetRevision: 2 })
+  expect(await rejection(setup.cluster.wait(rollback))).toBe('not-capable')
+})
+
+test('a missing key or revision is rejected, and never means the empty store', async () => {
+  await using setup = await start()
+  const { history } = setup
+  expect(await rejection(history.rollback({ targetRevision: 2 }))).toBe('key-not-provided')
+  for (const request of [
+    () => history.rollback(range),
+    () => history.rollback({ ...range, targetRevision: 2, ifUnchangedSince: -1 }),
+    () => history.diff(range),
+    () => history.diff({ ...range, fromRevision: 2, toRevision: -1 }),
+  ]) {
+    expect(await rejection(request())).toBe('invalid-revision')
+  }
+})
