@@ -19,7 +19,7 @@ test('a rollback of 12,000 keys reaches a watch and a live map as one revision',
     }
     const to = server.store.header().revision
     await server.store.deleteRange(range)
-    await using client = connect(server.endpoint)
+    await using client = connect(server.endpoints)
     await client.put('k/added', '')
     await using live = await client.live('k/')
     const changed = new Promise((resolve) => live.on('change', resolve))
@@ -41,7 +41,7 @@ test('diff and rollback work in process and over JSON', async () => {
   await using server = await createMetastore({})
   const post = async (method: string, fields: object) => {
     const body = JSON.stringify({ key: base64('k/'), range_end: base64('k0'), ...fields })
-    const url = `http://${server.endpoint}/v3/metastore/history/${method}`
+    const url = `http://${server.endpoints[0]}/v3/metastore/history/${method}`
     return (await fetch(url, { method: 'POST', body })).json()
   }
   await server.store.put({ key: 'k/a', value: 'old' })
