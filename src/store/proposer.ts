@@ -85,6 +85,11 @@ export class Proposer {
     this.#throttle = new WriteThrottle(parts.engine, parts.clock)
   }
 
+  /** See {@link Stamps.timeMs}. */
+  timeMs(): Promise<number> {
+    return this.#parts.stamps.timeMs()
+  }
+
   /**
    * Resolves with the command's response once it is durable and applied. Waits first if the engine
    * has too many unflushed rows.

@@ -43,6 +43,12 @@ export class Stamps {
     return this.#parts.time.ready()
   }
 
+  /** The time that a command would get now, or 0 if it is unknown. */
+  async timeMs(): Promise<number> {
+    await this.ready()
+    return this.#parts.time.nowMs()
+  }
+
   /** Call only if {@link isEnabled}. */
   add(command: Command, caller: Caller, reason = caller.reason): void {
     const { user, certificateName, address } = caller

@@ -61,6 +61,40 @@ describe.each(ways)('%s', (way) => {
     }
   })
 
+  test('a diff previews a rollback', async () => {
+    const client = view().json<number>()
+    await client.put('changed', 1)
+    const since = await client.put('deleted', 2)
+    const time = now()
+    await clock.advance('1s')
+    await client.put('changed', 3)
+    await client.delete('deleted')
+    await client.put('leased', 4, { ttlSeconds: 3600 })
+    const revision = await client.put('added', 5)
+    expect(await client.diff('', { since: time })).toMatchObject({
+      since,
+      revision,
+      changes: [
+        { type: 'added', key: 'added', before: undefined, after: { value: 5 }, leased: false },
+        { type: 'changed', key: 'changed', before: { value: 1 }, after: { value: 3 } },
+        { type: 'deleted', key: 'deleted', before: { value: 2 }, after: undefined },
+        { type: 'added', key: 'leased', leased: true },
+      ],
+    })
+    const stale = client.rollback('', { to: time, ifUnchangedSince: revision - 1 })
+    await expect(stale).rejects.toMatchObject({ code: 'rollback-conflict' })
+    const options = { to: time, ifUnchangedSince: revision, reason: 'zurück' }
+    expect(await client.rollback('', options)).toEqual({
+      revision: revision + 1,
+      restored: 1,
+      recreated: 1,
+      deleted: 1,
+      skipped: 1,
+      skippedKeys: ['leased'],
+    })
+    expect(await client.lastChange('changed')).toMatchObject({ kind: 'rollback', reason: 'zurück' })
+  })
+
   test.each<[string, (client: Client) => unknown]>([
     ['at must be', (client) => client.get('a', { at: new Date(Number.NaN) })],
     ['invalid time', (client) => client.scan('a', { at: 'soon' })],
@@ -123,6 +157,10 @@ test('times outside the history are explained, and live keys keep their last cha
     message: expect.stringContaining('revision is 8, written at 2026-03-01T01:00:00.000Z'),
   })
   expect(await client.revisionAt(new Date(clock.dateMs() + 60_000))).toBe(8)
+  await expect(client.revisionAt(new Date(clock.dateMs() + 60_001))).rejects.toMatchObject({
+    code: 'future-revision',
+    message: expect.stringContaining('is in the future'),
+  })
   for (const timeMs of [0, -1, Number.MAX_SAFE_INTEGER]) {
     const resolved = server.store.history.resolve({ timeMs })
     await expect(resolved).rejects.toMatchObject({ code: 'invalid-revision' })

@@ -22,6 +22,8 @@ import { diff, type RollbackParts, rollback } from './rollbacks.js'
 
 const maxInfoKeys = 1000
 const keysPerTurn = 100
+/** How far a client's clock may be ahead before its "now" is rejected as being in the future. */
+const maxSkewMs = 60_000
 const maxDateMs = 8.64e15
 
 /** Serves the history with its revision info, and enforces who may see what. */
@@ -89,18 +91,23 @@ export class HistoryService implements StoreHistory {
       const message = `invalid time: time_ms must be between 1 and ${maxDateMs}, but is ${timeMs}`
       throw new MetastoreError('invalid-revision', message)
     }
-    const { state, node, headers } = this.#parts
+    const { state, node, headers, proposer } = this.#parts
     await node.readIndex(options)
+    const nowMs = await proposer.timeMs()
     state.keyValues.auth.require(options.caller ?? program, 'user')
     return ResolveTimeResponse.create({
       header: headers.now(),
-      revision: this.#revisionAt(timeMs),
+      revision: this.#revisionAt(timeMs, nowMs),
     })
   }
 
-  #revisionAt(timeMs: number): number {
+  #revisionAt(timeMs: number, nowMs: number): number {
     const { keyValues } = this.#parts.state
     const time = dateOf(timeMs)
+    if (nowMs > 0 && timeMs > Math.max(nowMs, keyValues.lastTimeMs) + maxSkewMs) {
+      const message = `${time} is in the future: the cluster's time is ${dateOf(nowMs)}`
+      throw new MetastoreError('future-revision', message)
+    }
     const revision = keyValues.revisionAt(timeMs)
     if (typeof revision === 'number') return revision
     const { compactedRevision } = keyValues
