@@ -5,6 +5,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { connect, Metastore, TestClock } from '../../src/index.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
 
 let folder: string
 
@@ -95,6 +96,27 @@ test('logs changes of users, and each denial once', async () => {
     { action: 'Lock.Lock', outcome: 'denied', error: 'invalid-auth-token', name: 'l' },
     { action: 'HTTP.Request', outcome: 'denied' },
     { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'w' }] },
+  ])
+})
+
+test('logs automatic compaction', async () => {
+  const { server, closeAndRead } = await start({ autoCompactionRetention: '50ms' })
+  await using _server = server
+  await server.client.put('k', 'secret')
+  const text = () => readFile(join(folder, 'audit.log'), 'utf8')
+  await waitFor('a compaction', async () => (await text()).includes('"targetRevision":2'))
+  expect((await closeAndRead()).at(-1)).toMatchObject({ action: 'KV.AutoCompact', outcome: 'ok' })
+})
+
+test('logs a rollback once, but not its preview', async () => {
+  const { server, closeAndRead } = await start({})
+  await using _server = server
+  await server.client.put('a/k', 'secret')
+  await server.client.rollback('a/', { to: 1, reason: 'why' })
+  const keys = [{ key: 'a/', rangeEnd: 'a0' }]
+  expect(await closeAndRead()).toMatchObject([
+    { action: 'KV.Put' },
+    { action: 'History.Rollback', reason: 'why', keys, targetRevision: 1, deleted: 1, revision: 3 },
   ])
 })
 

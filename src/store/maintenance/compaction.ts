@@ -77,7 +77,10 @@ export class Compactions {
       schedule: scheduleOf(autoCompaction, storedTimesOf(this.#parts)),
       revision: () => state.revision,
       compactedRevision: () => state.compactedRevision,
-      compact: (revision) => this.compact({ revision }),
+      compact: async (revision) => {
+        const response = await this.compact({ revision })
+        this.#parts.onOwnWrite?.('KV.AutoCompact', { revision }, response)
+      },
       onFailure: (error) => onBackgroundError('auto-compaction', error),
     })
     const release = followLeadership(node, clock, compactor)
