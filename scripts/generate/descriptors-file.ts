@@ -36,10 +36,9 @@ export function descriptorsFile(files: readonly ProtoFile[]): string {
   ].join('\n')
 }
 
-/** Removes all other services, and the messages that the remaining ones do not reference. */
+/** Removes all other services, and the types that the remaining ones do not reference. */
 function keepOwnServices(file: FileDescriptor): void {
   file.service = (file.service ?? []).filter(({ name }) => ownServices.includes(name ?? ''))
-  file.enumType = []
   const messages = file.messageType ?? []
   const needed = new Set<(typeof messages)[number]>()
   const visit = (user: unknown): void => {
@@ -52,6 +51,10 @@ function keepOwnServices(file: FileDescriptor): void {
   }
   visit(file.service)
   file.messageType = [...needed]
+  const kept = JSON.stringify(file.messageType)
+  file.enumType = (file.enumType ?? []).filter(({ name }) =>
+    kept.includes(`".${file.package}.${name}"`),
+  )
 }
 
 /** Adds what protobufjs omits: JSON names and fully qualified type names. */
