@@ -35,6 +35,14 @@ export function quote(text: string): string {
   return `"${escapedPrefix(text, escapeCharacter)}"`
 }
 
+/** Quotes an argument for a shell. Control characters become escapes inside `$'...'`. */
+export function shellWord(word: string): string {
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word
+  if (escapeControls(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
+  const bytesOf = (character: string) => encodeURIComponent(character).replaceAll('%', '\\x')
+  return `$'${word.replace(/['\\]/g, '\\$&').replace(controls, bytesOf)}'`
+}
+
 /**
  * Truncates a message to `maxBytes` of UTF-8. Removes the middle, because the cause is usually at
  * the end. Shorter messages are returned unchanged, so clients can still match on them.

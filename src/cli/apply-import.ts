@@ -19,6 +19,7 @@ export interface ApplyOptions {
   readonly limits: TransactionLimits
   /** The prefix that is pruned, and the revision at which it was read. */
   readonly pruned?: { readonly prefix: ByteString; readonly revision: number } | undefined
+  readonly reason?: string | undefined
   /** Stops between transactions, so that the outcome is known. */
   readonly signal: CancelSignal
   readonly onProgress: (appliedChanges: number) => void
@@ -47,7 +48,7 @@ export async function applyImport(
       const request = transactionOf(batch)
       if (batches.length === 1) request.compare = withSpareGuards(request, plan, options)
       isInDoubt = true
-      const { succeeded, header } = await store.txn(request)
+      const { succeeded, header } = await store.txn(request, { reason: options.reason })
       isInDoubt = false
       if (!succeeded) throw new Error(await describeConflict(store, batch, options.limits))
       applied += batch.length

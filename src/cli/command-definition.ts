@@ -39,6 +39,12 @@ export interface CommandDefinition {
 
 export const flag = (syntax: string, description: string) => new Option(syntax, description)
 
+export const reasonFlag = flag('--reason <text>', 'Reason to record in the history; at most 1 KiB')
+export const atFlag = flag(
+  '--at <time>',
+  'Read as of this time, such as 15m (ago), 2026-03-01T14:30 or a revision',
+)
+
 /** Returns etcdctl's credential flags with an optional prefix, such as `from-`. */
 export function connectionFlags(heading: string, prefix = ''): Option[] {
   return [

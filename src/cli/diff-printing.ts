@@ -33,11 +33,25 @@ export function describeChange({ key, before, after }: Change): string {
   return `~ ${name} = ${describeValue(before.value, from)} -> ${describeValue(after, from)}${lease}`
 }
 
-/** Returns text such as `2 added, 1 changed, 0 deleted`. */
-export function countChanges(changes: readonly Change[]): string {
-  const added = changes.filter(({ before }) => before === undefined).length
-  const deleted = changes.filter(({ after }) => after === undefined).length
-  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted`
+/** Counts changes as they stream past, and prints as `2 added, 1 changed, 0 deleted`. */
+export class ChangeCount {
+  total = 0
+  #added = 0
+  #deleted = 0
+
+  add(changes: readonly Change[]): this {
+    this.total += changes.length
+    for (const { before, after } of changes) {
+      if (before === undefined) this.#added++
+      if (after === undefined) this.#deleted++
+    }
+    return this
+  }
+
+  toString(): string {
+    const changed = this.total - this.#added - this.#deleted
+    return `${this.#added} added, ${changed} changed, ${this.#deleted} deleted`
+  }
 }
 
 /** Escapes the bytes of a binary key as `\xff`. */
@@ -46,7 +60,8 @@ export function describeKey(key: ByteString): string {
   return escapeControls(toText(key) ?? key.replace(/[^ -~]/g, hex))
 }
 
-function describeValue(value: ByteString, from = 0): string {
+/** Quotes the start of a value, or gives the size of a binary one. */
+export function describeValue(value: ByteString, from = 0): string {
   const text = toText(value)
   if (text === undefined) return `(binary, ${counted(value.length, 'byte')})`
   return quote(from > 0 ? `...${text.slice(from)}` : text)

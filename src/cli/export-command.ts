@@ -12,6 +12,7 @@ import { withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
 import { counted, drained, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
+import { pointOf, revisionOf } from './request-flags.js'
 import type { CommandProcess } from './serve.js'
 import { readPrefix, type TransferStore } from './stored-entries.js'
 
@@ -25,10 +26,14 @@ export async function runExport(command: Subcommand, process: CommandProcess): P
   if (flags.has(format === 'json' ? 'yaml' : 'json')) {
     throw configurationError('export: choose either JSON or YAML')
   }
+  const point = pointOf(command, 'at')
   try {
-    await withStore(command, process, (store) => write(store, operands[0] ?? '', format, process))
+    await withStore(command, process, async (store) =>
+      write(store, operands[0] ?? '', await revisionOf(store, point), format, process),
+    )
   } catch (error) {
-    if (!hasCode(error, 'compacted')) throw error
+    // With --at, running it again would not help.
+    if (point !== undefined || !hasCode(error, 'compacted')) throw error
     const message = 'the export is incomplete because its revision was compacted; run it again'
     throw new MetastoreError('compacted', message)
   }
@@ -37,6 +42,7 @@ export async function runExport(command: Subcommand, process: CommandProcess): P
 async function write(
   store: TransferStore,
   prefixText: string,
+  at: number,
   format: ExportFormat,
   { stdout, stderr }: CommandProcess,
 ): Promise<void> {
@@ -46,7 +52,7 @@ async function write(
   const progress = stdout.isTTY ? undefined : new ProgressLine(stderr)
   let [keys, bytes, skipped] = [0, 0, 0]
   try {
-    for await (const { entries, revision } of readPrefix(store, prefix)) {
+    for await (const { entries, revision } of readPrefix(store, prefix, at)) {
       const wanted = entries.filter(({ key }) => isTransferred(key, prefix))
       const start = bytes === 0 ? writer.start(prefix, revision) : ''
       const text = start + wanted.map((entry) => writer.entry(entry)).join('')

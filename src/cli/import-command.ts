@@ -16,9 +16,10 @@ import {
 import { applyImport, limitAdvice } from './apply-import.js'
 import { stopSignal, withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
-import { countChanges, printDiff } from './diff-printing.js'
+import { ChangeCount, printDiff } from './diff-printing.js'
 import { counted, drained, printLine, printProblem } from './printing.js'
 import { ProgressLine } from './progress-line.js'
+import { reasonOf } from './request-flags.js'
 import type { CommandProcess } from './serve.js'
 import { readKeys, readPrefix, type TransferStore } from './stored-entries.js'
 
@@ -43,11 +44,13 @@ class ImportRun {
   readonly #flags: Subcommand['flags']
   readonly #process: CommandProcess
   readonly #limits: TransactionLimits
+  readonly #reason: string | undefined
 
-  constructor({ operands: [path = ''], flags }: Subcommand, process: CommandProcess) {
+  constructor(command: Subcommand, process: CommandProcess) {
     this.progress = new ProgressLine(process.stderr)
-    this.#path = path
-    this.#flags = flags
+    this.#path = command.operands[0] ?? ''
+    this.#flags = command.flags
+    this.#reason = reasonOf(command)
     this.#process = process
     this.#limits = {
       maxOperations: this.#limit('max-txn-ops', defaultTransactionLimits.maxOperations),
@@ -98,7 +101,7 @@ class ImportRun {
           `of at most ${counted(limits.maxOperations, 'operation')} and ${limits.maxBytes} bytes`,
       )
     }
-    let summary = `${countChanges(changes)}, ${plan.unchanged} unchanged`
+    let summary = `${new ChangeCount().add(changes)}, ${plan.unchanged} unchanged`
     if (this.#flags.has('dry-run')) {
       this.progress.clear()
       await printDiff(changes, this.#process)
@@ -107,6 +110,7 @@ class ImportRun {
       const written = await applyImport(store, plan, {
         limits,
         pruned: prefix === undefined ? undefined : { prefix, revision },
+        reason: this.#reason,
         signal: stopSignal(this.#process),
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })

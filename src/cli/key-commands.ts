@@ -1,5 +1,5 @@
-import { prefixRange, toByteString } from '../base/bytes.js'
 import { configurationError } from '../base/errors.js'
+import type { PointInTime } from '../base/point-in-time.js'
 import { quote } from '../base/quoting.js'
 import { type RemoteStore, readPages, Watch } from '../client/index.js'
 import { EventType, type KeyValue, type RangeRequest } from '../wire/index.js'
@@ -7,14 +7,13 @@ import { stopSignal, withStore } from './client-flags.js'
 import type { Subcommand } from './command-definition.js'
 import { jsonOf, KeyOutput } from './key-output.js'
 import { drained, printLine, printProblem } from './printing.js'
+import { countOf, pointOf, rangeOf, reasonOf, revisionOf, selectionOf } from './request-flags.js'
 import type { CommandProcess } from './serve.js'
 
 /** Lets a script tell a missing key from a failure. */
 const notFoundExitCode = 3
 /** Stops an endless input. Servers have their own, usually much lower, limit. */
 const maxInputBytes = 64 * 1024 * 1024
-
-type Selection = { readonly key: Buffer; readonly rangeEnd?: Buffer }
 
 /** Runs `metastore get`. */
 export async function runGet(command: Subcommand, process: CommandProcess): Promise<number> {
@@ -28,8 +27,11 @@ export async function runGet(command: Subcommand, process: CommandProcess): Prom
     await printPrefix(command, process, keysOnly)
     return 0
   }
-  const request = { ...selectionOf(command), revision: countOf(command, 'rev'), keysOnly }
-  const { kvs } = await withStore(command, process, (store) => store.range(request))
+  const request = { ...selectionOf(command), keysOnly }
+  const point = readPointOf(command)
+  const { kvs } = await withStore(command, process, async (store) =>
+    store.range({ ...request, revision: await revisionOf(store, point) }),
+  )
   const [found] = kvs
   if (found === undefined) {
     printProblem(process.stderr, `key ${quote(request.key.toString())} not found`)
@@ -53,9 +55,10 @@ export function runList(command: Subcommand, process: CommandProcess): Promise<v
 /** Runs `metastore put`. */
 export async function runPut(command: Subcommand, process: CommandProcess): Promise<void> {
   const [key = '', text] = command.operands
+  const reason = reasonOf(command)
   const { header } = await withStore(command, process, async (store) => {
     const value = text === undefined ? await readValue(process) : Buffer.from(text)
-    return store.put({ key: Buffer.from(key), value })
+    return store.put({ key: Buffer.from(key), value }, { reason })
   })
   const json = JSON.stringify({ revision: header?.revision })
   printLine(process.stdout, command.flags.has('json') ? json : 'OK')
@@ -66,12 +69,13 @@ export async function runPut(command: Subcommand, process: CommandProcess): Prom
 export async function runDelete(command: Subcommand, process: CommandProcess): Promise<void> {
   const { flags, operands } = command
   const selection = selectionOf(command)
+  const reason = reasonOf(command)
   // An empty prefix is usually an unset shell variable.
   if (operands[0] === '' && !flags.has('all')) {
     throw configurationError('del: an empty prefix deletes every key; add --all to confirm')
   }
   const { deleted, header } = await withStore(command, process, (store) =>
-    store.deleteRange(selection),
+    store.deleteRange(selection, { reason }),
   )
   const json = JSON.stringify({ deleted, revision: header?.revision })
   printLine(process.stdout, flags.has('json') ? json : String(deleted))
@@ -104,12 +108,9 @@ export function runWatch(command: Subcommand, process: CommandProcess): Promise<
 function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boolean) {
   const { flags } = command
   const output = new KeyOutput(process.stdout)
-  // A JSON array with one element per line. Each line waits for the next, which decides its comma.
-  let held: string | undefined
   const print = (keyValue: KeyValue): void => {
     if (flags.has('json')) {
-      output.line(held === undefined ? '[' : `${held},`)
-      held = JSON.stringify(jsonOf(keyValue, !keysOnly))
+      output.element(jsonOf(keyValue, !keysOnly))
       return
     }
     if (!flags.has('print-value-only')) output.line(keyValue.key)
@@ -121,8 +122,7 @@ function printPrefix(command: Subcommand, process: CommandProcess, keysOnly: boo
       output.flush()
       await drained(process.stdout)
     }
-    if (held !== undefined) output.line(held)
-    if (flags.has('json')) output.line(held === undefined ? '[]' : ']')
+    if (flags.has('json')) output.endArray()
     output.flush()
     await drained(process.stdout)
   })
@@ -136,7 +136,7 @@ async function* pagesOf(
   let remaining = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const read = (request: Partial<RangeRequest>) =>
     store.range({ ...request, keysOnly, limit: Math.min(request.limit ?? 0, remaining) })
-  const options = { revision: countOf(command, 'rev') }
+  const options = { revision: await revisionOf(store, readPointOf(command)) }
   for await (const { kvs } of readPages(read, rangeOf(command.operands[0] ?? ''), options)) {
     yield kvs
     remaining -= kvs.length
@@ -144,21 +144,12 @@ async function* pagesOf(
   }
 }
 
-function selectionOf({ path, operands: [key = ''], flags }: Subcommand): Selection {
-  if (flags.has('prefix')) return rangeOf(key)
-  if (key === '') throw configurationError(`${path.join(' ')}: missing key`)
-  return { key: Buffer.from(key) }
-}
-
-function rangeOf(prefix: string): Required<Selection> {
-  return prefixRange(toByteString(Buffer.from(prefix)))
-}
-
-/** Returns a flag's number, or 0 if it is absent. */
-function countOf({ flags }: Subcommand, name: string): number {
-  const text = flags.get(name) ?? '0'
-  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text)
-  throw configurationError(`--${name}: must be a non-negative integer, not ${quote(text)}`)
+/** Returns what `--at` or `--rev` selects. */
+function readPointOf(command: Subcommand): PointInTime {
+  if (command.flags.has('at') && command.flags.has('rev')) {
+    throw configurationError('--at: cannot be combined with --rev')
+  }
+  return pointOf(command, 'at') ?? { revision: countOf(command, 'rev') }
 }
 
 async function readValue({ stdin, stderr }: CommandProcess): Promise<Buffer> {

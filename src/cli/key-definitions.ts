@@ -1,10 +1,17 @@
-import { type CommandDefinition, clientFlags, flag } from './command-definition.js'
+import {
+  atFlag,
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  reasonFlag,
+} from './command-definition.js'
 
 const handlers = () => import('./key-commands.js')
 const prefix = flag('--prefix', 'Select all keys that start with the given key')
 const json = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')
 const pageFlags = [
   flag('--rev <number>', 'Read at this revision (default: the latest)'),
+  atFlag,
   flag('--limit <number>', 'Maximum number of keys (default: all)'),
 ]
 
@@ -34,7 +41,7 @@ export const keyCommands: readonly CommandDefinition[] = [
       ['<key>', 'Key', 'not-empty'],
       ['[value]', 'Value; put -- before one that starts with a dash'],
     ],
-    flags: [flag('--json', 'Print the new revision as JSON'), ...clientFlags],
+    flags: [flag('--json', 'Print the new revision as JSON'), reasonFlag, ...clientFlags],
     load: async () => (await handlers()).runPut,
   },
   {
@@ -45,6 +52,7 @@ export const keyCommands: readonly CommandDefinition[] = [
       prefix,
       flag('--all', 'Allow an empty prefix, which deletes every key'),
       flag('--json', 'Print the number of deleted keys and the revision as JSON'),
+      reasonFlag,
       ...clientFlags,
     ],
     load: async () => (await handlers()).runDelete,

@@ -9,6 +9,8 @@ const newline = Buffer.from('\n')
 export class KeyOutput {
   readonly #output: { write(data: Buffer): unknown; readonly isTTY?: boolean }
   #parts: Buffer[] = []
+  /** The last array element, which waits for the next to decide its comma. */
+  #held: string | undefined
 
   constructor(output: { write(data: Buffer): unknown; readonly isTTY?: boolean }) {
     this.#output = output
@@ -17,6 +19,17 @@ export class KeyOutput {
   line(data: Buffer | string): void {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data
     this.#parts.push(this.#output.isTTY ? Buffer.from(readable(bytes)) : bytes, newline)
+  }
+
+  /** Adds to a JSON array with one element per line. */
+  element(value: unknown): void {
+    this.line(this.#held === undefined ? '[' : `${this.#held},`)
+    this.#held = JSON.stringify(value)
+  }
+
+  endArray(): void {
+    if (this.#held !== undefined) this.line(this.#held)
+    this.line(this.#held === undefined ? '[]' : ']')
   }
 
   /** Prints a value that is the whole output, so a terminal can show its line breaks. */

@@ -12,12 +12,13 @@ export interface StoredPage {
   readonly revision: number
 }
 
-/** Yields at least one page, all at one revision. */
+/** Yields at least one page, all at one revision: by default the latest. */
 export async function* readPrefix(
   store: TransferStore,
   prefix: ByteString,
+  at = 0,
 ): AsyncGenerator<StoredPage, void> {
-  const pages = readPages((request) => store.range(request), prefixRange(prefix))
+  const pages = readPages((request) => store.range(request), prefixRange(prefix), { revision: at })
   for await (const { kvs, revision } of pages) yield { entries: kvs.map(entryOf), revision }
 }
 
@@ -41,6 +42,6 @@ export async function* readKeys(
   }
 }
 
-function entryOf({ key, value, modRevision, lease }: KeyValue): StoredEntry {
+export function entryOf({ key, value, modRevision, lease }: KeyValue): StoredEntry {
   return { key: toByteString(key), value: toByteString(value), modRevision, isLeased: lease !== 0n }
 }

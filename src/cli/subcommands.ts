@@ -1,5 +1,6 @@
 import { Option } from 'commander'
 import { type CommandDefinition, clientFlags, connectionFlags, flag } from './command-definition.js'
+import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
 import { serverFlags } from './server-flags.js'
 import { topicCommands, topicName } from './topic-verbs.js'
@@ -112,6 +113,7 @@ const version: CommandDefinition = { name: 'version', summary: 'Print the versio
 /** Every top-level command, in the order of the help. */
 export const subcommands: readonly CommandDefinition[] = [
   ...keyCommands,
+  ...historyCommands,
   ...transferCommands,
   status,
   snapshot,

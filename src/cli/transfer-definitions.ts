@@ -1,4 +1,10 @@
-import { type CommandDefinition, clientFlags, flag } from './command-definition.js'
+import {
+  atFlag,
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  reasonFlag,
+} from './command-definition.js'
 
 export const transferCommands: readonly CommandDefinition[] = [
   {
@@ -7,6 +13,7 @@ export const transferCommands: readonly CommandDefinition[] = [
     details: 'Reads one revision. Binary keys and values are written as base64.',
     operands: [['<prefix>', 'Key prefix; "" selects all keys']],
     flags: [
+      atFlag,
       flag('--format <name>', 'Output format: json or yaml (default: json)'),
       flag('--yaml', 'Same as --format yaml'),
       flag('--json', 'Same as --format json').hideHelp(),
@@ -26,6 +33,7 @@ export const transferCommands: readonly CommandDefinition[] = [
       flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
       flag('--dry-run', 'Print the changes without making them'),
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
+      reasonFlag,
       flag('--format <name>', 'Input format: json, yaml or env (default: detected)'),
       flag('--max-txn-ops <number>', "The server's limit on operations (default: 128)"),
       flag('--max-request-bytes <number>', "The server's limit on request size (default: 1572864)"),

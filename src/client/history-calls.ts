@@ -41,7 +41,7 @@ export const historyMethods = {
 
 /** @throws MetastoreError `unimplemented` if the server has no History service */
 export async function callHistory<Request, Response>(
-  { rpc }: ClientConnection,
+  { rpc }: Pick<ClientConnection, 'rpc'>,
   method: Method<Request, Response>,
   request: Partial<Request>,
   { signal, reason }: Pick<RpcOptions, 'signal' | 'reason'>,
@@ -80,7 +80,7 @@ export function parsePoint(
 
 /** Only a time needs a request, so reads at a revision keep their order and work with etcd. */
 export function revisionOf(
-  connection: ClientConnection,
+  connection: Pick<ClientConnection, 'rpc'>,
   point: ParsedPoint,
   { signal }: ClientCallOptions,
 ): number | Promise<number> {

@@ -19,7 +19,7 @@ export type {
   RollbackOptions,
   RollbackResult,
 } from './history.js'
-export { historyMethods, type PointInTime } from './history-calls.js'
+export { callHistory, historyMethods, type PointInTime, revisionOf } from './history-calls.js'
 export type { Lease, LeaseOptions } from './lease.js'
 export type { LiveEvents, LiveMap, LiveOptions } from './live.js'
 export type { LiveChange } from './live-copy.js'

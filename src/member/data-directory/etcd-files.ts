@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { shellWord } from '../../base/quoting.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 
 /** Marks a directory that metastore shares with the etcd files that it was imported from. */
@@ -47,8 +48,4 @@ export function migrationAdvice(configuration: MemberConfiguration, dataDirector
     `shut etcd down cleanly, and start with ${folders.map(shellWord).join(' ')} after running: ` +
     `metastore snapshot restore ${words.map(shellWord).join(' ')}`
   )
-}
-
-function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }

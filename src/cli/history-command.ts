@@ -1,0 +1,127 @@
+import { toByteString } from '../base/bytes.js'
+import { configurationError } from '../base/errors.js'
+import { formatLocalTime } from '../base/point-in-time.js'
+import { escapeControls } from '../base/quoting.js'
+import { callHistory, historyMethods, type RemoteStore } from '../client/index.js'
+import {
+  type Event,
+  EventType,
+  ListHistoryRequest,
+  type ListHistoryResponse,
+  RevisionInfo,
+  RevisionKind,
+} from '../wire/index.js'
+import { withStore } from './client-flags.js'
+import type { Subcommand } from './command-definition.js'
+import { describeKey, describeValue } from './diff-printing.js'
+import { jsonOf, KeyOutput } from './key-output.js'
+import { drained, printProblem } from './printing.js'
+import { countOf, pointOf, selectionOf } from './request-flags.js'
+import type { CommandProcess } from './serve.js'
+
+const pageSize = 1000
+
+const kindNames: Readonly<Record<number, string>> = {
+  [RevisionKind.CLIENT]: 'client',
+  [RevisionKind.PROGRAM]: 'program',
+  [RevisionKind.LEASE_EXPIRY]: 'lease-expiry',
+  [RevisionKind.LEASE_REVOKE]: 'lease-revoke',
+  [RevisionKind.ROLLBACK]: 'rollback',
+  [RevisionKind.INTERNAL]: 'internal',
+}
+
+/** Runs `metastore history`. */
+export function runHistory(command: Subcommand, process: CommandProcess): Promise<void> {
+  const request = requestOf(command)
+  const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
+  const isJson = command.flags.has('json')
+  const output = new KeyOutput(process.stdout)
+  return withStore(command, process, async (store) => {
+    let [printed, lastRevision] = [0, 0]
+    for await (const { events, infos, truncated } of pagesOf(store, request, limit)) {
+      const infoOf = new Map(infos.map((info) => [info.revision, info]))
+      for (const event of events.slice(0, limit - printed)) {
+        const revision = event.kv.modRevision
+        const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
+        if (isJson) output.element(jsonOfChange(event, info))
+        else {
+          if (revision !== lastRevision) output.line(describeRevision(info))
+          output.line(`  ${describeEvent(event)}`)
+        }
+        lastRevision = revision
+        printed++
+      }
+      output.flush()
+      await drained(process.stdout)
+      if (printed >= limit) break
+      if (truncated) {
+        const advice = `metastore diff --since ${lastRevision - 1} --until ${lastRevision} lists all`
+        printProblem(process.stderr, `revision ${lastRevision} has more changes; ${advice}`)
+      }
+    }
+    if (isJson) output.endArray()
+    else if (printed === 0) printProblem(process.stderr, 'no matching changes in the history')
+    output.flush()
+    await drained(process.stdout)
+  })
+}
+
+function requestOf(command: Subcommand): ListHistoryRequest {
+  const author = command.flags.get('author')
+  // To the server, an empty author means all of them.
+  if (author === '') throw configurationError('--author: must not be empty')
+  const request = ListHistoryRequest.create({ ...selectionOf(command), author: author ?? '' })
+  for (const bound of ['since', 'until'] as const) {
+    const point = pointOf(command, bound)
+    if (point === undefined) continue
+    if ('revision' in point) request[`${bound}Revision`] = point.revision
+    else request[`${bound}TimeMs`] = point.timeMs
+  }
+  return request
+}
+
+async function* pagesOf(
+  store: RemoteStore,
+  request: ListHistoryRequest,
+  limit: number,
+): AsyncGenerator<ListHistoryResponse> {
+  let before = 0
+  do {
+    const next = { ...request, before, limit: Math.min(limit, pageSize) }
+    const page = await callHistory({ rpc: store }, historyMethods.list, next, {})
+    yield page
+    before = page.nextBefore
+  } while (before > 0)
+}
+
+/** Names and reasons are quoted, so that neither can pass for another field or line. */
+function describeRevision({ revision, timeMs, author, address, reason, kind }: RevisionInfo) {
+  const quoted = (text: string) => escapeControls(JSON.stringify(text))
+  const fields = [`revision ${revision}`, timeMs > 0 ? formatLocalTime(timeMs) : 'unknown time']
+  if (kind !== RevisionKind.CLIENT && kindNames[kind]) fields.push(kindNames[kind])
+  if (author !== '') fields.push(`by ${quoted(author)}`)
+  else if (kind === RevisionKind.CLIENT) fields.push('anonymous')
+  else if (kind === RevisionKind.UNKNOWN) fields.push('unknown author')
+  if (address !== '') fields.push(`from ${escapeControls(address)}`)
+  if (reason !== '') fields.push(`reason ${quoted(reason)}`)
+  return fields.join('  ')
+}
+
+function describeEvent({ type, kv }: Event): string {
+  const key = describeKey(toByteString(kv.key))
+  if (type !== EventType.PUT) return `del ${key}`
+  return `put ${key} = ${describeValue(toByteString(kv.value))}`
+}
+
+function jsonOfChange({ type, kv }: Event, info: RevisionInfo): Record<string, unknown> {
+  const isPut = type === EventType.PUT
+  return {
+    type: isPut ? 'put' : 'delete',
+    ...jsonOf(kv, isPut),
+    time: info.timeMs > 0 ? new Date(info.timeMs).toISOString() : undefined,
+    kind: kindNames[info.kind] ?? 'unknown',
+    author: info.author || undefined,
+    address: info.address || undefined,
+    reason: info.reason || undefined,
+  }
+}

@@ -1,0 +1,58 @@
+import { type CommandDefinition, clientFlags, flag, reasonFlag } from './command-definition.js'
+
+const times =
+  'A time is a duration ago (15m, 1h30m, 2d), a local time (2026-03-01 14:30), RFC 3339 or a revision.'
+const prefix = ['<prefix>', 'Key prefix; "" selects all keys'] as const
+const ignoredPrefix = flag('--prefix', 'Has no effect').hideHelp()
+
+/** The commands that show and undo changes. */
+export const historyCommands: readonly CommandDefinition[] = [
+  {
+    name: 'history',
+    summary: 'Print who changed a key or a prefix, when and why',
+    details: `Prints the newest change first, back to the last compaction. ${times}`,
+    operands: [['<key>', 'Key']],
+    flags: [
+      flag('--prefix', 'Select all keys that start with the given key'),
+      flag('--since <time>', 'Print only changes after this time'),
+      flag('--until <time>', 'Print only changes at or before this time'),
+      flag('--author <name>', 'Print only changes by this user or certificate name'),
+      flag('--limit <number>', 'Maximum number of changes (default: all)'),
+      flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64'),
+      ...clientFlags,
+    ],
+    load: async () => (await import('./history-command.js')).runHistory,
+  },
+  {
+    name: 'diff',
+    summary: 'Print how the keys under a prefix differ from an earlier time',
+    details: times,
+    operands: [prefix],
+    flags: [
+      flag('--since <time>', 'The earlier time (required)'),
+      flag('--until <time>', 'The later time (default: now)'),
+      flag('--json', 'Print an array with the entry before and after for each key'),
+      ignoredPrefix,
+      ...clientFlags,
+    ],
+    load: async () => (await import('./diff-command.js')).runDiff,
+  },
+  {
+    name: 'rollback',
+    summary: 'Restore the keys under a prefix to an earlier time',
+    details:
+      'Prints the changes and asks before making them, in one new revision. Skips keys that are ' +
+      `attached to leases, and fails if the prefix changes after the preview. ${times}`,
+    operands: [prefix],
+    flags: [
+      flag('--to <time>', 'The time to restore (required)'),
+      flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+      flag('--dry-run', 'Print the changes without making them'),
+      flag('--all', 'Allow an empty prefix together with --yes'),
+      reasonFlag,
+      ignoredPrefix,
+      ...clientFlags,
+    ],
+    load: async () => (await import('./rollback-command.js')).runRollback,
+  },
+]
