@@ -8,6 +8,7 @@ interface FakeClock {
   /** The functions it replaced in `node:timers`. */
   readonly timersModuleMethods?: readonly { methodName: string; original: unknown }[]
   readonly _queueMicrotask?: (callback: () => void) => void
+  readonly _nextTick?: typeof process.nextTick
 }
 
 function fakeClockOf(timerFunction: object): FakeClock | undefined {
@@ -28,6 +29,8 @@ export const clearInterval: typeof timers.clearInterval = realTimer('clearInterv
 export const setImmediate: typeof timers.setImmediate = realTimer('setImmediate')
 export const queueMicrotask: (callback: () => void) => void =
   fakeClockOf(globalThis.queueMicrotask)?._queueMicrotask ?? globalThis.queueMicrotask
+export const nextTick: typeof process.nextTick =
+  fakeClockOf(process.nextTick)?._nextTick ?? process.nextTick
 
 /** Whether the global timers, which libraries use, are currently fakes. */
 export function areTimersFaked(): boolean {

@@ -1,7 +1,9 @@
 // Must be evaluated before node:http2, which would otherwise capture fake timers.
 import '../base/timers.js'
+import { createRequire } from 'node:module'
 import { runInThisContext } from 'node:vm'
 import type * as grpcJs from '@grpc/grpc-js'
+import { requireWithRealTimers } from './real-timer-require.js'
 
 export type Grpc = typeof grpcJs
 
@@ -14,7 +16,7 @@ export function loadGrpc(): Promise<Grpc> {
 }
 
 async function load(): Promise<Grpc> {
-  return loadInMainContext() ?? (await importWithRequire())
+  return loadInMainContext() ?? loadForVitest() ?? (await importWithRequire())
 }
 
 /**
@@ -25,12 +27,25 @@ function loadInMainContext(): Grpc | undefined {
   const main: typeof globalThis = runInThisContext('globalThis')
   if (main === globalThis) return undefined
   try {
-    const { createRequire } = main.process.getBuiltinModule('node:module')
-    return createRequire(import.meta.url)('@grpc/grpc-js')
+    const mainModule = main.process.getBuiltinModule('node:module')
+    return mainModule.createRequire(import.meta.url)('@grpc/grpc-js')
   } catch {
     // A bundle has the package inside it.
     return undefined
   }
+}
+
+/** Vitest fakes the timers of the main context itself. Returns undefined outside Vitest. */
+function loadForVitest(): Grpc | undefined {
+  if (!('__vitest_worker__' in globalThis)) return undefined
+  let entryPath: string
+  try {
+    entryPath = createRequire(import.meta.url).resolve('@grpc/grpc-js')
+  } catch {
+    // A bundle has the package inside it.
+    return undefined
+  }
+  return requireWithRealTimers(entryPath) as Grpc
 }
 
 /**
