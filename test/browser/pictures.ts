@@ -55,7 +55,7 @@ try {
 /** Captures the README screenshot. Used when no argument is given. */
 async function drawForReadme(browser: Browser, cluster: MetastoreCluster): Promise<void> {
   await addWork(cluster)
-  const options = { viewport: { width: 1120, height: 460 } }
+  const options = { viewport: { width: 1120, height: 560 } }
   await using visitor = await visit(browser, urlOf(cluster, '#/keys'), options)
   const { page } = visitor
   await page.getByRole('treeitem', { name: 'config/' }).click()
@@ -112,8 +112,6 @@ function urlOf({ endpoints }: MetastoreCluster, link: string): string {
 /** Adds sample changes, leases, locks and users. */
 async function addWork(cluster: MetastoreCluster): Promise<void> {
   const { client, store } = await cluster.leader()
-  await client.put('config/web', JSON.stringify({ ...web, workers: 3 }, null, 2))
-  await client.put('config/web', JSON.stringify(web, null, 2))
   await client.delete('features/new-checkout')
   await client.put('sessions/ann', 'here', { ttlSeconds: 1800 })
   for (const [id, name, worker] of [
@@ -126,14 +124,33 @@ async function addWork(cluster: MetastoreCluster): Promise<void> {
     const key = Buffer.from(`${name}/${id.toString(16)}`)
     await store.put({ key, value: Buffer.from(worker), lease: id })
   }
-  const call = (path: string, request: object) =>
-    fetch(urlOf(cluster, `v3/${path}`), { method: 'POST', body: JSON.stringify(request) })
+  const call = (path: string, request: object, headers = {}) =>
+    fetch(urlOf(cluster, `v3/${path}`), { method: 'POST', body: JSON.stringify(request), headers })
   await call('metastore/topics/create', { name: 'orders', partitions: 3, replication_factor: 3 })
   await call('auth/role/add', { name: 'billing' })
   const keys = { key: btoa('services/billing/'), range_end: btoa('services/billing0') }
   await call('auth/role/grant', { name: 'billing', perm: { permType: 'READWRITE', ...keys } })
-  for (const [name, role] of Object.entries({ root: 'root', ann: 'billing' })) {
+  for (const [name, role] of Object.entries({
+    root: 'root',
+    ann: 'billing',
+    mia: 'root',
+    raj: 'root',
+  })) {
     await call('auth/user/add', { name, password: 'secret' })
     await call('auth/user/grant', { user: name, role })
   }
+  // Changes have an author only while authentication is enabled.
+  await call('auth/enable', {})
+  let authorization = ''
+  for (const [name, workers, reason] of [
+    ['raj', 3, 'Handle the holiday traffic'],
+    ['mia', 4, 'Queue is still growing'],
+  ] as const) {
+    const response = await call('auth/authenticate', { name, password: 'secret' })
+    authorization = (await response.json()).token
+    const value = btoa(JSON.stringify({ ...web, workers }, null, 2))
+    const headers = { authorization, 'grpc-metadata-metastore-reason': encodeURIComponent(reason) }
+    await call('kv/put', { key: btoa('config/web'), value }, headers)
+  }
+  await call('auth/disable', {}, { authorization })
 }

@@ -1,3 +1,4 @@
+import { bytesOf, textOf } from './bytes.js'
 import { inPlainWords } from './plain-words.js'
 
 /** A failed request. */
@@ -20,9 +21,19 @@ export class CallError extends Error {
 
 const tokenName = 'metastore.token'
 const userName = 'metastore.user'
+const maxReasonBytes = 1024
 
 /** A JSON client for the server that hosts the web UI. */
 export class Server {
+  #reason = ''
+
+  /** Returns a client whose writes are recorded with `reason`. */
+  withReason(reason: string): Server {
+    const server = new Server()
+    server.#reason = reason
+    return server
+  }
+
   /** The logged-in user, if any. */
   get user(): string | undefined {
     return sessionStorage.getItem(userName) ?? undefined
@@ -67,13 +78,23 @@ export class Server {
 
   async #fetch(path: string, options: RequestInit): Promise<Response> {
     const token = sessionStorage.getItem(tokenName)
+    const headers: Record<string, string> = {}
+    if (token !== null) headers.authorization = token
+    if (this.#reason !== '') headers['grpc-metadata-metastore-reason'] = encodeReason(this.#reason)
     try {
-      return await fetch(path, {
-        ...options,
-        ...(token === null ? {} : { headers: { authorization: token } }),
-      })
+      return await fetch(path, { ...options, headers })
     } catch {
       throw new CallError(0, 'the server is not responding')
     }
   }
+}
+
+/** Checks the length here, because an oversized header would get no readable error. */
+function encodeReason(reason: string): string {
+  const bytes = bytesOf(reason)
+  if (bytes.length > maxReasonBytes) {
+    throw new CallError(3, `the reason is longer than ${maxReasonBytes} bytes`)
+  }
+  // The round trip replaces lone surrogates, which cannot be percent-encoded.
+  return encodeURIComponent(textOf(bytes) ?? '')
 }

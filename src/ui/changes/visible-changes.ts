@@ -1,22 +1,43 @@
-import { toBase64 } from '../base/bytes.js'
+import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { CallError, type Server } from '../base/server.js'
 import { type Changes, readChanges } from '../keys/key-store.js'
 import { readReadable } from '../users/user-store.js'
 
-const allKeys = { key: '\0', end: '\0' }
+/** An empty `end` selects one key, and a zero byte all keys from `key` on. */
+interface Range {
+  readonly key: Bytes
+  readonly end: Bytes
+}
 
-/** Reads recent changes to the keys the user can read. */
-export async function readVisibleChanges(server: Server, request: object): Promise<Changes> {
-  const read = ({ key, end }: typeof allKeys) => {
+/** Reads recent changes to the keys in `folder` that the user can read. */
+export async function readVisibleChanges(
+  server: Server,
+  folder: Bytes,
+  request: object,
+): Promise<Changes> {
+  const wanted = { key: folder, end: fromBase64(prefixRange(folder).range_end) }
+  const read = ({ key, end }: Range) => {
     const range = { key: toBase64(key || '\0'), range_end: toBase64(end) }
     return readChanges(server, { ...request, ...range, keys_only: true, limit: 100 })
   }
   try {
-    return await read(allKeys)
+    return await read(wanted)
   } catch (error) {
     if (!(error instanceof CallError && error.isForbidden) || server.user === undefined) throw error
-    return merged(await Promise.all((await readReadable(server, server.user)).map(read)))
+    const readable = await readReadable(server, server.user)
+    return merged(await Promise.all(readable.flatMap((range) => clip(range, wanted)).map(read)))
   }
+}
+
+/** Returns the part of `range` inside `bounds`, if any. */
+function clip(range: Range, bounds: Range): Range[] {
+  const isBelow = (key: Bytes, end: Bytes) => end === '\0' || key < end
+  if (range.end === '') {
+    return range.key >= bounds.key && isBelow(range.key, bounds.end) ? [range] : []
+  }
+  const key = range.key > bounds.key ? range.key : bounds.key
+  const end = range.end !== '\0' && isBelow(range.end, bounds.end) ? range.end : bounds.end
+  return isBelow(key, end) ? [{ key, end }] : []
 }
 
 /** Merges results back to the oldest revision that all ranges cover. */
@@ -30,6 +51,7 @@ function merged(found: readonly Changes[]): Changes {
   return {
     // Permissions may overlap.
     changes: [...new Map(changes).values()].sort((one, other) => +other.revision - +one.revision),
+    readAt: Math.min(...found.map(({ readAt }) => readAt)),
     nextBefore: end === 0 ? undefined : String(end),
   }
 }

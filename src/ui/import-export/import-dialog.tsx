@@ -3,6 +3,8 @@ import { bytesOf } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
+import type { Server } from '../base/server.js'
+import { ReasonField, useReason } from '../history/reason.js'
 import { describePreview, ImportPreview } from './import-preview.js'
 import { type ImportRequest, type Preview, previewImport, runImport } from './import-steps.js'
 
@@ -20,15 +22,16 @@ export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
     [fields],
   )
   const { preview, summary, problem } = usePreview(request)
+  const reason = useReason()
   // After a failure, new fields start a new preview of what is left.
-  const { running, failure, start } = useImport(() => setFields({ ...fields }))
+  const { running, failure, start } = useImport(reason.server, () => setFields({ ...fields }))
   const count = preview?.changes.length ?? 0
   const isReady = count > 0 && running === undefined
   const waiting = request && problem === undefined ? 'Comparing…' : undefined
   const progress = running && `Importing… ${formatCount(running.applied)} of ${formatCount(count)}`
   return (
     <Dialog title="Import keys" onClose={onClose}>
-      <form class="import" onSubmit={(event) => event.preventDefault()}>
+      <form class="preview" onSubmit={(event) => event.preventDefault()}>
         <ImportFields fields={fields} isDisabled={running !== undefined} onChange={setFields} />
         {[failure, problem].map(
           (text) =>
@@ -41,6 +44,7 @@ export function ImportDialog({ onClose }: { readonly onClose: () => void }) {
         <p role="status">{progress ?? summary ?? waiting}</p>
         {preview !== undefined && <ImportPreview preview={preview} />}
         <div class="actions">
+          <ReasonField reason={reason} />
           <button type="button" onClick={running?.stop ?? closeDialog}>
             {running === undefined ? 'Cancel' : 'Stop'}
           </button>
@@ -129,8 +133,8 @@ function usePreview(request: ImportRequest | undefined): Previewed {
 }
 
 /** An import outlives its dialog, so that Escape does not leave it partly applied. */
-function useImport(onFailure: () => void) {
-  const { server, tell } = useSurroundings()
+function useImport(server: Server, onFailure: () => void) {
+  const { tell } = useSurroundings()
   const [running, setRunning] = useState<{ readonly applied: number; stop(): void }>()
   const [failure, setFailure] = useState<string>()
   const start = async (preview: Preview, button: Element) => {

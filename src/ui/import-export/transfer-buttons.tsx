@@ -2,11 +2,13 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Bytes } from '../base/bytes.js'
 import { useSurroundings } from '../base/hooks.js'
+import { useRestore } from '../history/use-restore.js'
 
-/** Opens the export and import dialogs, which are loaded on demand. */
+/** Opens the export, import and restore dialogs, which are loaded on demand. */
 export function TransferButtons({ folder }: { readonly folder: Bytes }) {
   const { mayEdit, tell } = useSurroundings()
   const [dialog, setDialog] = useState<ComponentChildren>()
+  const restore = useRestore()
   const onClose = () => setDialog(undefined)
   const fail = () => tell('The dialog could not be loaded. Reload the page and try again.')
   const openExport = async () => {
@@ -27,7 +29,13 @@ export function TransferButtons({ folder }: { readonly folder: Bytes }) {
           Import…
         </button>
       )}
+      {mayEdit && (
+        <button type="button" onClick={() => restore.open(folder)}>
+          Restore…
+        </button>
+      )}
       {dialog}
+      {restore.dialog}
     </div>
   )
 }

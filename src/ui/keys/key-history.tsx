@@ -1,27 +1,62 @@
 import { useState } from 'preact/hooks'
 import { type Bytes, shown, textOf, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
-import { useSurroundings } from '../base/hooks.js'
+import { useLoaded, useSurroundings } from '../base/hooks.js'
+import { CallError, type Server } from '../base/server.js'
+import { Authorship } from '../history/authorship.js'
+import { describeNoMatch, FilterFields, useChangeFilter } from '../history/change-filter.js'
+import { type Reason, ReasonField } from '../history/reason.js'
+import { folderOf, useRestore } from '../history/use-restore.js'
 import { languageOf, tidied } from './format.js'
-import { type Change, readChanges, type Version, writeKey } from './key-store.js'
+import { type Change, readChanges, readKey, type Version, writeKey } from './key-store.js'
 import { LazyEditor } from './lazy-editor.js'
-import { useChanges } from './use-changes.js'
+import { type LoadedChanges, useChanges } from './use-changes.js'
 
 export interface KeyHistoryProps {
   readonly name: Bytes
   readonly latest: Version
+  readonly reason: Reason
   readonly onRestored: () => void
 }
 
 /** A key's history, with a diff per change. */
-export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
-  const [chosenRevision, setChosen] = useState<string>()
-  const { changes, nextBefore, isLoaded, error, loadMore } = useChanges(name, (server, before) =>
-    readChanges(server, { key: toBase64(name), before }),
+export function KeyHistory(props: KeyHistoryProps) {
+  const filter = useChangeFilter()
+  const restore = useRestore()
+  const request = { ...filter.request, key: toBase64(props.name) }
+  const loaded = useChanges(JSON.stringify(request), (server, before) =>
+    readChanges(server, { ...request, before }),
   )
+  return (
+    <>
+      <FilterFields filter={filter} />
+      <Timeline
+        {...props}
+        loaded={loaded}
+        isFiltered={filter.isActive}
+        onRestoreFolder={(revision) => restore.open(folderOf([props.name]), revision)}
+      />
+      {restore.dialog}
+    </>
+  )
+}
+
+interface ActionProps extends KeyHistoryProps {
+  readonly onRestoreFolder: (revision: string) => void
+}
+
+interface TimelineProps extends ActionProps {
+  readonly loaded: LoadedChanges
+  readonly isFiltered: boolean
+}
+
+function Timeline({ loaded, isFiltered, ...props }: TimelineProps) {
+  const [chosenRevision, setChosen] = useState<string>()
+  const { changes, nextBefore, isLoaded, error, loadMore } = loaded
   if (error !== undefined) return <p class="hint">{error.message}</p>
   if (!isLoaded) return null
   if (changes.length === 0 && nextBefore === undefined) {
+    if (isFiltered) return <p class="hint">{describeNoMatch(nextBefore)}</p>
     return <p class="hint">No history for this key. It may have been compacted.</p>
   }
   const index = Math.max(
@@ -39,8 +74,10 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
               aria-pressed={change === chosen}
               onClick={() => setChosen(change.revision)}
             >
-              <strong>{describeChange(change)}</strong>
-              <span>{`revision ${formatCount(change.revision)}`}</span>
+              <strong>{`${describeChange(change)} · revision ${formatCount(change.revision)}`}</strong>
+              <span class="authorship">
+                <Authorship info={change.info} />
+              </span>
             </button>
           </li>
         ))}
@@ -54,13 +91,12 @@ export function KeyHistory({ name, latest, onRestored }: KeyHistoryProps) {
       </ol>
       {chosen !== undefined && (
         <ShownChange
-          name={name}
-          latest={latest}
+          {...props}
           change={chosen}
-          before={changes[index + 1]?.put}
-          onRestored={onRestored}
+          previous={isFiltered ? undefined : changes[index + 1]}
         />
       )}
+      {chosen === undefined && <p class="hint">{describeNoMatch(nextBefore)}</p>}
     </div>
   )
 }
@@ -76,22 +112,46 @@ function comparable(version: Version | undefined): string | undefined {
   return text === undefined ? undefined : (tidied(text) ?? text)
 }
 
-interface ShownChangeProps extends KeyHistoryProps {
+interface ShownChangeProps extends ActionProps {
   readonly change: Change
-  readonly before: Version | undefined
+  /** The change just before it, if the list has it. */
+  readonly previous: Change | undefined
+}
+
+const outOfRange = 11
+
+/** Returns the version that a change replaced, unless it has been compacted. */
+async function readReplaced(server: Server, change: Change): Promise<Version | undefined> {
+  try {
+    return await readKey(server, change.key, Number(change.revision) - 1)
+  } catch (error) {
+    if (error instanceof CallError && error.code === outOfRange) return undefined
+    throw error
+  }
 }
 
 /** One change's diff and restore button. */
-function ShownChange({ name, latest, change, before, onRestored }: ShownChangeProps) {
+function ShownChange(props: ShownChangeProps) {
+  const { name, latest, reason, change, previous, onRestored, onRestoreFolder } = props
   const { server, mayEdit, tell } = useSurroundings()
+  const { revision } = change
+  const isListed = previous !== undefined || change.put?.version === '1'
+  const { value: fetched, error } = useLoaded(
+    async () => (isListed ? undefined : { revision, version: await readReplaced(server, change) }),
+    [server, revision, isListed],
+  )
+  if (!isListed && fetched?.revision !== revision) return <p class="hint">{error?.message}</p>
+  const before = isListed ? previous?.put : fetched?.version
   // For a deletion, restore the previous value.
   const restored = change.put ?? before
   const after = comparable(change.put)
   const original = comparable(before)
   const isCurrent = latest.modRevision !== '0' && restored?.value === latest.value
+  const isRestorable = restored !== undefined && !isCurrent
   const restore = async (value: Bytes) => {
     try {
-      const isWritten = await writeKey(server, name, value, latest)
+      const isWritten = await writeKey(reason.server, name, value, latest)
+      if (isWritten) reason.set('')
       tell(isWritten ? 'Restored.' : 'Restore failed: the key was modified by another client.')
     } catch (error) {
       tell(`Restore failed: ${(error as Error).message}`)
@@ -110,11 +170,17 @@ function ShownChange({ name, latest, change, before, onRestored }: ShownChangePr
           language={languageOf(after || original)}
         />
       )}
-      {mayEdit && restored !== undefined && !isCurrent && (
+      {mayEdit && (
         <div class="actions">
-          <button type="button" class="main" onClick={() => restore(restored.value)}>
-            {change.put === undefined ? 'Restore key' : 'Restore this value'}
+          {isRestorable && <ReasonField reason={reason} />}
+          <button type="button" onClick={() => onRestoreFolder(revision)}>
+            Restore folder to this point…
           </button>
+          {isRestorable && (
+            <button type="button" class="main" onClick={() => restore(restored.value)}>
+              {change.put === undefined ? 'Restore key' : 'Restore this value'}
+            </button>
+          )}
         </div>
       )}
     </div>

@@ -4,6 +4,9 @@ import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
+import { Authorship } from '../history/authorship.js'
+import { type Reason, ReasonField, useReason } from '../history/reason.js'
+import { readKeyInfo } from '../history/revision-info.js'
 import { languageOf, tidied } from './format.js'
 import { KeyHistory } from './key-history.js'
 import { absent, deleteKey, readKey, type Version, writeKey } from './key-store.js'
@@ -22,6 +25,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
     error,
     reload,
   } = useLoaded(() => readKey(server, name), [server, name, revision])
+  const reason = useReason()
   return (
     <section class="panel" aria-label={`Key ${shown(name)}`}>
       <header>
@@ -37,16 +41,20 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
             History
           </a>
         </nav>
-        {latest !== undefined && <DeleteButton name={name} latest={latest} onDone={reload} />}
+        {latest !== undefined && (
+          <DeleteButton name={name} latest={latest} reason={reason} onDone={reload} />
+        )}
       </header>
       {error !== undefined && latest === undefined && <p class="hint">{error.message}</p>}
       {latest !== undefined && (
         <>
-          <Facts latest={latest} />
-          {showsHistory && <KeyHistory name={name} latest={latest} onRestored={reload} />}
+          <Facts name={name} latest={latest} />
+          {showsHistory && (
+            <KeyHistory name={name} latest={latest} reason={reason} onRestored={reload} />
+          )}
           {/* Keep the draft while the history is shown. */}
           <div hidden={showsHistory}>
-            <Value name={name} latest={latest} onWritten={reload} />
+            <Value name={name} latest={latest} reason={reason} onWritten={reload} />
           </div>
         </>
       )}
@@ -59,14 +67,17 @@ function withBreaks(name: string) {
   return name.split(/(?<=\/)/).flatMap((part) => [part, <wbr key={part} />])
 }
 
-function Facts({ latest }: { readonly latest: Version }) {
+function Facts({ name, latest }: Omit<ChangeProps, 'reason'>) {
+  const { server } = useSurroundings()
+  const { value: info } = useLoaded(() => readKeyInfo(server, name), [server, name, latest])
   if (latest.modRevision === '0') return <p class="quiet facts">This key does not exist.</p>
   return (
     <p class="quiet facts">
       <span>{formatBytes(latest.value.length)}</span>
       <span>version {formatCount(latest.version)}</span>
-      <span>modified at revision {formatCount(latest.modRevision)}</span>
       {latest.lease !== '0' && <span>lease {formatId(latest.lease)}</span>}
+      <span>modified at revision {formatCount(latest.modRevision)}</span>
+      {info?.revision === latest.modRevision && <Authorship info={info} />}
     </p>
   )
 }
@@ -74,14 +85,16 @@ function Facts({ latest }: { readonly latest: Version }) {
 interface ChangeProps {
   readonly name: Bytes
   readonly latest: Version
+  readonly reason: Reason
 }
 
-function DeleteButton({ name, latest, onDone }: ChangeProps & { onDone(): void }) {
+function DeleteButton({ name, latest, reason, onDone }: ChangeProps & { onDone(): void }) {
   const { server, mayEdit, tell } = useSurroundings()
   if (!mayEdit || latest.modRevision === '0') return null
   const run = async () => {
     try {
-      if (await deleteKey(server, name, latest)) {
+      if (await deleteKey(reason.server, name, latest)) {
+        reason.set('')
         tell(`Deleted ${shown(name)}.`, async () => {
           const isBack = await writeKey(server, name, latest.value, absent)
           if (!isBack) tell('Undo failed: the key was re-created by another client.')
@@ -101,16 +114,17 @@ function DeleteButton({ name, latest, onDone }: ChangeProps & { onDone(): void }
 }
 
 /** The value editor. Drafts survive concurrent changes to the key. */
-function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void }) {
-  const { server, mayEdit, tell } = useSurroundings()
+function Value({ name, latest, reason, onWritten }: ChangeProps & { onWritten(): void }) {
+  const { mayEdit, tell } = useSurroundings()
   const current = textOf(latest.value)
   const [draft, setDraft] = useDraft(latest, current)
-  if (current === undefined) return <Binary value={latest.value} />
+  if (current === undefined) return <Binary value={latest.value} reason={reason} />
   const text = draft?.text ?? current
   const isOvertaken = draft !== undefined && draft.seen.modRevision !== latest.modRevision
   const save = async (seen: Version) => {
     try {
-      if (await writeKey(server, name, bytesOf(text), seen)) {
+      if (await writeKey(reason.server, name, bytesOf(text), seen)) {
+        reason.set('')
         setDraft(undefined)
         tell('Saved.')
       }
@@ -125,6 +139,7 @@ function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void })
         name={name}
         theirs={current}
         mine={text}
+        reason={reason}
         isGone={latest.modRevision === '0'}
         onKeepMine={() => save(latest)}
         onTakeTheirs={() => setDraft(undefined)}
@@ -145,6 +160,7 @@ function Value({ name, latest, onWritten }: ChangeProps & { onWritten(): void })
       />
       {mayEdit && (
         <div class="actions">
+          <ReasonField reason={reason} label={isNew ? 'Reason' : 'Reason for saving or deleting'} />
           {tidy !== undefined && <Action title="Format" run={() => change(tidy)} />}
           {draft !== undefined && <Action title="Discard" run={() => setDraft(undefined)} />}
           {(draft !== undefined || isNew) && (
@@ -195,12 +211,21 @@ interface OvertakenProps {
   readonly theirs: string
   readonly mine: string
   readonly isGone: boolean
+  readonly reason: Reason
   onKeepMine(): void
   onTakeTheirs(): void
 }
 
 /** Resolves an edit conflict. */
-function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: OvertakenProps) {
+function Overtaken({
+  name,
+  theirs,
+  mine,
+  isGone,
+  reason,
+  onKeepMine,
+  onTakeTheirs,
+}: OvertakenProps) {
   return (
     <div class="value overtaken">
       <p role="alert">
@@ -214,6 +239,7 @@ function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: Ove
         language={languageOf(mine)}
       />
       <div class="actions">
+        <ReasonField reason={reason} />
         <Action title="Discard my changes" run={onTakeTheirs} />
         <Action title="Overwrite" isMain run={onKeepMine} />
       </div>
@@ -224,7 +250,8 @@ function Overtaken({ name, theirs, mine, isGone, onKeepMine, onTakeTheirs }: Ove
 const shownBytes = 4096
 
 /** A hex dump of a binary value. */
-function Binary({ value }: { readonly value: Bytes }) {
+function Binary({ value, reason }: { readonly value: Bytes; readonly reason: Reason }) {
+  const { mayEdit } = useSurroundings()
   const lines = value.slice(0, shownBytes).match(/.{1,16}/gs) ?? []
   const numbers = (line: string) =>
     [...line].map((unit) => unit.charCodeAt(0).toString(16).padStart(2, '0')).join(' ')
@@ -237,6 +264,11 @@ function Binary({ value }: { readonly value: Bytes }) {
       </pre>
       {value.length > shownBytes && (
         <p class="hint">{`Showing the first ${formatBytes(shownBytes)} of ${formatBytes(value.length)}.`}</p>
+      )}
+      {mayEdit && (
+        <div class="actions">
+          <ReasonField reason={reason} label="Reason for deleting" />
+        </div>
       )}
     </div>
   )

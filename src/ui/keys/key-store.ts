@@ -1,6 +1,7 @@
 import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
-import type { KeyValue, RangeResponse } from '../base/messages.js'
+import type { Header, KeyValue, RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
+import type { RevisionInfo } from '../history/revision-info.js'
 
 /** A current or past version of a key. */
 export interface Version {
@@ -37,12 +38,15 @@ export interface Change {
   readonly revision: string
   /** Undefined if the key was deleted. */
   readonly put: Version | undefined
+  readonly info: RevisionInfo | undefined
   /** This is the last listed change of a revision that has too many to list. */
   readonly endsTruncatedRevision: boolean
 }
 
 export interface Changes {
   readonly changes: readonly Change[]
+  /** The store's revision when they were read. */
+  readonly readAt: number
   /** Cursor for older changes, if any remain. */
   readonly nextBefore: string | undefined
 }
@@ -50,25 +54,32 @@ export interface Changes {
 /** Returns changes, newest first. */
 export async function readChanges(server: Server, request: object): Promise<Changes> {
   const {
+    header,
     events = [],
+    infos = [],
     next_before,
     truncated = false,
   } = await server.call<{
+    header: Header
+    infos?: RevisionInfo[]
     events?: { type?: string; kv: KeyValue }[]
     next_before?: string
     truncated?: boolean
-  }>('metastore/keys/changes', request)
+  }>('metastore/history/list', request)
+  const infoAt = new Map(infos.map((info) => [info.revision, info]))
   const changes = events.map(({ type, kv }, at) => ({
     key: fromBase64(kv.key),
     revision: kv.mod_revision,
     put: type === 'DELETE' ? undefined : versionOf(kv),
+    info: infoAt.get(kv.mod_revision),
     endsTruncatedRevision: truncated && at === events.length - 1,
   }))
-  return { changes, nextBefore: next_before }
+  return { changes, readAt: Number(header.revision), nextBefore: next_before }
 }
 
-export async function readKey(server: Server, key: Bytes): Promise<Version> {
-  const { kvs } = await server.call<RangeResponse>('kv/range', { key: toBase64(key) })
+/** Reads the current version, or the one at `revision`. */
+export async function readKey(server: Server, key: Bytes, revision = 0): Promise<Version> {
+  const { kvs } = await server.call<RangeResponse>('kv/range', { key: toBase64(key), revision })
   return versionOf(kvs?.[0])
 }
 

@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
-import type { Change, Changes } from './key-store.js'
+import type { Changes } from './key-store.js'
 
 export interface LoadedChanges extends Changes {
   readonly isLoaded: boolean
@@ -10,7 +10,7 @@ export interface LoadedChanges extends Changes {
   readonly loadMore: () => void
 }
 
-const nothing: Changes = { changes: [], nextBefore: undefined }
+const nothing: Changes = { changes: [], readAt: 0, nextBefore: undefined }
 
 /** Reads the latest changes, or those before a revision, newest first. */
 export type ReadChanges = (server: Server, before: string | undefined) => Promise<Changes>
@@ -36,7 +36,10 @@ export function useChanges(name: string, read: ReadChanges): LoadedChanges {
     if (known?.nextBefore === undefined) return
     read(server, known.nextBefore).then(
       ({ changes, nextBefore }) =>
-        setState({ name, found: { changes: [...known.changes, ...changes], nextBefore } }),
+        setState({
+          name,
+          found: { ...known, changes: [...known.changes, ...changes], nextBefore },
+        }),
       fail,
     )
   }, [server, name, known])
@@ -45,12 +48,9 @@ export function useChanges(name: string, read: ReadChanges): LoadedChanges {
 
 /** Drops the known changes if there is a gap before the newest ones. */
 function joined(newest: Changes, known: Changes): Changes {
-  if (newest.nextBefore === undefined) return newest
-  const isNew = ({ revision }: Change) => BigInt(revision) >= BigInt(newest.nextBefore ?? 0)
-  const isJoined = known.changes.some(isNew)
-  if (!isJoined) return newest
-  const rest = known.changes.filter((change) => !isNew(change))
-  return rest.length === 0
-    ? newest
-    : { changes: [...newest.changes, ...rest], nextBefore: known.nextBefore }
+  const oldest = Number(newest.nextBefore ?? 0)
+  const reachesFurther = Number(known.nextBefore ?? 0) < oldest
+  if (!reachesFurther || known.readAt + 1 < oldest) return newest
+  const rest = known.changes.filter(({ revision }) => Number(revision) < oldest)
+  return { ...newest, changes: [...newest.changes, ...rest], nextBefore: known.nextBefore }
 }

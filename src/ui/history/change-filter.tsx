@@ -1,0 +1,79 @@
+import type { ComponentChildren } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
+import { parsePointInTime } from '../../base/point-in-time.js'
+import { useSettled } from '../base/hooks.js'
+import { TextField } from './text-field.js'
+
+interface Fields {
+  readonly since: string
+  readonly until: string
+  readonly author: string
+}
+
+export interface ChangeFilter {
+  readonly fields: Fields
+  readonly setFields: (fields: Fields) => void
+  /** The valid fields, as part of a history request. */
+  readonly request: object
+  readonly isActive: boolean
+  readonly problems: readonly string[]
+}
+
+/** A duration such as `15m` counts back from the last edit, so the list does not slide. */
+export function useChangeFilter(): ChangeFilter {
+  const [fields, setFields] = useState<Fields>({ since: '', until: '', author: '' })
+  const settled = useSettled(fields)
+  const parsed = useMemo(() => parseFields(settled, Date.now()), [settled])
+  return { ...parsed, fields, setFields }
+}
+
+function parseFields(fields: Fields, nowMs: number) {
+  const request: Record<string, string | number> = {}
+  const problems: string[] = []
+  if (fields.author !== '') request.author = fields.author
+  for (const bound of ['since', 'until'] as const) {
+    if (fields[bound].trim() === '') continue
+    try {
+      const point = parsePointInTime(fields[bound], nowMs)
+      if ('revision' in point) request[`${bound}_revision`] = point.revision
+      else request[`${bound}_time_ms`] = point.timeMs
+    } catch (error) {
+      problems.push(`"${bound}" is ignored: ${(error as Error).message}.`)
+    }
+  }
+  return { request, problems, isActive: Object.keys(request).length > 0 }
+}
+
+export interface FilterFieldsProps {
+  readonly filter: ChangeFilter
+  /** Further fields, which come first. */
+  readonly children?: ComponentChildren
+}
+
+export function FilterFields({ filter, children }: FilterFieldsProps) {
+  const { fields, setFields, problems } = filter
+  const field = (name: keyof Fields, label: string, placeholder: string) => (
+    <TextField
+      label={label}
+      placeholder={placeholder}
+      value={fields[name]}
+      onChange={(value) => setFields({ ...fields, [name]: value })}
+    />
+  )
+  return (
+    <fieldset class="filters" aria-label="Filters">
+      {children}
+      {field('since', 'Since', '15m, 2d or a date')}
+      {field('until', 'Until', 'now')}
+      {field('author', 'Author', 'anyone')}
+      <p class="failure" aria-live="polite">
+        {problems.join(' ')}
+      </p>
+    </fieldset>
+  )
+}
+
+/** The server scans a limited number of revisions per request, so older ones may still match. */
+export function describeNoMatch(nextBefore: string | undefined): string {
+  return nextBefore === undefined ? 'No changes match.' : 'No recent changes match.'
+}

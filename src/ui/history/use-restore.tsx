@@ -1,0 +1,37 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Bytes } from '../base/bytes.js'
+import { useSurroundings } from '../base/hooks.js'
+
+export interface RestoreOpener {
+  /** Render this outside any list that updates, so that it stays open. */
+  readonly dialog: ComponentChildren
+  readonly open: (folder: Bytes, point?: string) => void
+}
+
+/** Opens the restore dialog, which is loaded on demand. */
+export function useRestore(): RestoreOpener {
+  const { tell } = useSurroundings()
+  const [dialog, setDialog] = useState<ComponentChildren>()
+  const open = (folder: Bytes, point = '') =>
+    import('./restore-dialog.js').then(
+      ({ RestoreDialog }) =>
+        setDialog(
+          <RestoreDialog folder={folder} point={point} onClose={() => setDialog(undefined)} />,
+        ),
+      () => tell('The dialog could not be loaded. Reload the page and try again.'),
+    )
+  return { dialog, open }
+}
+
+/** The deepest folder that holds all `keys`, or else their common prefix. */
+export function folderOf([first = '', ...others]: readonly Bytes[]): Bytes {
+  let length = first.length
+  for (const key of others) {
+    let same = 0
+    while (same < length && key[same] === first[same]) same++
+    length = same
+  }
+  const prefix = first.slice(0, length)
+  return prefix.slice(0, prefix.lastIndexOf('/') + 1) || prefix
+}

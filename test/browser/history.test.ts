@@ -1,0 +1,142 @@
+import type { Browser, Locator, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { ServedMember } from '../support/served-member.js'
+import { turnOnAuth } from '../support/users.js'
+import { launchBrowser, serveKeys, visit } from './browser.js'
+
+const reason = '<img src=x onerror=alert(1)><b>Größe 100% %41 + 変更 🙂'
+
+let browser: Browser
+
+beforeAll(async () => {
+  browser = await launchBrowser()
+})
+
+afterAll(async () => {
+  await browser?.close()
+})
+
+function put({ member }: ServedMember, key: string, value: string, lease = 0n) {
+  return member.store.put({ key: Buffer.from(key), value: Buffer.from(value), lease })
+}
+
+async function stored({ member }: ServedMember): Promise<Record<string, string>> {
+  const { kvs } = await member.store.range({ key: Buffer.of(0), rangeEnd: Buffer.of(0) })
+  return Object.fromEntries(kvs.map(({ key, value }) => [String(key), String(value)]))
+}
+
+function revision(page: Page, number: number): Locator {
+  return page.getByRole('group', { name: `Revision ${number}`, exact: true })
+}
+
+async function logIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel('User').fill(user)
+  await page.getByLabel('Password').fill(password)
+  await page.getByRole('button', { name: 'Log in' }).click()
+}
+
+test('restores a folder after a second preview, skips leased keys, and undoes it', async () => {
+  await using served = await serveKeys({ 'app/port': '80', 'app/gone': 'dear' })
+  const { store } = served.member
+  await put(served, 'app/port', '81')
+  await store.deleteRange({ key: Buffer.from('app/gone') })
+  await put(served, 'apple', 'outside')
+  await store.leaseGrant({ id: 7n, ttl: 600 })
+  await put(served, 'app/session', 'alive', 7n)
+  await using visitor = await visit(browser, `${served.url}/#/changes`)
+  const { page } = visitor
+  await revision(page, 3).getByRole('button', { name: 'Restore to this point' }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByText('app/ back to revision 3: 1 to add · 1 to change · 0 to delete').waitFor()
+  expect(await dialog.locator('.skipped').innerText()).toMatch(/^1 key .* skipped\s+app\/session$/)
+  await dialog.getByRole('option', { name: 'change app/port' }).click()
+  await dialog.getByRole('deletion').getByText('81').waitFor()
+
+  await put(served, 'app/late', 'unseen')
+  const broken = await stored(served)
+  await dialog.getByLabel('Reason').fill(reason)
+  await dialog.getByRole('button', { name: 'Restore 2 keys' }).click()
+  await dialog.getByRole('alert').getByText('Restore failed').waitFor()
+  await dialog.getByRole('option', { name: 'delete app/late' }).waitFor()
+  expect(await stored(served)).toEqual(broken)
+
+  await dialog.getByRole('button', { name: 'Restore 3 keys' }).click()
+  await page.getByText('Restored 3 keys to revision 3. Skipped 1 leased key.').waitFor()
+  expect(await stored(served)).toEqual({
+    'app/port': '80',
+    'app/gone': 'dear',
+    'app/session': 'alive',
+    apple: 'outside',
+  })
+  await revision(page, 9).getByText('rollback').waitFor()
+  expect(await revision(page, 9).locator('.reason').innerText()).toBe(reason)
+  expect(await revision(page, 9).getByRole('link').count()).toBe(3)
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await page.getByText('Restore undone.').waitFor()
+  expect(await stored(served)).toEqual(broken)
+})
+
+test('shows reasons as text, filters by author and time, and shows addresses only to root', async () => {
+  await using served = await serveKeys({ 'a/1': 'first', 'b/1': 'for others' })
+  await put(served, 'a/1', 'second')
+  await turnOnAuth(served.member.store)
+  await using visitor = await visit(browser, `${served.url}/#/keys/a%2F1`)
+  const { page } = visitor
+  await logIn(page, 'ann', 'hers')
+  await page.getByRole('textbox', { name: 'Value of a/1' }).fill('third')
+  await page.getByLabel('Reason').fill('é'.repeat(513))
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText('Save failed: the reason is longer than 1024 bytes').waitFor()
+  await page.getByLabel('Reason').fill(reason)
+  await page.getByRole('button', { name: 'Save' }).click()
+  const facts = page.locator('.facts')
+  await facts.getByText(reason, { exact: true }).waitFor()
+  expect(await facts.innerText()).toMatch(/revision 5\s+[\d-]{10} [\d:]{8}\s+ann\s+<img/)
+  expect(await page.getByLabel('Reason').inputValue()).toBe('')
+  await page.getByLabel('Reason').fill('obsolete')
+  await page.getByRole('button', { name: 'Delete' }).click()
+
+  await page.getByRole('link', { name: 'History' }).click()
+  await page.getByLabel('Author').fill('ann')
+  const listed = page.getByRole('list', { name: 'Key history' }).getByRole('button')
+  await expect.poll(() => listed.locator('.reason').allInnerTexts()).toEqual(['obsolete', reason])
+  await expect.poll(() => listed.count()).toBe(2)
+  await listed.last().click()
+  // The diff is against the previous version, although the filter hides it.
+  await page.getByRole('deletion').getByText('second').waitFor()
+  expect(await page.locator('img, b').count()).toBe(0)
+
+  await page.getByRole('link', { name: 'Changes' }).click()
+  await revision(page, 5).getByText(reason).waitFor()
+  expect(await page.locator('main').innerText()).not.toMatch(/127\.0\.0\.1|b\/1/)
+  await page.getByLabel('Folder').fill('a/')
+  await page.getByLabel('Since').fill('4')
+  await expect.poll(() => page.locator('.changes li').count()).toBe(2)
+  await page.getByLabel('Until').fill('1d')
+  await page.getByText('No changes match.').waitFor()
+  await page.getByLabel('Until').fill('noon')
+  await page.getByText('invalid time "noon"').waitFor()
+
+  await page.getByRole('button', { name: 'Log out' }).click()
+  await logIn(page, 'root', 'secret')
+  await revision(page, 5).getByText('127.0.0.1').waitFor()
+})
+
+test('marks unrecorded revisions, and offers no restore in read-only mode', async () => {
+  await using served = await serveKeys({ old: 'value' })
+  await using visitor = await visit(browser, served.url)
+  const { page } = visitor
+  // What the server returns for a revision that an earlier release wrote.
+  await page.route('**/history/list', async (route) => {
+    const json = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...json, infos: [{ revision: '2' }] } })
+  })
+  await page.getByRole('link', { name: 'Changes' }).click()
+  await revision(page, 2).getByText('time and author unknown').waitFor()
+  await page.getByRole('button', { name: 'Editing' }).click()
+  await page.getByRole('button', { name: 'Restore' }).waitFor({ state: 'detached' })
+  await page.getByRole('link', { name: 'Created old' }).click()
+  await page.getByRole('textbox', { name: 'Diff of old' }).waitFor()
+  expect(await page.getByRole('button', { name: 'Restore' }).count()).toBe(0)
+  expect(await page.getByLabel('Reason').count()).toBe(0)
+})
