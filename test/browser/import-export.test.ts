@@ -75,9 +75,12 @@ test.each(['json', 'yaml'])('a folder survives a %s export in read-only mode', a
   await page.getByRole('button', { name: 'Read-only' }).click()
   const { dialog, choose } = await openImport(page, `${format}/`)
   await choose(download.suggestedFilename(), file)
+  await dialog.getByLabel('Reason').fill(`copy as ${format}`)
   await dialog.getByRole('button', { name: 'Apply 41 changes' }).click()
   await page.getByText('Imported 41 changes.').waitFor()
   expect(await stored(format)).toEqual(await stored('data/in'))
+  await page.getByRole('link', { name: 'Changes' }).click()
+  await page.getByText(`copy as ${format}`).waitFor()
 })
 
 test('an import names a bad line, previews, detects conflicts and prunes', async () => {

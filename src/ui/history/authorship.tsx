@@ -1,5 +1,5 @@
 import { formatLocalTime } from '../../base/point-in-time.js'
-import { bytesOf, shown } from '../base/bytes.js'
+import { escapeControls } from '../../base/quoting.js'
 import type { RevisionInfo } from './revision-info.js'
 
 const causes: Readonly<Record<string, string>> = {
@@ -39,5 +39,5 @@ function Time({ timeMs }: { readonly timeMs: number }) {
 
 /** Isolated, so that right-to-left text cannot reorder its neighbours. */
 function UserText({ kind, text }: { readonly kind: string; readonly text: string }) {
-  return <bdi class={kind}>{shown(bytesOf(text))}</bdi>
+  return <bdi class={kind}>{escapeControls(text)}</bdi>
 }
