@@ -67,6 +67,8 @@ const mayImport: Record<string, readonly string[]> = {
   cli: ['member', 'transfer', 'api/grpc', 'topics/backup', 'client', 'wire'],
   ui: ['transfer'],
 }
+/** Files that use nothing from Node, so the web UI may import them too. */
+const portable = ['src/base/point-in-time.ts', 'src/base/quoting.ts']
 const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer']
 const impureNames = [
   'Date',
@@ -91,6 +93,7 @@ describe('the source tree', () => {
       if (module === undefined) return []
       const allowed = [...(module === 'ui' ? [] : ['base']), ...(mayImport[module] ?? [])]
       return source.imports
+        .filter(({ from = '' }) => !portable.includes(from))
         .map(({ from }) => moduleOf(from ?? ''))
         .filter((other) => other !== undefined && other !== module && !allowed.includes(other))
         .map((other) => `${source.path} imports ${other}`)
