@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import * as services from '../../../src/api/grpc/generated/services.js'
+import type { Caller } from '../../../src/base/caller.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import { LeaderKey, RangeResponse } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -10,6 +11,11 @@ const { KvService, WatchService, LeaseService, MaintenanceService, ClusterServic
 const methods = [KvService, WatchService, LeaseService, MaintenanceService, ClusterService].flatMap(
   (service): MethodDescriptor<never, unknown>[] => Object.values(service),
 )
+
+/** Leaves out the address and other revision info. */
+function identityOf(caller: Caller | undefined) {
+  return caller && { user: caller.user, bypassesAuth: caller.bypassesAuth }
+}
 
 test.each(methods)('$path passes the caller to the store', async (method) => {
   await using member = await serveMember()
@@ -23,7 +29,9 @@ test.each(methods)('$path passes the caller to the store', async (method) => {
   })
   const asksNothing =
     stream.ended?.code === 'UNIMPLEMENTED' || method.path === MaintenanceService.status.path
-  expect(callers().map(({ caller }) => caller)).toEqual(asksNothing ? [] : [{ user: undefined }])
+  expect(callers().map(({ caller }) => identityOf(caller))).toEqual(
+    asksNothing ? [] : [{ user: undefined }],
+  )
 })
 
 const { LockService, ElectionService } = services
@@ -37,5 +45,5 @@ test.each(recipes)('$path accesses the store as the caller', async (method) => {
   const stream = client.open(method)
   stream.send({ name: key, key, value: key, lease: 1n, leader: LeaderKey.create({ key }) } as never)
   await waitFor('the store is asked', () => store.calls.length > 0)
-  expect(store.calls[0]?.options.caller).toEqual({ user: undefined })
+  expect(identityOf(store.calls[0]?.options.caller)).toEqual({ user: undefined })
 })

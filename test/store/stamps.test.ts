@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest'
+import { anonymous } from '../../src/base/caller.js'
+import { thisRelease } from '../../src/store/mvcc/index.js'
+import { openMemberStore } from '../support/member-store.js'
+import { bytes } from '../support/requests.js'
+import { turnOnAuth } from '../support/users.js'
+import { idOf, type Store, StoreCluster } from './store-cluster.js'
+
+const key = bytes('a')
+const epochMs = Date.UTC(2026, 0)
+const yearMs = 365 * 86_400_000
+
+async function putInfo(store: Store, options?: Parameters<Store['put']>[1]) {
+  await store.put({ key }, options)
+  return (await store.history.info({ keys: [key] })).infos[0]
+}
+
+function publish(cluster: StoreCluster, store: Store): Promise<void> {
+  const id = idOf(store)
+  return cluster.wait(store.publish({ id, name: `m${id}`, peerUrls: [], clientUrls: [] }))
+}
+
+test('recording starts once every member is known to support it', async () => {
+  await using cluster = await StoreCluster.start()
+  const store = await cluster.leader()
+  const times: (number | undefined)[] = []
+  for (const id of cluster.others(store)) {
+    times.push((await cluster.wait(putInfo(store)))?.timeMs)
+    await publish(cluster, cluster.store(id))
+  }
+  expect(times).toEqual([0, 0])
+  expect((await cluster.wait(putInfo(store)))?.timeMs).toBeGreaterThan(epochMs)
+})
+
+test('an older member keeps recording off, and keeps applying writes', async () => {
+  const older = { ...thisRelease, version: '0.2.1' }
+  await using cluster = await StoreCluster.start((id) => (id === 3n ? { release: older } : {}))
+  for (const store of cluster.all()) await publish(cluster, store)
+  for (const store of cluster.all()) expect((await cluster.wait(putInfo(store)))?.timeMs).toBe(0)
+  expect(cluster.fatal).toEqual([])
+})
+
+test('a leader whose clock is a year ahead records the time of its peers, in write order', async () => {
+  let wrongId = 0n
+  const dateOf = (id: bigint): number => epochMs + (id === wrongId ? yearMs : 0)
+  await using cluster = await StoreCluster.start((id) => ({
+    wallClocks: { ownMs: () => dateOf(id), peerMs: async (peerId) => dateOf(peerId) },
+  }))
+  for (const store of cluster.all()) await publish(cluster, store)
+  const leader = await cluster.leader()
+  wrongId = idOf(leader)
+  const puts = await cluster.wait(Promise.all([1, 2, 3].map(() => leader.put({ key }))))
+  expect(puts.map(({ header }) => header?.revision)).toEqual([2, 3, 4])
+  const { timeMs = 0 } = (await cluster.wait(putInfo(leader))) ?? {}
+  expect(Math.abs(timeMs - epochMs)).toBeLessThan(1000)
+})
+
+test('a single member records its first write, and holds the time when its clock is set back', async () => {
+  let dateMs = epochMs + yearMs
+  const stalls: number[] = []
+  const store = await openMemberStore({
+    wallClocks: { ownMs: () => dateMs },
+    onTimeStalled: (aheadMs) => stalls.push(aheadMs),
+    onBackgroundError: () => {},
+  })
+  await using _ = { [Symbol.asyncDispose]: () => store.close() }
+  expect((await putInfo(store))?.timeMs).toBe(epochMs + yearMs)
+  dateMs = epochMs
+  await putInfo(store)
+  expect((await putInfo(store))?.timeMs).toBe(epochMs + yearMs)
+  expect(stalls).toEqual([yearMs])
+})
+
+test('a write that is retried after a permission change keeps its address and reason', async () => {
+  const store = await openMemberStore({ onBackgroundError: () => {} })
+  await using _ = { [Symbol.asyncDispose]: () => store.close() }
+  await turnOnAuth(store)
+  const ann = { ...anonymous, user: 'ann' }
+  // The change is applied between the proposal and its application.
+  const changed = store.auth.change({ roleAdd: { name: 'b' } })
+  const caller = { ...ann, refresh: () => ann, address: '::1', reason: 'why' }
+  const expected = { author: 'ann', address: '::1', reason: 'why' }
+  expect(await putInfo(store, { caller })).toMatchObject(expected)
+  await changed
+})
+
+test('the stamp does not count against the request size limit', async () => {
+  const limits = { maxTxnOperations: 128, maxRequestBytes: 100 }
+  const store = await openMemberStore({ limits, onBackgroundError: () => {} })
+  await using _ = { [Symbol.asyncDispose]: () => store.close() }
+  const put = (size: number) =>
+    store.put({ key, value: Buffer.alloc(size) }, { reason: 'r'.repeat(1024) })
+  await put(80)
+  await expect(put(81)).rejects.toMatchObject({ code: 'request-too-large' })
+})
