@@ -3,7 +3,7 @@ import { MetastoreError } from './errors.js'
 /** Request metadata with the reason for a write, as percent-encoded UTF-8. */
 export const reasonHeader = 'metastore-reason'
 /** The reason as UTF-8 in binary metadata. Takes precedence over {@link reasonHeader}. */
-export const binaryReasonHeader = 'metastore-reason-bin'
+const binaryReasonHeader = 'metastore-reason-bin'
 
 export const maxReasonBytes = 1024
 
