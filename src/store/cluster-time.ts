@@ -7,6 +7,8 @@ const toleranceMs = 1000
 const refreshAfterMs = 5000
 /** After this long, the next write waits for new readings. */
 const expireAfterMs = 30_000
+/** The same while too few clocks have been read to tell which one is wrong. */
+const expireDisputedAfterMs = 3000
 /** Bounds both that wait and the error of a reading. */
 const readingTimeoutMs = 500
 
@@ -56,6 +58,8 @@ export class ClusterTime {
   /** Set while writes wait for {@link #reading}, so that later ones do not overtake them. */
   #isAwaited = false
   #isSkewed = false
+  /** Set if no second clock confirms the agreed time, and some peer has never been read. */
+  #isDisputed = false
 
   constructor(parts: ClusterTimeParts) {
     this.#parts = parts
@@ -69,7 +73,8 @@ export class ClusterTime {
     const nowMs = clock.nowMs()
     const ageMs = nowMs - this.#readAtMs
     const wasSet = Math.abs(wallClocks.ownMs() - nowMs - this.#ownOffsetMs) > toleranceMs
-    this.#isAwaited = wasSet || ageMs > expireAfterMs || this.#peerOffsets.size === 0
+    const maxAgeMs = this.#isDisputed ? expireDisputedAfterMs : expireAfterMs
+    this.#isAwaited = wasSet || ageMs > maxAgeMs || this.#peerOffsets.size === 0
     if (this.#isAwaited || ageMs > refreshAfterMs) this.#reading ??= this.#read()
     return this.#isAwaited ? this.#reading : undefined
   }
@@ -142,7 +147,12 @@ export class ClusterTime {
   #agree(): void {
     const { clock, wallClocks } = this.#parts
     this.#ownOffsetMs = wallClocks.ownMs() - clock.nowMs()
-    this.#agreedOffsetMs = agreedTime(this.#ownOffsetMs, [...this.#peerOffsets.values()])
+    const offsets = [...this.#peerOffsets.values()]
+    this.#agreedOffsetMs = agreedTime(this.#ownOffsetMs, offsets)
+    const agreeing = [this.#ownOffsetMs, ...offsets].filter(
+      (offsetMs) => Math.abs(offsetMs - this.#agreedOffsetMs) <= toleranceMs,
+    )
+    this.#isDisputed = offsets.length < this.#peers.length && agreeing.length < 2
   }
 
   #reportSkew(): void {

@@ -99,6 +99,15 @@ describe('ClusterTime', () => {
     expect(await stampErrorMs()).toBe(0)
   })
 
+  test('asks a missing peer again soon when the only other clock is behind', async () => {
+    const errorsMs: Parameters<typeof start>[0] = [0, -yearMs, 'down']
+    const { clock, stampErrorMs } = start(errorsMs)
+    expect(await stampErrorMs()).toBe(-yearMs)
+    errorsMs[2] = 0
+    await clock.advance(3001)
+    expect(await stampErrorMs()).toBe(0)
+  })
+
   test('does not delay steady writes, and reads each peer every five seconds', async () => {
     const { clock, time, seen } = start([0, 0, 0])
     await time.ready()
