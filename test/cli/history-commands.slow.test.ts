@@ -82,7 +82,8 @@ test('get, ls, export and diff read at a time or a revision', async () => {
         '1 added, 1 changed, 1 deleted (revision 3 to 6)\n',
     )
   }
-  expect((await run('get a/port --at 15m')).out).toBe('81')
+  const agoMs = Date.now() - Date.parse(between)
+  expect((await run(`get a/port --at ${agoMs}ms`)).out).toBe('80')
   expect(await json('diff a/ --since 3 --until 4')).toMatchObject([
     { before: { key: 'a/port', value: '80' }, after: { value: '81' } },
   ])

@@ -15,6 +15,7 @@ describe('clusters of one, three and five members under faults', () => {
     watchEvents: 0,
     leases: 0,
     denied: 0,
+    infos: 0,
   }
 
   const all = Array.from({ length: seeds }, (_, at) => firstSeed + at)
@@ -29,6 +30,7 @@ describe('clusters of one, three and five members under faults', () => {
     seen.watchEvents += counts.watchEvents
     seen.leases += counts.leasesExpired
     seen.denied += counts.denied
+    seen.infos += counts.infosChecked
   })
 
   // An idle cluster would satisfy every invariant trivially.
@@ -40,6 +42,7 @@ describe('clusters of one, three and five members under faults', () => {
     expect(seen.watchEvents).toBeGreaterThan(seeds * 20)
     expect(seen.leases).toBeGreaterThan(seeds)
     expect(seen.denied).toBeGreaterThan(seeds * 5)
+    expect(seen.infos).toBeGreaterThan(seeds * 20)
   })
 })
 
@@ -55,4 +58,20 @@ test('a member that loses its disk is replaced under faults, backups are saved, 
   expect(counts.membersChanged).toBe(1)
   expect(counts.backups).toBeGreaterThan(0)
   expect(counts.hashesCompared).toBeGreaterThan(0)
+})
+
+test('members agree on revision info and rollbacks across an upgrade, although a clock is ten years ahead', async () => {
+  const scenario = {
+    usesHistory: true,
+    mixedVersions: true,
+    upgradesToHistory: true,
+    changesMembers: false,
+    faults: ['crash'] as const,
+    faultIntervalMs: 500,
+    wrongClock: { member: 'm1', fromMs: 0, offsetMs: 10 * 365 * 86_400_000 },
+  }
+  const { failure, counts } = await runSeed(firstSeed, { members: 3, scenario })
+  expect(failure).toBeUndefined()
+  expect(counts.infosChecked).toBeGreaterThan(20)
+  expect(counts.rollbacks).toBeGreaterThan(0)
 })

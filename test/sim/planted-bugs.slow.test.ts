@@ -30,6 +30,8 @@ const soonFound = [
   'a removed member keeps running',
   'promoted without data',
   'unknown entry skipped',
+  'time taken on apply',
+  'wrong clock trusted',
 ]
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 

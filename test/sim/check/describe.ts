@@ -91,3 +91,11 @@ export function txnAnswer({ header, succeeded, responses }: TxnResponse): string
   })
   return describeTxn(header?.revision ?? 0, succeeded, answers)
 }
+
+export function describeRollback(
+  revision: number,
+  counts: Record<'restored' | 'recreated' | 'deleted' | 'skipped', number>,
+): string {
+  const { restored, recreated, deleted, skipped } = counts
+  return `at ${revision} restored ${restored}, re-created ${recreated}, deleted ${deleted}, skipped ${skipped}`
+}

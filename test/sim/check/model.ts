@@ -6,9 +6,16 @@ import {
   type DeleteRangeRequest,
   type PutRequest,
   type RequestOp,
+  type RollbackRequest,
   type TxnRequest,
 } from '../../../src/wire/index.js'
-import { describeDeleted, describePut, describeRange, describeTxn } from './describe.js'
+import {
+  describeDeleted,
+  describePut,
+  describeRange,
+  describeRollback,
+  describeTxn,
+} from './describe.js'
 import { containsOf, type ModelEvent, type ModelRange, type ModelValue } from './model-values.js'
 import { changeRules, noRules, type Rules, rejectionOf } from './permissions.js'
 
@@ -20,6 +27,8 @@ export interface ModelState {
   /** The granted TTLs, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>
   readonly rules: Rules
+  /** The state at the previous revision. */
+  readonly earlier?: ModelState | undefined
 }
 
 export const emptyState: ModelState = {
@@ -54,6 +63,7 @@ export function execute(state: ModelState, command: Command): ModelResult {
     return work.end(describeDeleted(work.revision, deleted.length, prevKv ? deleted : []))
   }
   if (command.txn !== undefined) return work.txn(command.txn)
+  if (command.rollback !== undefined) return work.rollBack(command.rollback)
   if (command.leaseGrant !== undefined) {
     const { id, ttl } = command.leaseGrant
     if (state.leases.has(id)) return refused(state, 'lease-exists')
@@ -109,14 +119,15 @@ class Work {
 
   end(answer: string): ModelResult {
     const { before, values, leases, events, revision } = this
-    return { state: { ...before, values, leases, revision }, answer, events }
+    const earlier = events.length > 0 ? before : before.earlier
+    return { state: { ...before, values, leases, revision, earlier }, answer, events }
   }
 
   mayPut({ lease }: PutRequest): boolean {
     return lease === 0n || this.leases.has(lease)
   }
 
-  put(request: PutRequest): ModelValue | undefined {
+  put(request: Pick<PutRequest, 'key' | 'value' | 'lease'>): ModelValue | undefined {
     const key = request.key.toString('latin1')
     const old = this.values.get(key)
     const modRevision = this.before.revision + 1
@@ -149,6 +160,30 @@ class Work {
     leases.delete(id)
     this.leases = leases
     return this.end('revoked')
+  }
+
+  rollBack({ key, rangeEnd, targetRevision }: RollbackRequest): ModelResult {
+    const { before } = this
+    if (targetRevision < before.compacted) return refused(before, 'compacted')
+    if (targetRevision > before.revision) return refused(before, 'future-revision')
+    let target = before
+    while (target.revision > targetRevision && target.earlier) target = target.earlier
+    const asked = { key: key.toString('latin1'), rangeEnd: rangeEnd.toString('latin1') }
+    const counts = { restored: 0, recreated: 0, deleted: 0, skipped: 0 }
+    for (const either of valuesIn(new Map([...target.values, ...before.values]), asked)) {
+      const [then, now] = [target.values.get(either.key), before.values.get(either.key)]
+      if (then?.value === now?.value && then?.lease === now?.lease) continue
+      if (then?.lease || now?.lease) counts.skipped++
+      else if (then === undefined) {
+        counts.deleted++
+        this.remove(either)
+      } else {
+        counts[now === undefined ? 'recreated' : 'restored']++
+        const [name, value] = [Buffer.from(then.key, 'latin1'), Buffer.from(then.value, 'latin1')]
+        this.put({ key: name, value, lease: 0n })
+      }
+    }
+    return this.end(describeRollback(this.revision, counts))
   }
 
   txn({ compare, success, failure }: TxnRequest): ModelResult {

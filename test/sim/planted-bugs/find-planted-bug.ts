@@ -1,5 +1,6 @@
 import { runSeed } from '../run/run-seed.js'
 import { authBugs } from './auth-bugs.js'
+import { historyBugs } from './history-bugs.js'
 import { leaseBugs } from './lease-bugs.js'
 import { memberBugs } from './member-bugs.js'
 import { nodeBugs } from './node-bugs.js'
@@ -18,6 +19,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...leaseBugs,
   ...shutdownBugs,
   ...scanBugs,
+  ...historyBugs,
 ]
 
 /** The default scenario avoids denied and rejected requests, which would not expose most bugs. */
@@ -32,6 +34,8 @@ const plainScenario = {
   writesBackups: false,
   disturbsBootstrap: false,
   shutdownGraceMs: undefined,
+  usesHistory: false,
+  wrongClock: undefined,
 }
 
 interface Found {

@@ -10,6 +10,7 @@ import { AppliedLog } from '../check/applied-log.js'
 import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'
 import { RaftChecker } from '../check/raft-checker.js'
+import { RevisionInfoChecker } from '../check/revision-info-checker.js'
 import { checkStrictSerializability } from '../check/strict-serializability.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { processGroupId } from '../world/endpoint.js'
@@ -19,6 +20,7 @@ import { Client } from './client.js'
 import { ClientWorld } from './client-world.js'
 import { DiskLoss } from './disk-loss.js'
 import { DiskStalls } from './disk-stalls.js'
+import { Historian } from './historian.js'
 import { initialIdOf, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
@@ -54,6 +56,9 @@ export interface RunCounts {
   readonly membersChanged: number
   readonly hashesCompared: number
   readonly backups: number
+  readonly infosChecked: number
+  /** Rollbacks that created a revision. */
+  readonly rollbacks: number
   readonly simulatedMs: number
 }
 
@@ -68,6 +73,7 @@ export class ClusterRun {
   private readonly appliedLog: AppliedLog
   private readonly history: History
   private readonly leases: LeaseChecker
+  private readonly infos: RevisionInfoChecker
   private readonly members: SimulatedMember[] = []
   private readonly roster: Roster
   private readonly watchers: Watcher[] = []
@@ -95,7 +101,11 @@ export class ClusterRun {
     const { network } = this
     this.raft = new RaftChecker(scenario.members.map(initialIdOf))
     this.leases = new LeaseChecker(nowMs, scenario.driftPerThousand)
-    this.appliedLog = new AppliedLog(nowMs, (applied) => this.leases.happened(applied))
+    this.infos = new RevisionInfoChecker(scenario.driftPerThousand)
+    this.appliedLog = new AppliedLog(nowMs, (applied) => {
+      this.leases.happened(applied)
+      this.infos.happened(applied)
+    })
     this.history = new History(this.appliedLog)
     const { members, history, appliedLog, leases } = this
     const shared = { scenario, clock, random, network, members, note, broken }
@@ -152,6 +162,9 @@ export class ClusterRun {
       membersChanged: this.world.membersChanged,
       hashesCompared: this.hashesCompared,
       backups: this.roster.all.reduce((sum, { backupsSaved }) => sum + backupsSaved, 0),
+      infosChecked: this.infos.checked,
+      rollbacks: this.appliedLog.commands.filter(({ command, wrote }) => command.rollback && wrote)
+        .length,
       simulatedMs: Math.round(this.clock.nowMs()),
     }
   }
@@ -172,6 +185,7 @@ export class ClusterRun {
       this.begin(watcher.live())
     }
     if (scenario.stallsDisks) this.beginAsking(new DiskStalls(world))
+    if (scenario.usesHistory) this.beginAsking(new Historian(world, this.infos))
     nemesis.begin()
     await this.pass(scenario.faultPhaseMs)
   }
@@ -189,6 +203,7 @@ export class ClusterRun {
       leases,
       scenario,
       roster,
+      audit: () => new Historian(this.world, this.infos).audit(),
       clientsEnded: () => this.clients === 0,
       note: (text) => this.trace.add(text),
       broken: (error) => this.break(error),

@@ -16,6 +16,7 @@ import type { LogLine } from '../world/recording-logger.js'
 import { clusterToken, flagsOf, type Scenario } from './scenario.js'
 
 const restartDelayMs = 300
+const releaseBeforeHistory: Release = { ...oldRelease, version: '0.2.1' }
 
 export interface MemberContext extends World {
   readonly scenario: Scenario
@@ -66,6 +67,8 @@ export class SimulatedMember {
   /** Flags in addition to the scenario's. */
   flags: readonly string[] = []
   backupsSaved = 0
+  /** Whether the latest process runs a release without revision info. */
+  predatesHistory = false
   readonly #world: MemberContext
   /** The position among the initial members, or -1 for an added member. */
   readonly #position: number
@@ -119,10 +122,13 @@ export class SimulatedMember {
       ...(isInitial ? this.flags : ['--initial-cluster-state=existing']),
     ]
     note(`${this.name} starts`)
+    this.predatesHistory = this.#release() === releaseBeforeHistory
     const sign = this.#position % 2 === 0 ? -1 : 1
+    const drift = (sign * scenario.driftPerThousand) / 1000
     this.machine.start(flags, {
       tuning: this.#tuning(),
-      clockRate: 1 + (sign * scenario.driftPerThousand) / 1000,
+      clockRate: 1 + drift,
+      dateOffsetMs: () => drift * this.#world.clock.nowMs() + this.#clockErrorMs(),
       nextTurn: scenario.pausesAmidRequests ? (process) => this.#slowTurn(process) : undefined,
     })
   }
@@ -161,6 +167,12 @@ export class SimulatedMember {
     this.disk.note = (line) => this.#world.note(`${this.name} ${line.replace(/\w+\.part$/, '')}`)
   }
 
+  #clockErrorMs(): number {
+    const { wrongClock, members, changesMembers } = this.#world.scenario
+    if (wrongClock?.member !== this.name || members.length < 3 || changesMembers) return 0
+    return this.#world.clock.nowMs() >= wrongClock.fromMs ? wrongClock.offsetMs : 0
+  }
+
   #tuning(): MemberTuning {
     const { segmentBytes, snapshotThresholdBytes, requestTimeoutMs } = this.#world.scenario
     return {
@@ -174,8 +186,10 @@ export class SimulatedMember {
 
   /** The nth initial member is upgraded at its nth restart. */
   #release(): Release | undefined {
-    if (!this.#world.scenario.mixedVersions) return undefined
-    return this.isRolledBack || this.machine.lives <= this.#position ? oldRelease : newRelease
+    const { mixedVersions, upgradesToHistory } = this.#world.scenario
+    if (!mixedVersions) return undefined
+    if (!this.isRolledBack && this.machine.lives > this.#position) return newRelease
+    return upgradesToHistory ? releaseBeforeHistory : oldRelease
   }
 
   /**

@@ -30,6 +30,8 @@ interface RecoveryContext {
   readonly appliedLog: AppliedLog
   readonly history: History
   readonly leases: LeaseChecker
+  /** Checks the revision info of the converged cluster. */
+  readonly audit: () => Promise<void>
   readonly clientsEnded: () => boolean
   readonly note: (text: string) => void
   readonly broken: (error: unknown) => void
@@ -61,6 +63,7 @@ export class RecoveryCheck {
     const seeAll = () => watchers.every((watcher) => watcher.upToDate)
     await this.reach('watchers see everything', seeAll, quietWithinMs)
     await this.compare()
+    await this.complete(this.world.audit())
     for (const member of members) await this.complete(member.close())
   }
 

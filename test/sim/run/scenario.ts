@@ -105,6 +105,21 @@ export interface Scenario {
   readonly waitForLeaderMs: number
   /** Whether faults begin before the initial members have bootstrapped. */
   readonly disturbsBootstrap: boolean
+  /** Whether a client reads revision info and makes rollbacks during the faults. */
+  readonly usesHistory: boolean
+  /** With mixed versions, whether the older release is one without revision info. */
+  readonly upgradesToHistory: boolean
+  /**
+   * An initial member whose wall clock jumps and stays wrong. Ignored unless the cluster keeps three
+   * or more members, because the others could not outvote it.
+   */
+  readonly wrongClock: WrongClock | undefined
+}
+
+interface WrongClock {
+  readonly member: string
+  readonly fromMs: number
+  readonly offsetMs: number
 }
 
 export const electionTimeoutMs = 1000
@@ -188,6 +203,9 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     writesBackups: random.below(4) === 0,
     waitForLeaderMs: random.below(4) === 0 ? 5000 : 1,
     disturbsBootstrap: random.below(8) === 0,
+    usesHistory: seededRandom(seed ^ 0x4157).below(2) === 0,
+    upgradesToHistory: seededRandom(seed ^ 0x0307).below(2) === 0,
+    wrongClock: drawWrongClock(seed, count),
   }
 }
 
@@ -195,6 +213,17 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
 function drawShutdownGraceMs(seed: number): number | undefined {
   const random = seededRandom(seed ^ 0x6ace)
   return either(random, undefined, random.below(either(random, 20, 700)))
+}
+
+function drawWrongClock(seed: number, memberCount: number): WrongClock | undefined {
+  const random = seededRandom(seed ^ 0xc10c)
+  const offsetMs = either(random, 1, -1) * either(random, 60_000, 10 * 365 * 86_400_000)
+  const member = `m${1 + random.below(memberCount)}`
+  return either(random, undefined, {
+    member,
+    fromMs: either(random, 0, random.below(8000)),
+    offsetMs,
+  })
 }
 
 function drawConditions(random: Random): NetworkConditions {

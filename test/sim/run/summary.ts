@@ -45,7 +45,7 @@ export class Summary {
         `${sum('revisions')} revisions, ${sum('watchEvents')} events watched, ${sum('hashesCompared')} hashes compared`,
         `${sum('elections')} elections, ${sum('lives')} member starts, ${sum('snapshots')} snapshots sent`,
         `${sum('leasesExpired')} leases expired, ${sum('denied')} requests denied, ${sum('membersChanged')} membership changes`,
-        `${sum('backups')} backups saved`,
+        `${sum('backups')} backups saved, ${sum('infosChecked')} revision infos checked, ${sum('rollbacks')} rollbacks`,
         '',
       ].join('\n'),
     )

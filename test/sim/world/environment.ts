@@ -45,6 +45,8 @@ export interface EnvironmentOptions {
   readonly logger: Logger
   readonly onPeers: (peers: SimulatedPeers) => void
   readonly onPort: (port: ClientPort) => void
+  /** Returns how far the wall clock is ahead of the true time. */
+  readonly dateOffsetMs?: (() => number) | undefined
   /** Replaces the process's `nextTurn`. */
   readonly nextTurn?: (() => Promise<void>) | undefined
 }
@@ -63,11 +65,12 @@ export function simulatedEnvironment(
   }
 }
 
-function memberClock({ clock }: World, { process, nextTurn }: EnvironmentOptions): MemberClock {
+function memberClock({ clock }: World, options: EnvironmentOptions): MemberClock {
+  const { process, nextTurn, dateOffsetMs } = options
   return {
     nowMs: () => process.nowMs(),
     schedule: (delayMs, callback) => process.schedule(delayMs, callback),
-    dateMs: () => startDateMs + Math.floor(clock.nowMs()),
+    dateMs: () => startDateMs + Math.floor(clock.nowMs() + (dateOffsetMs?.() ?? 0)),
     defer: process.defer,
     nextTurn: nextTurn ?? process.nextTurn,
   }

@@ -59,6 +59,8 @@ export interface StartOptions {
   readonly tuning?: MemberTuning | undefined
   /** The speed of the process's clock. Default: 1. */
   readonly clockRate?: number
+  /** Returns how far the wall clock is ahead of the true time. */
+  readonly dateOffsetMs?: () => number
   readonly nextTurn?: ((process: SimulatedProcess) => Promise<void>) | undefined
 }
 
@@ -153,6 +155,7 @@ export class SimulatedMachine {
       process,
       disk: this.disk,
       logger: recordingLogger((line) => process.alive && this.#events.onLog(line)),
+      dateOffsetMs: options.dateOffsetMs,
       nextTurn: nextTurn && (() => nextTurn(process)),
       onPeers: (peers) => {
         this.peers = peers

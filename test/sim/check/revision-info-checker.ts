@@ -1,0 +1,78 @@
+import { type Command, type RevisionInfo, RevisionKind } from '../../../src/wire/index.js'
+import { startDateMs } from '../world/environment.js'
+import type { AppliedCommand } from './applied-log.js'
+import { assert } from './violation.js'
+
+/** How far a time may be from the true time, in addition to the drift of the clocks. */
+const toleranceMs = 3000
+
+/** Checks the revision info that members return against the log, each other and the true time. */
+export class RevisionInfoChecker {
+  /** The number of infos with a time that were checked. */
+  checked = 0
+  readonly #driftPerThousand: number
+  /** The command that created each revision. */
+  readonly #origins = new Map<number, AppliedCommand>()
+  /** The first info that any member returned for each revision. */
+  readonly #seen = new Map<number, { member: string; info: RevisionInfo }>()
+
+  constructor(driftPerThousand: number) {
+    this.#driftPerThousand = driftPerThousand
+  }
+
+  happened(applied: AppliedCommand): void {
+    if (applied.wrote) this.#origins.set(applied.revision, applied)
+  }
+
+  returned(member: string, info: RevisionInfo): void {
+    const { revision, timeMs } = info
+    const origin = this.#origins.get(revision)
+    assert(origin !== undefined, `${member} has info for revision ${revision}, which is not logged`)
+    const first = this.#seen.get(revision) ?? { member, info }
+    this.#seen.set(revision, first)
+    const [found, known] = [JSON.stringify(info), JSON.stringify(first.info)]
+    assert(found === known, `${member} has the info ${found}, but ${first.member} had ${known}`)
+    const { author = '', address = '', reason = '' } = origin.command.stamp ?? {}
+    const expected = JSON.stringify({
+      ...info,
+      author,
+      address,
+      reason,
+      kind: kindOf(origin.command),
+    })
+    assert(found === expected, `${member} has the info ${found}, expected ${expected}`)
+    const aheadMs = timeMs - (startDateMs + origin.atMs)
+    const early = `the time of revision ${revision} is ${aheadMs} ms in the future`
+    assert(aheadMs <= this.#allowedMs(origin.atMs), early)
+    if (timeMs > 0) this.checked++
+  }
+
+  /** Checks a write that was requested at `calledMs` of simulated time in a healthy cluster. */
+  checkCurrent({ revision, timeMs }: RevisionInfo, calledMs: number): void {
+    const behindMs = startDateMs + calledMs - timeMs
+    const late = `the time of revision ${revision} is ${behindMs} ms in the past`
+    assert(behindMs <= this.#allowedMs(calledMs), late)
+  }
+
+  checkOrder(): void {
+    let latestMs = 0
+    for (const [revision, { info }] of [...this.#seen].sort(([left], [right]) => left - right)) {
+      if (info.kind === RevisionKind.UNKNOWN) continue
+      assert(info.timeMs >= latestMs, `time goes backwards at revision ${revision}`)
+      latestMs = info.timeMs
+    }
+  }
+
+  #allowedMs(atMs: number): number {
+    return toleranceMs + (atMs * this.#driftPerThousand) / 1000
+  }
+}
+
+function kindOf({ stamp, header, rollback, leaseRevoke }: Command): RevisionKind {
+  if (stamp === undefined) return RevisionKind.UNKNOWN
+  if (rollback !== undefined) return RevisionKind.ROLLBACK
+  if (leaseRevoke !== undefined) {
+    return header?.expiredGrant ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
+  }
+  return header?.allRights ? RevisionKind.PROGRAM : RevisionKind.CLIENT
+}
