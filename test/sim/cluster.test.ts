@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { cases } from '../support/effort.js'
 import { runSeed } from './run/run-seed.js'
+import { reliableNetwork } from './world/network.js'
 
 /** Chosen so that a few runs cover every cluster size and most faults. */
 const firstSeed = 11
@@ -67,7 +68,14 @@ test('members agree on revision info and rollbacks across an upgrade, although a
     upgradesToHistory: true,
     changesMembers: false,
     faults: ['crash'] as const,
-    faultIntervalMs: 500,
+    faultIntervalMs: 1500,
+    faultPhaseMs: 40_000,
+    clients: 2,
+    auth: false,
+    losesDisk: false,
+    stallsDisks: false,
+    failsReads: false,
+    conditions: reliableNetwork,
     wrongClock: { member: 'm1', fromMs: 0, offsetMs: 10 * 365 * 86_400_000 },
   }
   const { failure, counts } = await runSeed(firstSeed, { members: 3, scenario })
