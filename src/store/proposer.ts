@@ -204,12 +204,19 @@ export class Proposer {
     if (state.keyValues.reservation.needsFlag(command)) this.#allowReservedPrefix(command)
     const rejection = versions.rejectionOf(command)
     if (rejection !== undefined) return Promise.reject(rejection)
-    if (needsStamp(command) && stamps.isEnabled) {
+    if (this.#getsStamp(command)) {
       const ready = stamps.ready()
       if (ready !== undefined) return this.#stampLater(ready, command, options)
       stamps.add(command, options.caller ?? program, options.reason)
     }
     return this.#submit(command, options)
+  }
+
+  /** The first stamp prevents rollback to versions before 0.3.0, even if its command is denied. */
+  #getsStamp(command: Command): boolean {
+    const { stamps } = this.#parts
+    if (!needsStamp(command) || !stamps.isEnabled) return false
+    return stamps.isRecording || this.#isAuthorized(command)
   }
 
   /** The wait is short and every write takes the same steps, so writes stay in order. */
@@ -264,17 +271,23 @@ export class Proposer {
    * is not set on unauthorized commands.
    */
   #allowReservedPrefix(command: Command): void {
-    try {
-      this.#parts.state.keyValues.auth.admit(command, () => [])
-    } catch (error) {
-      if (error instanceof Rejection) return
-      throw error
-    }
+    if (!this.#isAuthorized(command)) return
     command.header = CommandHeader.create({
       ...command.header,
       mayUseReservedPrefix: true,
       requiredVersion: userPrefixVersion,
     })
+  }
+
+  /** An estimate: this member may lag, and the keys of a lease are not checked. */
+  #isAuthorized(command: Command): boolean {
+    try {
+      this.#parts.state.keyValues.auth.admit(command, () => [])
+      return true
+    } catch (error) {
+      if (error instanceof Rejection) return false
+      throw error
+    }
   }
 
   /**

@@ -24,7 +24,6 @@ export function needsStamp({ put, txn, deleteRange, leaseRevoke, rollback }: Com
 /** Adds the time, author, address and reason to commands, once every member can record them. */
 export class Stamps {
   readonly #parts: StampsParts
-  /** Whether the state requires {@link historyVersion}. That is permanent. */
   #isRecording = false
   #isStalled = false
 
@@ -32,10 +31,14 @@ export class Stamps {
     this.#parts = parts
   }
 
+  /** Whether the state requires {@link historyVersion}. That is permanent. */
+  get isRecording(): boolean {
+    this.#isRecording ||= this.#parts.versions.isRequired(historyVersion)
+    return this.#isRecording
+  }
+
   get isEnabled(): boolean {
-    const { versions } = this.#parts
-    this.#isRecording ||= versions.isRequired(historyVersion)
-    return this.#isRecording || versions.allSupport(historyVersion)
+    return this.isRecording || this.#parts.versions.allSupport(historyVersion)
   }
 
   /** Returns undefined if {@link add} can be called right away. */
