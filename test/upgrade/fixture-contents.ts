@@ -4,13 +4,19 @@ import { createHash } from 'node:crypto'
 import {
   AuthService,
   ClusterService,
+  HistoryService,
   KvService,
   LeaseService,
   MaintenanceService,
   TopicsService,
   WatchService,
 } from '../../src/api/grpc/generated/services.js'
-import { type KeyValue, WatchCreateRequest, WatchRequest } from '../../src/wire/index.js'
+import {
+  type KeyValue,
+  type RevisionInfo,
+  WatchCreateRequest,
+  WatchRequest,
+} from '../../src/wire/index.js'
 import { waitFor } from '../support/wait-for.js'
 import type { FixtureClient } from './fixture-client.js'
 
@@ -20,6 +26,8 @@ export interface Features {
   readonly auth: boolean
   readonly membership: boolean
   readonly topics: boolean
+  /** Absent in the fixtures of releases before 0.3.0. */
+  readonly revisionInfo?: boolean
 }
 
 export type Contents = Awaited<ReturnType<typeof readContents>>
@@ -41,6 +49,7 @@ export async function readContents(client: FixtureClient, features: Features, re
     alarms: features.alarms ? await readAlarms(client) : null,
     topics: features.topics ? await readTopics(client) : null,
     auth: features.auth ? await readAuth(client) : null,
+    revisionInfo: features.revisionInfo ? await readRevisionInfo(client, revision) : undefined,
   }
 }
 
@@ -75,6 +84,22 @@ async function readEvents(client: FixtureClient, startRevision: number, lastRevi
       const previous = prevKv === undefined ? '' : `, was ${formatKeyValue(prevKv)}`
       return `${type === 0 ? 'PUT' : 'DELETE'} ${formatKeyValue(kv)}${previous}`
     })
+}
+
+/** The info of the uncompacted revisions up to `revision`, and of the keys that are older. */
+export async function readRevisionInfo(client: FixtureClient, revision: number) {
+  const revisions: string[] = []
+  for (let before = revision + 1; before !== 0; ) {
+    const page = await client.send(HistoryService.list, { ...allKeys, before, keysOnly: true })
+    revisions.push(...page.infos.map(formatInfo))
+    before = page.nextBefore
+  }
+  const { infos } = await client.send(HistoryService.info, { keys: [Buffer.from('checkpointed')] })
+  return { revisions, compacted: infos.map(formatInfo) }
+}
+
+function formatInfo({ revision, timeMs, kind, author, address, reason }: RevisionInfo): string {
+  return `${revision} time=${timeMs} kind=${kind} author=${author} address=${address} reason=${reason}`
 }
 
 /** A broker rewrites its own keys at each start, so only the history covers those. */

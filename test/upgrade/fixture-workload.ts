@@ -2,6 +2,7 @@
 import {
   AuthService,
   ClusterService,
+  HistoryService,
   KvService,
   LeaseService,
   MaintenanceService,
@@ -20,6 +21,7 @@ import {
   TxnRequest,
 } from '../../src/wire/index.js'
 import { bytes } from '../support/requests.js'
+import { waitFor } from '../support/wait-for.js'
 import { type FixtureClient, passwordOf } from './fixture-client.js'
 import { type Features, producerAppends, producerId } from './fixture-contents.js'
 
@@ -36,13 +38,16 @@ export async function detectFeatures(client: FixtureClient): Promise<Features> {
     auth: await implemented(client.statusOf(AuthService.userList)),
     membership: await implemented(client.statusOf(ClusterService.memberRemove)),
     topics: await implemented(client.statusOf(TopicsService.listTopics)),
+    revisionInfo: await implemented(client.statusOf(HistoryService.info)),
   }
 }
 
 /** Writes what ends up in the engine's files: LevelDB tables, the saved index or a snapshot. */
 export async function writeStoredPart(client: FixtureClient, features: Features): Promise<void> {
   await client.send(LeaseService.leaseGrant, checkpointedLease)
-  await client.put('checkpointed', 'value', checkpointedLease.id)
+  await withReason(client, 'outlives its revision', () =>
+    client.put('checkpointed', 'value', checkpointedLease.id),
+  )
   await writeHistory(client)
   if (features.membership) {
     const peerUrls = [`http://127.0.0.1:${await freePort()}`]
@@ -52,6 +57,38 @@ export async function writeStoredPart(client: FixtureClient, features: Features)
   if (features.topics) await writeTopics(client)
   else await client.put('__metastore/user-key', 'written before the prefix was reserved')
   if (features.auth) await writeUsers(client)
+  if (features.revisionInfo) await writeRevisionInfo(client)
+}
+
+/** Releases without revision info ignore the reason. */
+async function withReason<T>(
+  client: FixtureClient,
+  reason: string,
+  write: () => Promise<T>,
+): Promise<T> {
+  client.metadata.set('metastore-reason-bin', Buffer.from(reason))
+  try {
+    return await write()
+  } finally {
+    client.metadata.remove('metastore-reason-bin')
+  }
+}
+
+/** Adds a second author, a reason, a rollback and a lease expiry. */
+async function writeRevisionInfo(client: FixtureClient): Promise<void> {
+  const key = bytes('txn/authored')
+  await client.logIn('alice')
+  const targetRevision = await withReason(client, 'größer ✓', () => client.put(key, 'good'))
+  await client.logIn('root')
+  await client.put(key, 'bad')
+  await withReason(client, 'undo', () =>
+    client.send(HistoryService.rollback, { key, targetRevision }),
+  )
+  await client.send(LeaseService.leaseGrant, { id: 4n, ttl: 1 })
+  await client.put('expired', 'four', 4n)
+  await waitFor('the lease has expired', async () => {
+    return (await client.send(KvService.range, { key: bytes('expired') })).count === 0
+  })
 }
 
 async function writeHistory(client: FixtureClient): Promise<void> {

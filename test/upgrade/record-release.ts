@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { builtRelease } from './released-builds.js'
 import { appendRelease, releases } from './releases.js'
 import { recordSurface } from './surface.js'
-import { writeFixtures } from './write-fixtures.js'
+import { checkpointWaitMs, writeFixtures } from './write-fixtures.js'
 
 const [hash = '', ...rest] = process.argv.slice(2)
 if (!/^[0-9a-f]{7,40}$/.test(hash) || rest.length > 0) {
@@ -19,7 +19,7 @@ const checkout = await builtRelease(hash)
 console.log('Recording its exports, flags, routes and proto fields')
 await recordSurface(commit, checkout)
 console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
-await writeFixtures(commit, checkout)
+await writeFixtures(commit, checkout, checkpointWaitMs)
 if (!releases.some((release) => release.commit === commit)) {
   const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
   appendRelease({ commit, version, rollingUpgrade: true })

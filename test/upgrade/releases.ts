@@ -14,6 +14,9 @@ const path = join(import.meta.dirname, 'releases.json')
 /** The recorded releases, oldest first. */
 export const releases: readonly Release[] = JSON.parse(readFileSync(path, 'utf8'))
 
+/** Fixtures of formats that were recorded before their release, by `record-format.ts`. */
+export const formatFixtures: readonly string[] = ['revision-info']
+
 export function appendRelease(release: Release): void {
   writeFileSync(path, `${JSON.stringify([...releases, release], undefined, 2)}\n`)
 }

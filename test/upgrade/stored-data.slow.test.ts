@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import {
   ClusterService,
+  HistoryService,
   MaintenanceService,
   TopicsService,
 } from '../../src/api/grpc/generated/services.js'
-import { AlarmAction, AlarmType } from '../../src/wire/index.js'
+import { AlarmAction, AlarmType, RevisionKind } from '../../src/wire/index.js'
 import { engineNames, startMember } from '../support/member-process.js'
 import { bytes } from '../support/requests.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -16,37 +17,60 @@ import {
   producerAppends,
   producerId,
   readContents,
+  readRevisionInfo,
 } from './fixture-contents.js'
-import { releases } from './releases.js'
+import { formatFixtures, releases } from './releases.js'
 import { recordedSurfaces } from './surface.js'
 
-describe.each(releases)('release $commit', ({ commit }) => {
-  test('has a recorded surface', () => {
-    expect([...recordedSurfaces().keys()]).toContain(commit)
-  })
-
-  test.each(engineNames)('its data opens, and survives writes and a crash (%s)', async (engine) => {
-    const { features, revision, term, token, contents } = readExpected(commit, engine)
-    await using folder = await temporaryFolder('upgrade')
-    unpackFixture(commit, engine, folder.path)
-    const start = () =>
-      startMember({ engine, dataDirectory: folder.path, flags: fixtureFlags(features) })
-
-    await using upgraded = await start()
-    using client = new FixtureClient(upgraded.endpoint)
-    if (token) expect(await client.acceptsToken(token.value)).toBe(token.accepted)
-    expect(await readContents(client, features, revision)).toEqual(contents)
-    const status = await client.send(MaintenanceService.status)
-    expect(status.raftTerm).toBeGreaterThan(term)
-
-    const written = await writeMore(client, features, contents)
-    await upgraded.process.kill()
-
-    await using restarted = await start()
-    using next = new FixtureClient(restarted.endpoint)
-    expect(await readContents(next, features, revision)).toEqual(written)
-  })
+test.each(releases)('release $commit has a recorded surface', ({ commit }) => {
+  expect([...recordedSurfaces().keys()]).toContain(commit)
 })
+
+describe.each([...releases.map(({ commit }) => commit), ...formatFixtures])(
+  'fixture %s',
+  (name) => {
+    test.each(engineNames)(
+      'its data opens, and survives writes and a crash (%s)',
+      async (engine) => {
+        const { features, revision, term, token, contents } = readExpected(name, engine)
+        await using folder = await temporaryFolder('upgrade')
+        unpackFixture(name, engine, folder.path)
+        const start = () =>
+          startMember({ engine, dataDirectory: folder.path, flags: fixtureFlags(features) })
+
+        await using upgraded = await start()
+        using client = new FixtureClient(upgraded.endpoint)
+        if (token) expect(await client.acceptsToken(token.value)).toBe(token.accepted)
+        expect(await readContents(client, features, revision)).toEqual(contents)
+        const status = await client.send(MaintenanceService.status)
+        expect(status.raftTerm).toBeGreaterThan(term)
+
+        if (!features.revisionInfo) await expectUnknownRevisions(client, revision)
+
+        const startedMs = Date.now()
+        const written = await writeMore(client, features, contents)
+        const newKey = { keys: [bytes('zz-new')] }
+        const { infos } = await client.send(HistoryService.info, newKey)
+        const author = features.auth ? 'root' : ''
+        expect(infos).toMatchObject([{ author, address: '127.0.0.1', kind: RevisionKind.CLIENT }])
+        expect(Math.abs(infos[0].timeMs - startedMs)).toBeLessThan(60_000)
+        await upgraded.process.kill()
+
+        await using restarted = await start()
+        using next = new FixtureClient(restarted.endpoint)
+        expect(await readContents(next, features, revision)).toEqual(written)
+        expect((await next.send(HistoryService.info, newKey)).infos).toEqual(infos)
+      },
+    )
+  },
+)
+
+async function expectUnknownRevisions(client: FixtureClient, revision: number): Promise<void> {
+  const { revisions, compacted } = await readRevisionInfo(client, revision)
+  const infos = [...revisions, ...compacted].map((info) => info.replace(/^[1-9]\d* /, ''))
+  expect(revisions.length).toBeGreaterThan(10)
+  expect(new Set(infos)).toEqual(new Set(['time=0 kind=0 author= address= reason=']))
+}
 
 /** Extends what the release stored, and returns the contents that should result. */
 async function writeMore(

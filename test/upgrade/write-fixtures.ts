@@ -20,12 +20,21 @@ import {
 } from './fixture-workload.js'
 
 /** A lease gets its first checkpoint after five minutes, and no flag shortens that. */
-const checkpointWaitMs = 303_000
+export const checkpointWaitMs = 303_000
 
-/** Writes the fixture and the expected contents for each engine, using the release's own process. */
-export async function writeFixtures(release: string, checkout: string): Promise<void> {
+/**
+ * Writes the fixture and the expected contents for each engine, using the release's own process.
+ * It has a lease checkpoint only if `waitMs` is {@link checkpointWaitMs}.
+ */
+export async function writeFixtures(
+  release: string,
+  checkout: string,
+  waitMs: number,
+): Promise<void> {
   const features = await featuresOf(checkout)
-  await Promise.all(engineNames.map((engine) => writeFixture(release, checkout, engine, features)))
+  await Promise.all(
+    engineNames.map((engine) => writeFixture(release, checkout, engine, features, waitMs)),
+  )
 }
 
 async function featuresOf(checkout: string): Promise<Features> {
@@ -39,6 +48,7 @@ async function writeFixture(
   checkout: string,
   engine: EngineName,
   features: Features,
+  waitMs: number,
 ): Promise<void> {
   const start = (directory: string, ...flags: string[]) => {
     const storage = ['--engine', engine, '--data-dir', directory]
@@ -48,7 +58,7 @@ async function writeFixture(
 
   await using first = await start(folder.path, `--listen-peer-urls=${await loopbackUrl()}`)
   await writeStoredPart(first.client, features)
-  await pause(checkpointWaitMs)
+  await pause(waitMs)
   await first.process.stop()
 
   await using second = await start(folder.path)

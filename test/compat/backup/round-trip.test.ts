@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import {
   AuthService,
+  HistoryService,
   KvService,
   LeaseService,
   MaintenanceService,
@@ -45,7 +46,19 @@ test.each(engineNames)('from engine %s to a real etcd and back', async (engine) 
   await using etcd = await restoreEtcd(save(first, `${folder.path}/there.db`))
   const changed = await expectAndChange(etcd, filled)
   await using last = await restoreMember(save(etcd, `${folder.path}/back.db`), engine)
+  const keys = [bytes('key1'), bytes('key2')]
+  const infosIn = (server: Server) =>
+    callAs(
+      'root',
+      server,
+      async (client) => (await client.call(HistoryService.info, { keys })).infos,
+    )
+  // etcd carried our revision info along, but did not record its own write.
+  const unknown = { timeMs: 0, author: '' }
+  expect(await infosIn(first)).not.toMatchObject([unknown, unknown])
+  expect(await infosIn(last)).toMatchObject([unknown, unknown])
   await expectAndChange(last, changed)
+  expect(await infosIn(last)).toMatchObject([{ author: 'ann' }, unknown])
 })
 
 test.each(['a snapshot', 'the database'])(

@@ -2,16 +2,21 @@ import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import {
   AuthService,
+  HistoryService,
   KvService,
   LeaseService,
   TopicsService,
 } from '../../../src/api/grpc/generated/services.js'
+import { isOlder } from '../../../src/base/version.js'
+import { historyVersion } from '../../../src/store/mvcc/release.js'
 import {
   AuthUserAddRequest,
   CreateTopicRequest,
   PermissionType,
   PutRequest,
   RangeRequest,
+  type RevisionInfo,
+  RevisionKind,
 } from '../../../src/wire/index.js'
 import type { MemberSpec } from '../../support/cluster-processes.js'
 import type { RawClient } from '../../support/raw-client.js'
@@ -38,7 +43,7 @@ const topic = 'orders'
 
 test.each(releases.filter(({ rollingUpgrade }) => rollingUpgrade))(
   'a cluster of $version ($commit) is upgraded one member at a time under load',
-  async ({ commit }) => {
+  async ({ commit, version }) => {
     const old = await releasedBuild(commit, ...flags)
     const current = currentBuild(...flags)
     await using folder = await temporaryFolder('rolling')
@@ -68,18 +73,51 @@ test.each(releases.filter(({ rollingUpgrade }) => rollingUpgrade))(
     await restartBySnapshot(c, old)
     // With a new majority, a member of each engine is rolled back: first the leader, then a follower.
     await restart(b, current)
+    await putThrough(cluster, a, 'before a rollback')
     await restart(a, old)
     await restart(a, current)
     await restart(b, old)
     await restart(b, current)
     // The last old member is upgraded while it is the leader.
     await cluster.moveLeaderTo(c)
+    await putThrough(cluster, a, 'one old member')
     await restart(c, current)
 
+    for (const key of ['before a rollback', 'one old member']) {
+      const { timeMs, author } = await agreedInfo(cluster, key)
+      const isRecorded = !isOlder(version, historyVersion)
+      expect([timeMs > 0, author], key).toEqual([isRecorded, isRecorded ? 'root' : ''])
+    }
+    for (const spec of cluster.specs) {
+      await putThrough(cluster, spec, 'all upgraded')
+      const info = await agreedInfo(cluster, 'all upgraded')
+      expect(info).toMatchObject({ author: 'root', kind: RevisionKind.CLIENT })
+      expect(Math.abs(info.timeMs - Date.now())).toBeLessThan(60_000)
+    }
     await load.verify()
     await cluster.requireEqualHashes()
   },
 )
+
+async function putThrough(cluster: MixedCluster, spec: MemberSpec, key: string): Promise<void> {
+  const request = PutRequest.create({ key: bytes(key) })
+  await cluster.withClient(spec, (client) => client.call(KvService.put, request))
+}
+
+/** The revision info of the key's last change, which must be the same on all members. */
+async function agreedInfo(cluster: MixedCluster, key: string): Promise<RevisionInfo> {
+  const infos: RevisionInfo[] = []
+  for (const spec of cluster.specs) {
+    const response = await cluster.withClient(spec, (client) =>
+      client.call(HistoryService.info, { keys: [bytes(key)] }),
+    )
+    infos.push(...response.infos)
+  }
+  const [first] = infos
+  expect(first.revision).toBeGreaterThan(0)
+  expect(infos).toEqual([first, first, first])
+  return first
+}
 
 /** Everything that clients do during an upgrade, with users, leases and a topic from the old release. */
 class Load implements AsyncDisposable {
