@@ -39,7 +39,9 @@ test('a scheduled backup restores revision info, whether or not the revision is 
     await using server = await createMetastore({ dataDirectory: target, engine })
     const { store } = server
     expect((await store.history.info({ keys })).infos).toEqual(infos)
-    expect((await store.history.list({ key: keys[0] })).infos).toEqual(bump === '0' ? history : history.slice(0, 1))
+    expect((await store.history.list({ key: keys[0] })).infos).toEqual(
+      bump === '0' ? history : history.slice(0, 1),
+    )
     const { header } = await store.put({ key: keys[0] }, { reason: 'restored' })
     await store.compact({ revision: header.revision, physical: true })
     expect((await store.history.info({ keys })).infos).toMatchObject([
