@@ -36,6 +36,8 @@ export interface MemberEnvironment {
   readonly logger: Logger
   /** The heap size, which bounds the number of partition replicas. Default: 4 GiB. */
   readonly heapBytes?: number | undefined
+  /** Reads the memory available to the process, cgroup limits included. Default: unlimited. */
+  readonly memoryBytes?: (() => number) | undefined
   readonly tuning?: MemberTuning | undefined
   /**
    * Imports the data directory if `etcdutl snapshot restore` made it. Runs before it is inspected.

@@ -108,6 +108,8 @@ export interface Configuration extends ListenerConfiguration {
   readonly quotaBytes: number
   /** Whether the NOSPACE alarm clears automatically once space is freed. */
   readonly quotaAlarmClears: boolean
+  /** 0 means the memory available to the process. */
+  readonly memoryLimitBytes: number
   /** Size of the cache for recently used keys and values; 0 disables it. */
   readonly rowCacheBytes: number
   readonly maxConcurrentStreams: number
@@ -246,6 +248,7 @@ function configurationOf(raw: RawValues, checks: Checks): Configuration {
     maxRequestBytes: values['max-request-bytes'],
     quotaBytes: values['quota-backend-bytes'],
     quotaAlarmClears: values['quota-alarm-clears'],
+    memoryLimitBytes: values['memory-limit-bytes'],
     rowCacheBytes: values['row-cache-bytes'],
     maxConcurrentStreams: values['max-concurrent-streams'],
     maxClientConnections: values['max-client-connections'],

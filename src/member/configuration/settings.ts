@@ -266,6 +266,13 @@ export const settings = {
     true,
     'Clear the NOSPACE alarm automatically once space is freed; if false, "etcdctl alarm disarm" is required, as in etcd',
   ),
+  'memory-limit-bytes': limits.setting<number>({
+    placeholder: '<bytes>',
+    description:
+      'Memory available to this member; 0 means the physical memory or the cgroup limit, whichever is lower',
+    defaultText: '0',
+    schema: integer(0, Number.MAX_SAFE_INTEGER),
+  }),
   'row-cache-bytes': limits.setting<number>({
     placeholder: '<bytes>',
     description: 'Size of the cache for recently read or written keys and values; 0 disables it',

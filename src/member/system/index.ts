@@ -5,12 +5,20 @@ import type { MemberEnvironment } from '../environment.js'
 import { systemDisk } from './disk.js'
 import { importEtcdData } from './etcd-import.js'
 import { heapBytes } from './heap.js'
+import { memoryBytes } from './memory-limit.js'
 import { systemNetwork } from './network.js'
 
-/** The real clock, disk, network, randomness and heap size. */
+/** The real clock, disk, network, randomness and memory sizes. */
 export const system: Pick<
   MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'heapBytes' | 'importEtcdData' | 'openAuditOutput'
+  | 'clock'
+  | 'disk'
+  | 'network'
+  | 'random'
+  | 'heapBytes'
+  | 'memoryBytes'
+  | 'importEtcdData'
+  | 'openAuditOutput'
 > = {
   clock: {
     ...systemClock,
@@ -22,6 +30,7 @@ export const system: Pick<
   network: systemNetwork,
   random: new SystemRandom(),
   heapBytes: heapBytes(),
+  memoryBytes,
   importEtcdData,
   openAuditOutput: async (options) => (await import('./audit-file.js')).AuditFile.open(options),
 }
