@@ -1,16 +1,23 @@
 const polynomial = 0x82f63b78
 const stepBytes = 8
-/** Slicing-by-8 lookup tables, 256 entries each. */
+const longStepBytes = 16
+/** From this length, reading whole words saves more than a DataView costs to create. */
+const longInputBytes = 512
+/** Slicing-by-16 lookup tables, 256 entries each. Slicing-by-8 uses the first half. */
 const tables = buildTables()
 
 /**
- * Computes the CRC-32C (Castagnoli) of `bytes`, continuing from the checksum `seed`. Processes
- * eight bytes per step and does not allocate, because most inputs are a single short row.
+ * Computes the CRC-32C (Castagnoli) of `bytes`, continuing from the checksum `seed`. Does not
+ * allocate for short inputs, because most are a single short row.
  */
 export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   const all = tables
   let crc = ~seed
   let at = start
+  if (end - start >= longInputBytes) {
+    at = end - ((end - start) % longStepBytes)
+    crc = updateByWords(crc, new DataView(bytes.buffer, bytes.byteOffset + start, at - start))
+  }
   for (; at + stepBytes <= end; at += stepBytes) {
     crc =
       look(all, 7, (bytes[at] as number) ^ crc) ^
@@ -26,13 +33,39 @@ export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.lengt
   return ~crc >>> 0
 }
 
+/** The length of `words` must be a multiple of {@link longStepBytes}. */
+function updateByWords(initial: number, words: DataView): number {
+  const all = tables
+  const end = words.byteLength
+  let crc = initial
+  for (let at = 0; at < end; at += longStepBytes) {
+    // The first word comes last, because only it has to wait for the previous step.
+    crc =
+      lookWord(all, 0, words.getInt32(at + 12, true)) ^
+      lookWord(all, 1024, words.getInt32(at + 8, true)) ^
+      lookWord(all, 2048, words.getInt32(at + 4, true)) ^
+      lookWord(all, 3072, words.getInt32(at, true) ^ crc)
+  }
+  return crc
+}
+
+/** Looks up a word in the four tables from `offset`. V8 would not inline 16 calls of {@link look}. */
+function lookWord(all: Int32Array, offset: number, word: number): number {
+  return (
+    (all[offset + (word >>> 24)] as number) ^
+    (all[offset + 256 + ((word >>> 16) & 255)] as number) ^
+    (all[offset + 512 + ((word >>> 8) & 255)] as number) ^
+    (all[offset + 768 + (word & 255)] as number)
+  )
+}
+
 /** Looks up the low byte of `index` in a table. */
 function look(all: Int32Array, table: number, index: number): number {
   return all[(table << 8) | (index & 255)] as number
 }
 
 function buildTables(): Int32Array {
-  const all = new Int32Array(stepBytes * 256)
+  const all = new Int32Array(longStepBytes * 256)
   for (let index = 0; index < 256; index++) {
     let crc = index
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1

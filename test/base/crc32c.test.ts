@@ -18,3 +18,15 @@ test('does not depend on alignment or chunking', () => {
     }
   }
 })
+
+test('gives long inputs the same checksum as their bytes one at a time', () => {
+  const bytes = Buffer.from(Array.from({ length: 700 }, (_unused, at) => (at * at + 7 * at) % 251))
+  for (const offset of [0, 1, 2, 3]) {
+    const view = bytes.subarray(offset)
+    let expected = 0xdeadbeef
+    for (let end = 6; end <= view.length; end++) {
+      expected = crc32c(view, expected, end - 1, end)
+      expect(crc32c(view, 0xdeadbeef, 5, end)).toBe(expected)
+    }
+  }
+})
