@@ -28,8 +28,8 @@ const maxBackgroundChunkRows = 256
 const maxStartChunkRows = 1024
 /** Up to this many lookups are synchronous, which is faster than using the thread pool. */
 const maxBlockingRows = 16
-/** Lookups per thread pool task. */
-const maxRowsAtOnce = 256
+/** Lookups per thread pool task. Small, so that a page of a list overlaps reads with checksums. */
+const maxRowsAtOnce = 128
 /** An iterator that holds more memory than this has to release it before it is closed. */
 const maxHeldBytes = 8 * 1024
 /** Per-row memory overhead of an iterator. */
@@ -105,22 +105,29 @@ export class LevelView implements EngineView {
     values: readonly (Buffer | undefined | null)[],
   ): Promise<Values> {
     const read: (Buffer | undefined)[] = []
-    for (let from = 0; from < missing.length; from += maxRowsAtOnce) {
-      const keys = missing.slice(from, from + maxRowsAtOnce)
-      const readChunk = () => {
-        // The view may have been closed while other tasks ran.
-        if (this.#closed) throw closedError('view')
-        return this.#snapshot.getManyStored(keys)
-      }
-      const stored = await this.#tasks.run(readChunk)
+    let ahead: Promise<Values> | undefined = this.#readChunk(missing, 0)
+    while (ahead !== undefined) {
+      const stored: Values = await ahead
       if (this.#closed) throw closedError('view')
-      // Verify checksums outside the task so that the next read can start.
-      for (const [at, value] of stored.entries()) {
-        read.push(value && this.#checksum.decode(keys[at] as ByteString, value))
+      // The thread pool reads the next chunk while this one's checksums are verified.
+      const end = read.length + stored.length
+      ahead = end < missing.length ? this.#readChunk(missing, end) : undefined
+      // A damaged row abandons that read.
+      ahead?.catch(() => {})
+      for (const value of stored) {
+        read.push(value && this.#checksum.decode(missing[read.length] as ByteString, value))
       }
     }
     let next = 0
     return values.map((value) => (value === null ? read[next++] : value))
+  }
+
+  #readChunk(keys: readonly ByteString[], from: number): Promise<Values> {
+    return this.#tasks.run(() => {
+      // The view may have been closed while other tasks ran.
+      if (this.#closed) throw closedError('view')
+      return this.#snapshot.getManyStored(keys.slice(from, from + maxRowsAtOnce))
+    })
   }
 }
 
