@@ -1,33 +1,18 @@
 import { keyAfter } from '../../../base/bytes.js'
 import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
+import { Leaf, leafCapacity } from './leaf.js'
 import { PastVersions } from './past-versions.js'
 import { RecentRevisions } from './recent-revisions.js'
 import { Separators } from './separators.js'
 import { Tombstones } from './tombstones.js'
 
-/** Larger leaves take longer to insert into; smaller ones are split more often. */
-const leafCapacity = 256
 /** Per-version overhead in bytes, as etcd estimates it. */
 const versionOverheadBytes = 256
 
 /** The change that records a deletion. */
 export function deletionAt(main: number, sub: number): KeyChange {
   return { main, sub, createRevision: 0, version: 0, lease: 0n, valueBytes: 0 }
-}
-
-/** A run of adjacent keys. */
-class Leaf {
-  /** Sorted by key. */
-  readonly records = new Uint32Array(leafCapacity)
-  /**
-   * The four bytes after the leaf's common prefix in each key, so that most comparisons need no
-   * record access.
-   */
-  readonly digests = new Uint32Array(leafCapacity)
-  sharedBytes = 0
-  size = 0
-  liveCount = 0
 }
 
 /** The keys in [start, end). Unbounded if `end` is undefined. */
@@ -51,6 +36,11 @@ export interface Walk {
   readonly reverse?: boolean
   /** Maximum keys to examine, including deleted ones. */
   readonly limit: number
+}
+
+export interface PartialCount {
+  readonly count: number
+  readonly next: Buffer | undefined
 }
 
 export interface KnownChanges {
@@ -253,6 +243,7 @@ export class KeyIndex {
     this.#newestRevision = newestRevision
     for (const records of memory) this.records.adopt(records, (record) => this.#append(record))
     for (let at = 0; at < this.#leaves.length; at++) this.#renewDigests(at)
+    for (const leaf of this.#leaves) leaf.changedAt = newestRevision
   }
 
   /** Restores a deletion from a saved index. Call in deletion order. */
@@ -263,17 +254,33 @@ export class KeyIndex {
   }
 
   /** Counts the live keys in the span. */
-  count({ start, end }: KeySpan): number {
+  count(span: KeySpan): number {
+    return this.countAt(span, Number.POSITIVE_INFINITY, 1).count
+  }
+
+  /**
+   * Counts the keys in the span at a revision. Only leaves that changed since then are examined,
+   * and it stops between leaves after `limit` such keys. `next` is the key to resume from.
+   */
+  countAt({ start, end }: KeySpan, revision: number, limit: number): PartialCount {
     this.#seekEnd(end)
     const lastLeaf = this.#leafAt
     const lastSlot = this.#slot
     this.find(start)
-    const from = this.#leafAt
-    if (from === lastLeaf) return this.#countIn(from, this.#slot, lastSlot)
-    if (from > lastLeaf) return 0
-    let count = this.#countIn(from, this.#slot, leafCapacity) + this.#countIn(lastLeaf, 0, lastSlot)
-    for (let at = from + 1; at < lastLeaf; at++) count += (this.#leaves[at] as Leaf).liveCount
-    return count
+    let count = 0
+    let looked = 0
+    for (let at = this.#leafAt, slot = this.#slot; at <= lastLeaf; at++, slot = 0) {
+      const { records, size, changedAt } = this.#leaves[at] as Leaf
+      const bound = at === lastLeaf ? lastSlot : size
+      if (changedAt <= revision) count += this.#countIn(at, slot, bound)
+      else if (looked >= limit) return { count, next: this.records.key(records[slot] as number) }
+      else {
+        for (; slot < bound; slot++, looked++) {
+          if (this.versionAt(records[slot] as number, revision) >= 0) count++
+        }
+      }
+    }
+    return { count, next: undefined }
   }
 
   /**
@@ -339,8 +346,7 @@ export class KeyIndex {
     records.change(record, change)
     this.attached.add(record)
     this.#liveBytes += this.#cost(record)
-    this.#newestRevision = change.main
-    this.recent.add(change.main, change.sub)
+    this.#noteChange(change.main, change.sub)
   }
 
   /** `record` must be the one last searched for or visited. */
@@ -352,6 +358,11 @@ export class KeyIndex {
     }
     this.#addTombstone(record, main, sub)
     this.records.change(record, deletionAt(main, sub))
+    this.#noteChange(main, sub)
+  }
+
+  #noteChange(main: number, sub: number): void {
+    ;(this.#leaves[this.#leafAt] as Leaf).changedAt = main
     this.#newestRevision = main
     this.recent.add(main, sub)
   }
@@ -449,6 +460,7 @@ export class KeyIndex {
     const leaf = this.#leaves[leafAt] as Leaf
     const end = Math.min(to, leaf.size)
     if (from >= end) return 0
+    if (end - from === leaf.size) return leaf.liveCount
     if (leaf.liveCount === leaf.size) return end - from
     let count = 0
     for (let slot = from; slot < end; slot++) {
@@ -521,6 +533,7 @@ export class KeyIndex {
     next.records.set(leaf.records.subarray(kept))
     next.size = leafCapacity - kept
     next.liveCount = this.#countIn(this.#leafAt, kept, leafCapacity)
+    next.changedAt = leaf.changedAt
     leaf.size = kept
     leaf.liveCount -= next.liveCount
     this.#addLeafAfter(this.#leafAt, next, isAtEnd ? record : (next.records[0] as number))
@@ -559,6 +572,7 @@ export class KeyIndex {
     leaf.records.set(next.records.subarray(0, next.size), leaf.size)
     leaf.size += next.size
     leaf.liveCount += next.liveCount
+    leaf.changedAt = Math.max(leaf.changedAt, next.changedAt)
     this.#leaves.splice(leafAt + 1, 1)
     this.#separators.removeAfter(leafAt)
     this.#renewDigests(leafAt)

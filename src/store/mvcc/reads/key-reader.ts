@@ -90,12 +90,14 @@ export function findVersion(
 
 /** Counts the keys in the span at `revision`. */
 export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): Steps<number> {
-  if (reader.index.newestRevision <= revision) return reader.index.count(span)
-  let count = 0
-  yield* walkKeys(reader, span, { revision, limit: 0 }, () => {
-    count++
-  })
-  return count
+  let total = 0
+  for (let rest = span; ; ) {
+    const { count, next } = reader.index.countAt(rest, revision, reader.keysPerTurn)
+    total += count
+    if (next === undefined) return total
+    rest = { start: next, end: span.end }
+    yield* otherWork(reader)
+  }
 }
 
 /**
