@@ -282,7 +282,7 @@ export class Proposer {
   /** An estimate: this member may lag, and the keys of a lease are not checked. */
   #isAuthorized(command: Command): boolean {
     try {
-      this.#parts.state.keyValues.auth.admit(command, () => [])
+      this.#parts.state.keyValues.auth.admit(command, { skipsLeases: true })
       return true
     } catch (error) {
       if (error instanceof Rejection) return false

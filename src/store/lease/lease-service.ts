@@ -198,10 +198,9 @@ export class LeaseService {
   ): Promise<void> {
     const { state } = this.#parts
     if (!state.keyValues.auth.isEnabled || options?.caller === undefined) return
-    this.#requireKeys([], access, options)
-    for (const lease of leases) {
-      this.#requireKeys(state.readsOf(program).attachedKeys(lease), access, options)
-    }
+    const { auth } = state.keyValues
+    auth.require(options.caller, 'user')
+    for (const lease of leases) auth.require(options.caller, { lease, leaseAccess: access })
   }
 
   #requireKeys(

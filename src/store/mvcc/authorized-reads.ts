@@ -1,5 +1,4 @@
 import type { ByteShare } from '../../base/byte-budget.js'
-import { toByteString } from '../../base/bytes.js'
 import type { Caller } from '../../base/caller.js'
 import type { RangeRequest, TxnRequest } from '../../wire/index.js'
 import {
@@ -7,7 +6,6 @@ import {
   permissionsForReads,
   type RequiredPermission,
 } from './auth/required-permissions.js'
-import { singleKey } from './key-set.js'
 import type { KeyValueState } from './key-value-state.js'
 import type { PieceSize } from './reads/range.js'
 
@@ -49,10 +47,8 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
 
   /** Throws unless the caller can read every attached key. */
   attachedKeys(lease: bigint): Buffer[] {
-    const keys = this.#state.attachedKeys(lease)
-    const readable = keys.map((key) => singleKey(toByteString(key)))
-    this.#require(readable.map((range) => ({ access: 'read', keys: range })))
-    return keys
+    this.#state.auth.require(this.#caller, { lease, leaseAccess: 'read' })
+    return this.#state.attachedKeys(lease)
   }
 
   #require(permissions: readonly RequiredPermission[]): void {

@@ -208,7 +208,9 @@ async function restoreRows(
   }
   const alarms = new AlarmTable()
   for (const alarm of contents.alarms) alarms.raise(stage, alarm)
-  new AuthTable().restore(stage, contents.auth)
+  // This table only writes rows, so it needs no lease keys.
+  const { attached } = new KeyIndex()
+  new AuthTable(() => attached).restore(stage, contents.auth)
   prefix.finish(stage, contents.prefixOwner)
   const { compactedRevision } = contents
   // etcd may have removed the last change, if that was a deletion.

@@ -111,7 +111,7 @@ const defaultRowCacheBytes = 64 * 1024 * 1024
 export class KeyValueState implements History, SweepTarget {
   readonly leases = new LeaseTable()
   readonly alarms = new AlarmTable()
-  readonly auth = new AuthTable()
+  readonly auth = new AuthTable(() => this.#index.attached)
   readonly #engine: Engine
   readonly #cache: RowCache
   readonly #reads = new OpenReads()
@@ -264,7 +264,7 @@ export class KeyValueState implements History, SweepTarget {
       this.#require(historyVersion, index)
     const context = this.#newContext(index, isAwaited)
     try {
-      this.auth.admit(command, (lease) => this.attachedKeys(lease))
+      this.auth.admit(command)
       this.#reservation.admit(command)
       const rejection = rejectionOf(context, command)
       if (rejection !== undefined) throw rejection

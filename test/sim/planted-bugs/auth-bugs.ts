@@ -29,10 +29,10 @@ export const authBugs: readonly PlantedBug[] = [
     scenario: { auth: true },
     inject: () =>
       patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
-        return function (this: AuthTable, command, keysOfLease) {
+        return function (this: AuthTable, command, options) {
           const { authRevision = 0 } = command.header ?? {}
           if (authRevision === 0 || authRevision === this.revision) {
-            admit.call(this, command, keysOfLease)
+            admit.call(this, command, options)
           }
         }
       }),

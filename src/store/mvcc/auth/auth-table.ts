@@ -1,4 +1,3 @@
-import { toByteString } from '../../../base/bytes.js'
 import type { Caller } from '../../../base/caller.js'
 import { MetastoreError } from '../../../base/errors.js'
 import {
@@ -16,19 +15,30 @@ import {
   UserAddOptions,
 } from '../../../wire/index.js'
 import type { EngineView } from '../../engine/engine.js'
-import { type KeyRange, KeySet, keysOf, singleKey } from '../key-set.js'
+import type { AttachedKeys } from '../key-index/attached-keys.js'
+import { type KeyRange, KeySet, keysOf } from '../key-set.js'
 import { Rejection } from '../rejection.js'
 import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
-import { permissionsForCommand, type RequiredPermission } from './required-permissions.js'
+import {
+  type LeasePermission,
+  permissionsForCommand,
+  type RequiredPermission,
+} from './required-permissions.js'
 
 /** Name of the administrative user and role. */
 const root = 'root'
 
 /** Default header for anonymous commands. */
 const anonymousHeader = CommandHeader.create()
+
+/** What an unknown user may access. */
+const noKeys = new KeySet()
+
+/** How a change can affect the permissions of existing users. */
+type Effect = 'none' | 'widens' | 'narrows'
 
 /** The combined permissions of a user's roles. */
 interface UserPermissions {
@@ -55,7 +65,7 @@ export interface AuthListener {
   /** Authentication was disabled, or all users and roles were replaced. */
   allChanged(): void
   tokenGranted(token: string, user: string): void
-  /** Any user's permissions may have changed. */
+  /** Any user may have lost permissions. */
   permissionsChanged(): void
 }
 
@@ -65,11 +75,17 @@ export interface AuthListener {
 export class AuthTable {
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
-  /** Computed lazily and cleared on every change. */
+  /** Computed lazily and cleared when permissions change. Its key sets are never modified. */
   readonly #permissionCache = new Map<string, UserPermissions>()
   #enabled = false
   #revision = 1
   #listener: AuthListener | undefined
+  readonly #attachedKeys: () => AttachedKeys
+
+  /** `attachedKeys` returns the current index of lease keys, which a snapshot replaces. */
+  constructor(attachedKeys: () => AttachedKeys) {
+    this.#attachedKeys = attachedKeys
+  }
 
   get isEnabled(): boolean {
     return this.#enabled
@@ -118,7 +134,8 @@ export class AuthTable {
 
   /** Replaces all users and roles. */
   replace({ isEnabled, revision, users, roles }: AuthContents): void {
-    for (const map of [this.#users, this.#roles, this.#permissionCache]) map.clear()
+    for (const map of [this.#users, this.#roles]) map.clear()
+    this.#forgetPermissions()
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
     this.#enabled = isEnabled
@@ -138,24 +155,19 @@ export class AuthTable {
   }
 
   /**
-   * Authorizes a command against the users and roles at its log position. `keysOfLease` returns the
-   * keys attached to a lease.
+   * Authorizes a command against the users and roles at its log position.
+   * With `skipsLeases`, the keys attached to its leases are not checked.
    * @throws Rejection `auth-revision-old` if the token must be revalidated; see also {@link require}
    */
-  admit(command: Command, keysOfLease: (lease: bigint) => readonly Buffer[]): void {
+  admit(command: Command, options?: { readonly skipsLeases: boolean }): void {
     if (!this.#enabled) return
     const { user, authRevision, allRights } = command.header ?? anonymousHeader
     if (authRevision !== 0 && authRevision < this.#revision)
       throw new Rejection('auth-revision-old')
     if (allRights) return
     for (const required of permissionsForCommand(command)) {
-      if (typeof required === 'string' || 'access' in required) {
-        this.#requirePermission(user, required)
-        continue
-      }
-      for (const key of keysOfLease(required.lease)) {
-        this.#requirePermission(user, { access: 'write', keys: singleKey(toByteString(key)) })
-      }
+      if (!isOnLease(required)) this.#requirePermission(user, required)
+      else if (options?.skipsLeases !== true) this.#requireLease(user, required)
     }
   }
 
@@ -163,10 +175,14 @@ export class AuthTable {
    * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
    * error, unless the caller has all of these permissions
    */
-  require(caller: Caller, ...permissions: readonly RequiredPermission[]): void {
+  require(caller: Caller, ...permissions: readonly (RequiredPermission | LeasePermission)[]): void {
     if (!this.#enabled || caller.bypassesAuth === true) return
     this.requireToken(caller)
     for (const required of permissions) {
+      if (isOnLease(required)) {
+        this.#requireLease(caller.user, required)
+        continue
+      }
       this.#requirePermission(caller.user, required)
       if (this.#deniesReversed(caller.user, required)) throw new Rejection('permission-denied')
     }
@@ -180,10 +196,7 @@ export class AuthTable {
     if (command.txn === undefined && command.deleteRange === undefined) return false
     if (this.#userPermissions(user)?.isRoot !== false) return false
     return permissionsForCommand(command).some(
-      (required) =>
-        typeof required !== 'string' &&
-        'access' in required &&
-        this.#deniesReversed(user, required),
+      (required) => !isOnLease(required) && this.#deniesReversed(user, required),
     )
   }
 
@@ -221,6 +234,15 @@ export class AuthTable {
     if (granted === undefined || required === 'root') throw new Rejection('permission-denied')
     const allowed = required.access === 'read' ? granted.readable : granted.writable
     if (!allowed.covers(required.keys)) throw new Rejection('permission-denied')
+  }
+
+  /** A lease without keys requires nothing, not even a user. */
+  #requireLease(user: string | undefined, { lease, leaseAccess }: LeasePermission): void {
+    const granted = user ? this.#userPermissions(user) : undefined
+    if (granted?.isRoot === true) return
+    const allowed = leaseAccess === 'read' ? granted?.readable : granted?.writable
+    if (this.#attachedKeys().areWithin(lease, allowed ?? noKeys)) return
+    throw new Rejection(user ? 'permission-denied' : 'user-name-empty')
   }
 
   hasRole(user: string | undefined, role: string): boolean {
@@ -308,7 +330,7 @@ export class AuthTable {
       options: options ?? UserAddOptions.create(),
     })
     this.#setUser(stage, user)
-    this.#changed(stage)
+    this.#changed(stage, 'none')
   }
 
   #deleteUser(stage: Stage, name: string): void {
@@ -325,7 +347,7 @@ export class AuthTable {
     const hasPassword = user.options?.noPassword !== true
     const password = decodeHash(hasPassword ? request.hashedPassword : '')
     this.#setUser(stage, { ...user, password })
-    this.#changed(stage)
+    this.#changed(stage, 'none')
     this.#listener?.userChanged(request.name)
   }
 
@@ -335,7 +357,7 @@ export class AuthTable {
     if (role !== root) this.#requireRole(role)
     if (user.roles.includes(role)) return
     this.#setUser(stage, { ...user, roles: [...user.roles, role].sort(byBytes) })
-    this.#changed(stage)
+    this.#changed(stage, 'widens')
   }
 
   #revokeRole(stage: Stage, name: string, role: string): void {
@@ -352,7 +374,7 @@ export class AuthTable {
     if (name === '') throw new Rejection('role-name-empty')
     if (this.#roles.has(name)) throw new Rejection('role-exists')
     this.#setRole(stage, Role.create({ name: Buffer.from(name) }))
-    this.#changed(stage)
+    this.#changed(stage, 'none')
   }
 
   #deleteRole(stage: Stage, name: string): void {
@@ -377,7 +399,8 @@ export class AuthTable {
         Buffer.compare(left.key, right.key) || Buffer.compare(left.rangeEnd, right.rangeEnd),
     )
     this.#setRole(stage, { ...role, keyPermission })
-    this.#changed(stage)
+    // Granting the same range again replaces its type.
+    this.#changed(stage, others.length === role.keyPermission.length ? 'widens' : 'narrows')
   }
 
   #revokePermission(stage: Stage, request: AuthRoleRevokePermissionRequest): void {
@@ -414,19 +437,29 @@ export class AuthTable {
     stage.set(roleRow(name), Role.encode(role))
   }
 
-  #changed(stage: Stage): void {
+  #changed(stage: Stage, effect?: Effect): void {
     this.#revision++
-    this.#store(stage)
+    this.#store(stage, effect)
   }
 
-  #store(stage: Stage): void {
+  #store(stage: Stage, effect: Effect = 'narrows'): void {
     const settings = Buffer.alloc(9)
     settings.writeUInt8(this.#enabled ? 1 : 0, 0)
     settings.writeDoubleLE(this.#revision, 1)
     stage.set(authRow, settings)
-    this.#permissionCache.clear()
-    this.#listener?.permissionsChanged()
+    if (effect !== 'none') this.#forgetPermissions()
+    // The listener checks every running watch.
+    if (effect === 'narrows') this.#listener?.permissionsChanged()
   }
+
+  #forgetPermissions(): void {
+    this.#permissionCache.clear()
+    this.#attachedKeys().forgetKeySets()
+  }
+}
+
+function isOnLease(required: RequiredPermission | LeasePermission): required is LeasePermission {
+  return typeof required !== 'string' && 'lease' in required
 }
 
 /** As in etcd, a hash that is not valid Base64 is treated as a missing password. */

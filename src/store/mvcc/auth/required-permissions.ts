@@ -16,9 +16,10 @@ export type RequiredPermission =
   | 'root'
   | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
 
-/** Write access to every key attached to the lease. */
-interface LeasePermission {
+/** Access to every key attached to the lease. */
+export interface LeasePermission {
   readonly lease: bigint
+  readonly leaseAccess: 'read' | 'write'
 }
 
 /**
@@ -32,7 +33,7 @@ export function permissionsForCommand(
   if (put !== undefined) return permissionsForPut(put)
   if (deleteRange !== undefined) return permissionsForDeleteRange(deleteRange)
   if (txn !== undefined) return permissionsForTxn(txn)
-  if (leaseRevoke !== undefined) return ['user', { lease: leaseRevoke.id }]
+  if (leaseRevoke !== undefined) return ['user', { lease: leaseRevoke.id, leaseAccess: 'write' }]
   if (command.rollback !== undefined) {
     return [{ access: 'write', keys: keysOf(command.rollback.key, command.rollback.rangeEnd) }]
   }
@@ -90,7 +91,7 @@ function permissionsForPut({
 }: PutRequest): (RequiredPermission | LeasePermission)[] {
   const keys = keysOf(key, noRangeEnd)
   const permissions: (RequiredPermission | LeasePermission)[] = [{ access: 'write', keys }]
-  if (lease !== 0n) permissions.push({ lease })
+  if (lease !== 0n) permissions.push({ lease, leaseAccess: 'write' })
   if (prevKv) permissions.push({ access: 'read', keys })
   return permissions
 }

@@ -18,12 +18,12 @@ type Edit = (operation: RequestOp) => RequestOp | undefined
 function unseen(see: (txn: TxnRequest) => TxnRequest): () => () => void {
   return () =>
     patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
-      return function (this: AuthTable, { header, put, deleteRange, txn, ...others }, keysOf) {
+      return function (this: AuthTable, { header, put, deleteRange, txn, ...others }, options) {
         const operation = RequestOp.create({ requestPut: put, requestDeleteRange: deleteRange })
         const whole = txn ?? TxnRequest.create({ success: [operation] })
         const isTxn = put !== undefined || deleteRange !== undefined || txn !== undefined
         const command = Command.create(isTxn ? { txn: see(whole) } : others)
-        return admit.call(this, { ...command, header }, keysOf)
+        return admit.call(this, { ...command, header }, options)
       }
     })
 }
@@ -46,8 +46,8 @@ function unseenOperations(edit: Edit): () => () => void {
 function unseenCommands(...kinds: readonly (keyof Command)[]): () => () => void {
   return () =>
     patch<Admit>(AuthTable.prototype, 'admit', (admit) => {
-      return function (this: AuthTable, command, keysOf) {
-        if (kinds.every((kind) => command[kind] === undefined)) admit.call(this, command, keysOf)
+      return function (this: AuthTable, command, options) {
+        if (kinds.every((kind) => command[kind] === undefined)) admit.call(this, command, options)
       }
     })
 }
