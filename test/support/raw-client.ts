@@ -1,4 +1,11 @@
-import { Client, type ClientDuplexStream, credentials, Metadata, status } from '@grpc/grpc-js'
+import {
+  type ChannelOptions,
+  Client,
+  type ClientDuplexStream,
+  credentials,
+  Metadata,
+  status,
+} from '@grpc/grpc-js'
 import type { Codec } from '../../src/base/bytes.js'
 import type { MethodDescriptor } from '../../src/net/rpc/method.js'
 
@@ -20,11 +27,12 @@ export class RawClient {
   readonly #client: Client
 
   /** `endpoint` is `host:port`. Each client has its own connection. */
-  constructor(endpoint: string) {
+  constructor(endpoint: string, options: ChannelOptions = {}) {
     this.#client = new Client(endpoint, credentials.createInsecure(), {
       'grpc.use_local_subchannel_pool': 1,
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
+      ...options,
     })
   }
 

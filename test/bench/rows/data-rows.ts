@@ -5,6 +5,7 @@ import { closedLoopOf, durationOf, fillOf } from '../load/jobs.js'
 import { distinctKey } from '../load/messages.js'
 import { type BenchRow, repeated, type Step } from '../measurement.js'
 import type { DataSet } from './data-set.js'
+import { listStep } from './list-rows.js'
 import { compactionStep, longJobSteps } from './long-job-rows.js'
 import { residentMemory } from './process-usage.js'
 
@@ -44,6 +45,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     metricsStep(Math.min(mostWatchers, keys)),
     keepAliveStep(Math.min(mostLeases, keys)),
     memoryStep('after all rows', keys),
+    listStep(keys),
   ]
 }
 

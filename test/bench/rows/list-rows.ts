@@ -1,0 +1,89 @@
+import { randomBytes } from 'node:crypto'
+import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
+import { RawClient } from '../../support/raw-client.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
+import type { RunningServer } from '../bench-subjects.js'
+import { durationMs, type Measurement, type Step } from '../measurement.js'
+import type { DataSet } from './data-set.js'
+import { cpuTimeMs } from './process-usage.js'
+
+const maxValues = 100_000
+const valueBytes = 2048
+const pageKeys = 500
+const putsInFlight = 200
+/** A prime above {@link maxValues}, so its multiples visit every key once. */
+const stride = 7_368_787
+/** Go clients grow their window. The default of 64 KiB would measure flow control instead. */
+const channelOptions = { 'grpc-node.flow_control_window': 16 * 1024 * 1024 }
+const prefix = '/registry/pods/'
+const prefixEnd = Buffer.from('/registry/pods0')
+
+/** Lists a prefix as the Kubernetes API server does, on a separate server with up to `keys` values. */
+export function listStep(keys: number): Step<DataSet> {
+  const values = Math.min(keys, maxValues)
+  const name = `list of ${values.toLocaleString('en-US')} x 2 KB in pages of ${pageKeys}`
+  return {
+    rows: ['after a restart', 'repeated'].flatMap((when) => [
+      { name: `${name}, ${when}`, unit: 'ms' },
+      { name: `${name}, ${when}, server CPU time`, unit: 'ms' },
+    ]),
+    async measure({ subject }) {
+      await using folder = await temporaryFolder('bench')
+      const run = async <T>(work: (client: RawClient, server: RunningServer) => Promise<T>) => {
+        const server = await subject.start(folder.path)
+        const client = new RawClient(server.endpoint, channelOptions)
+        try {
+          return await work(client, server)
+        } finally {
+          client.close()
+          await server.stop()
+        }
+      }
+      await run((client) => load(client, values))
+      return await run(async (client, { pid }) => [
+        ...(await measureList(client, pid, values)),
+        ...(await measureList(client, pid, values)),
+      ])
+    },
+  }
+}
+
+/** Writes the keys out of order, so that neighbors are far apart on disk, as in a real cluster. */
+async function load(client: RawClient, values: number): Promise<void> {
+  const value = randomBytes(valueBytes)
+  let next = 0
+  const putRemaining = async () => {
+    while (next < values) {
+      const index = ((next++ * stride) % values).toString().padStart(6, '0')
+      const key = Buffer.from(`${prefix}default/pod-${index}`)
+      await client.call(KvService.put, PutRequest.create({ key, value }))
+    }
+  }
+  await Promise.all(Array.from({ length: putsInFlight }, putRemaining))
+}
+
+async function measureList(client: RawClient, pid: number, values: number): Promise<Measurement[]> {
+  const usedMs = await cpuTimeMs(pid)
+  const figure = await durationMs(() => list(client, values))
+  return [{ figure }, { figure: (await cpuTimeMs(pid)) - usedMs }]
+}
+
+/** Reads all pages at the revision of the first. A put moves the store past that revision. */
+async function list(client: RawClient, values: number): Promise<void> {
+  let key = Buffer.from(prefix)
+  let revision = 0
+  let listed = 0
+  for (;;) {
+    const request = RangeRequest.create({ key, rangeEnd: prefixEnd, limit: pageKeys, revision })
+    const { header, kvs, more } = await client.call(KvService.range, request)
+    listed += kvs.length
+    const last = kvs.at(-1)
+    if (!more || last === undefined) break
+    key = Buffer.concat([last.key, Buffer.of(0)])
+    if (revision !== 0) continue
+    revision = header?.revision ?? 0
+    await client.call(KvService.put, PutRequest.create({ key: Buffer.from('/registry/leases/a') }))
+  }
+  if (listed !== values) throw new Error(`listed ${listed} of ${values} keys`)
+}
