@@ -1,5 +1,5 @@
 import type { FrameListener } from './frame-parser.js'
-import type { FrameWriter } from './frame-writer.js'
+import { type FrameWriter, isBdpPing } from './frame-writer.js'
 import { findHeaderError, HeaderDecoder, type RequestHeaders } from './headers.js'
 import {
   ConnectionError,
@@ -18,7 +18,7 @@ export interface FrameHandlerOptions {
   readonly peerSettings: PeerSettings
   readonly maxHeaderListBytes: number
   readonly onStream: (stream: ServerStream, headers: RequestHeaders) => void
-  /** Called after a ping has been acknowledged. May throw a ConnectionError. */
+  /** Called after a ping's acknowledgement has been queued. May throw a ConnectionError. */
   readonly onPing: () => void
   /** The client will open no more streams. */
   readonly onGoAway: () => void
@@ -117,7 +117,10 @@ export class FrameHandler implements FrameListener {
   }
 
   ping(payload: Buffer): void {
-    this.#options.writer.ping(payload, true)
+    const { writer } = this.#options
+    // A client whose window limits a transfer needs the acknowledgement to enlarge that window.
+    if (isBdpPing(payload) && !this.#streams.hasPendingBodies) writer.acknowledgeBdpPingLater()
+    else writer.ping(payload, true)
     this.#options.onPing()
   }
 

@@ -1,10 +1,19 @@
 import type { Socket } from 'node:net'
 import { emptyBuffer } from '../../base/bytes.js'
-import { setImmediate } from '../../base/timers.js'
+import { setImmediate, setTimeout } from '../../base/timers.js'
 import { flags, frameHeaderBytes, frameTypes } from './protocol.js'
 
 /** Maximum size of the GOAWAY debug data. */
 const maxReasonBytes = 256
+
+/** The payload of the pings with which grpc-go estimates the bandwidth-delay product (BDP). */
+const bdpPayload = Buffer.from([2, 4, 16, 16, 9, 14, 7, 7])
+const bdpAcknowledgement = Buffer.concat([Buffer.alloc(frameHeaderBytes), bdpPayload])
+writeHeader(bdpAcknowledgement, 0, bdpPayload.length, frameTypes.ping, flags.acknowledge, 0)
+
+export function isBdpPing(payload: Buffer): boolean {
+  return bdpPayload.equals(payload)
+}
 
 /** Writes frames into a connection's write buffer. */
 export class FrameWriter {
@@ -68,6 +77,15 @@ export class FrameWriter {
     this.#frame(frameTypes.ping, acknowledge ? flags.acknowledge : 0, 0, payload)
   }
 
+  /**
+   * grpc-go sends a BDP ping whenever it receives data and has no ping outstanding, so prompt
+   * acknowledgements would double the socket writes of unary requests. One that follows the next
+   * response needs no write of its own, and that response triggers no further ping.
+   */
+  acknowledgeBdpPingLater(): void {
+    this.#buffer.appendLater(bdpAcknowledgement)
+  }
+
   goAway(lastStreamId: number, code: number, reason: string): void {
     const text = Buffer.from(reason).subarray(0, maxReasonBytes)
     const payload = Buffer.alloc(8 + text.length)
@@ -129,6 +147,9 @@ const highWaterMarkBytes = 1024 * 1024
  */
 const maxUnsentBytes = 32 * 1024 * 1024
 
+/** How long a deferred frame waits for other output to share a socket write with. */
+const maxDeferralMs = 20
+
 /** Buffers a connection's output and writes it to the socket once per event loop turn. */
 export class WriteBuffer {
   readonly #socket: Socket
@@ -143,6 +164,7 @@ export class WriteBuffer {
   #chunkStart = 0
   #chunkEnd = 0
   #isScheduled = false
+  #deferredFrame: Buffer | undefined
   #writtenBytes = 0
 
   /** `onDrain` is called after each flush and when the socket drains. */
@@ -204,7 +226,22 @@ export class WriteBuffer {
     this.#chunkBytes += length
   }
 
+  /** Sends `frame` at the end of the next flush, within {@link maxDeferralMs}. */
+  appendLater(frame: Buffer): void {
+    if (this.#deferredFrame === undefined) this.#scheduler.addDeferred(this)
+    else this.append(this.#deferredFrame)
+    this.#deferredFrame = frame
+  }
+
+  /** Moves the frame passed to {@link appendLater}, if it is still waiting, into the output. */
+  releaseDeferred(): void {
+    if (this.#deferredFrame === undefined) return
+    this.append(this.#deferredFrame)
+    this.#deferredFrame = undefined
+  }
+
   flush(): void {
+    this.releaseDeferred()
     this.#isScheduled = false
     this.#finishChunk()
     const chunks = this.#chunks
@@ -259,10 +296,20 @@ export class WriteBuffer {
  */
 export class FlushScheduler {
   #scheduled: WriteBuffer[] = []
+  #deferred: WriteBuffer[] = []
 
   /** Schedules a flush of `buffer`. Call at most once per buffer and event loop turn. */
   add(buffer: WriteBuffer): void {
     if (this.#scheduled.push(buffer) === 1) setImmediate(this.#flush)
+  }
+
+  /** Releases the deferred frame of `buffer` within {@link maxDeferralMs}. */
+  addDeferred(buffer: WriteBuffer): void {
+    if (this.#deferred.push(buffer) === 1) setTimeout(this.#releaseDeferred, maxDeferralMs).unref()
+  }
+
+  readonly #releaseDeferred = (): void => {
+    for (const buffer of this.#deferred.splice(0)) buffer.releaseDeferred()
   }
 
   readonly #flush = (): void => {

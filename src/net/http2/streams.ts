@@ -69,6 +69,11 @@ export class Streams implements StreamConnection {
     return this.#pendingBytes > backlogBytes
   }
 
+  /** Whether a response body is waiting for flow control or the socket. */
+  get hasPendingBodies(): boolean {
+    return this.#pendingBytes > 0
+  }
+
   /** Sends pending bodies as far as flow control and the socket allow. */
   sendPending(): void {
     this.#sendQueue.run()
