@@ -39,7 +39,11 @@ export interface BenchSubject {
   /** Starts the server and waits for a linearizable range to succeed. */
   start(directory: string, options?: StartOptions): Promise<RunningServer>
   /** Starts the server as a cluster member and waits until it is ready. */
-  startOneOf(specs: readonly MemberSpec[], spec: MemberSpec): Promise<ServerProcess>
+  startOneOf(
+    specs: readonly MemberSpec[],
+    spec: MemberSpec,
+    options?: StartOptions,
+  ): Promise<ServerProcess>
   /** Restores a snapshot into a data directory with the server's own tool. */
   restore(snapshot: string, dataDirectory: string): Promise<unknown>
   readonly hasTopics: boolean
@@ -64,13 +68,14 @@ export function member(name: string, flags: readonly string[], program = entryPo
         }),
         options,
       ),
-    startOneOf: (specs, spec) =>
+    startOneOf: (specs, spec, options = {}) =>
       startMember({
         ...common,
+        ...options,
         name: spec.name,
         port: Number(spec.endpoint.split(':').at(-1)),
         dataDirectory: spec.dataDirectory,
-        flags: [...clusterFlags(spec, specs), ...flags],
+        flags: [...clusterFlags(spec, specs), ...flags, ...(options.flags ?? [])],
       }),
     restore: (snapshot, dataDirectory) => restoreWith(program, snapshot, dataDirectory),
     hasTopics: true,
@@ -102,9 +107,11 @@ export function etcdSubject(): BenchSubject {
         }),
         options,
       ),
-    startOneOf: (specs, spec) =>
+    startOneOf: (specs, spec, options = {}) =>
       startEtcd({
         ...common,
+        ...options,
+        flags: [...common.flags, ...(options.flags ?? [])],
         spec,
         initialCluster: initialClusterOf(specs),
         dataDirectory: spec.dataDirectory,

@@ -3,6 +3,7 @@ import { PutRequest } from '../../src/wire/index.js'
 import { RawClient } from '../support/raw-client.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import type { BenchSubject } from './bench-subjects.js'
+import { hasEtcdBenchmark } from './load/etcd-benchmark.js'
 import { LoadGenerator } from './load/generator.js'
 import { putMessage } from './load/messages.js'
 import type { BenchRow, Outcome, RunTime, Step } from './measurement.js'
@@ -12,6 +13,7 @@ import { clientSteps } from './rows/client-rows.js'
 import { clusterSteps } from './rows/cluster-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
+import { goClientSteps } from './rows/go-client-rows.js'
 import { cpuTimeMs } from './rows/process-usage.js'
 import { ThreeMembers } from './rows/three-members.js'
 import { topicSteps } from './rows/topic-rows.js'
@@ -53,6 +55,7 @@ const emptyServerSteps = [...callSteps, ...clientSteps]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
 const clusterSection = 'three members'
+const goClientSection = 'Go clients'
 const topicSection = 'topics'
 
 /**
@@ -68,6 +71,7 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
     await bench.access()
     await bench.data()
     await bench.cluster()
+    await bench.goClients()
     await bench.topics()
     options.log(`round ${round} of ${options.rounds} done`)
   }
@@ -122,6 +126,18 @@ class Bench {
     }
   }
 
+  /** Without etcd's `benchmark` program, the rows are omitted rather than failed. */
+  async goClients(): Promise<void> {
+    const steps = this.#select(goClientSection, goClientSteps)
+    const canRun = steps.length > 0 && hasEtcdBenchmark()
+    const missing = { omitted: "etcd's benchmark program is not on the PATH" }
+    for (const step of steps) {
+      await this.#inTurn(step.rows, async (subject) =>
+        canRun ? await step.measure(subject, this.#options.time) : [missing],
+      )
+    }
+  }
+
   async topics(): Promise<void> {
     for (const step of this.#select(topicSection, topicSteps)) {
       for (const subject of this.#options.subjects.filter(({ hasTopics }) => hasTopics)) {
@@ -140,6 +156,7 @@ class Bench {
         rows: keys === 0 ? [] : rowsOf([...halfwaySteps(keys), ...dataSteps(keys)]),
       },
       { section: clusterSection, rows: rowsOf(clusterSteps(this.#options)) },
+      { section: goClientSection, rows: rowsOf(goClientSteps) },
       { section: topicSection, rows: rowsOf(topicSteps) },
     ]
     const columns = subjects.map(({ name }) => ({

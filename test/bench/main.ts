@@ -18,7 +18,8 @@ const usage = `Usage: npm run bench -- [options]
   --warm-up N         seconds of load before each measurement (default 1)
   --keys N            number of 256-byte values in the data set; 0 skips it (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "empty server",
-                      "TLS and users", "data set", "three members" and "topics" select a section
+                      "TLS and users", "data set", "three members", "Go clients" and "topics" select
+                      a section; "Go clients" needs etcd's benchmark program on the PATH
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)
   --column L: FLAGS   add a column L for metastore started with FLAGS; repeatable
@@ -112,7 +113,7 @@ function conditions({ time, rounds, subjects, processes }: BenchOptions): string
     `Machine: ${cores.length} cores (${model}), ${memory}; Node ${process.version}.`,
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
     `Results: median of ${rounds} rounds of ${time.measureSeconds} s after a ${time.warmUpSeconds} s warm-up, alternating servers; range in parentheses; then p50 / p99 latency in ms. Ratios: result; p99 latency.`,
-    `Load: h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
+    `Load: etcd's benchmark program for Go clients, h2load for identical single-key requests, otherwise ${processes} load generator processes.`,
     '',
     '',
   ].join('\n')

@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises'
+import { type FileHandle, open, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -6,8 +6,8 @@ import { Latencies } from '../load/latencies.js'
 import type { Outcome, Step } from '../measurement.js'
 
 /** The approximate WAL record size of a 256-byte put. */
-const writeBytes = 400
-const fileBytes = 4 * 1024 * 1024
+export const writeBytes = 400
+export const fileBytes = 4 * 1024 * 1024
 
 /**
  * Measures the best latency that a WAL could achieve right now, with sequential writes and
@@ -22,11 +22,16 @@ export function bareDiskStep(writesPerSecond: number): Step<unknown> {
   }
 }
 
+/** Creates a zero-filled file of {@link fileBytes} in `folder`. */
+export async function preallocatedFile(folder: string): Promise<FileHandle> {
+  const path = join(folder, 'bare')
+  await writeFile(path, Buffer.alloc(fileBytes), { flush: true })
+  return await open(path, 'r+')
+}
+
 async function syncedWrites(seconds: number, writesPerSecond: number): Promise<Outcome> {
   await using folder = await temporaryFolder('bench')
-  await using file = await open(join(folder.path, 'bare'), 'w')
-  await file.write(Buffer.alloc(fileBytes))
-  await file.sync()
+  await using file = await preallocatedFile(folder.path)
   const piece = Buffer.alloc(writeBytes, 'w')
   const latencies = new Latencies()
   const from = performance.now()
