@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/errors.js'
+import { FreeRecords } from './free-records.js'
 import { Segments } from './segments.js'
 
 /** Segments have 2^17 units of 8 bytes: 1 MiB. */
@@ -36,22 +37,30 @@ export interface KeyChange {
 
 /**
  * One off-heap record per key, holding the key and its latest change's metadata. A record is
- * identified by its stable address; 0 means none.
+ * identified by its stable address; 0 means none. A segment is released when its last record is
+ * removed.
  */
 export class KeyRecords {
   readonly #segments = new Segments()
   /** The first unallocated unit. Unit 0 is reserved to mean none. */
   #end = 1
-  /** Free list heads, indexed by record size in units. */
-  readonly #removed: number[] = []
+  /** The end of the segment that is being filled. */
+  #limit = 1
+  /** That segment, or -1 if there is none. */
+  #filling = -1
+  readonly #free = new FreeRecords()
+  /** The number of records in use, by segment. */
+  readonly #counts: number[] = []
+  /** Released segments, whose addresses are reused. */
+  readonly #released: number[] = []
   /** The search key, zero-padded to whole words. */
   #soughtBytes = new Uint8Array(256)
   #soughtWords = new Uint32Array(this.#soughtBytes.buffer)
   #soughtLength = 0
 
-  /** Allocated memory, including freed records. */
+  /** Allocated memory, including removed records in segments that are still in use. */
   get memoryBytes(): number {
-    return this.#end * 8
+    return this.#segments.sizeBytes - (this.#limit - this.#end) * 8
   }
 
   /** Sets the search key for {@link compare} and {@link add}. */
@@ -125,8 +134,10 @@ export class KeyRecords {
   remove(record: number): void {
     const units = unitsFor(this.keyBytes(record))
     this.#setNumber(record, mainUnit, 0)
-    this.#setNumber(record, createUnit, this.#removed[units] ?? 0)
-    this.#removed[units] = record
+    const segment = record >>> segmentShift
+    this.#setNumber(record, createUnit, this.#free.replace(units, segment, record))
+    this.#count(segment, -1)
+    this.#releaseIfEmpty(segment)
   }
 
   /** Whether another record fits in {@link memory}. The first one always fits. */
@@ -160,12 +171,15 @@ export class KeyRecords {
 
   /** Adopts another instance's {@link memory} and visits its records in allocation order. */
   adopt(memory: Uint8Array, visit: (record: number) => void): void {
-    const start = this.#segments.words.length * unitsPerSegment
+    const segment = this.#segments.words.length
+    const start = segment * unitsPerSegment
     this.#segments.adopt(memory)
     this.#end = start + unitsPerSegment
+    this.#limit = this.#end
     for (let unit = 1; unit * 8 < memory.length; ) {
       const record = start + unit
       unit += unitsFor(this.keyBytes(record))
+      this.#count(segment, 1)
       visit(record)
     }
   }
@@ -258,20 +272,39 @@ export class KeyRecords {
 
   /** Allocates a record. Records never span segments; a very long key gets its own segment. */
   #take(units: number): number {
-    const removed = this.#removed[units] ?? 0
-    if (removed !== 0) {
-      this.#removed[units] = this.#number(removed, createUnit)
-      return removed
+    let record = this.#free.any(units)
+    if (record !== 0) {
+      this.#free.replace(units, record >>> segmentShift, this.#number(record, createUnit))
+    } else {
+      if (this.#limit - this.#end < units) this.#startSegment(units)
+      record = this.#end
+      this.#end = Math.min(record + units, this.#limit)
     }
-    const { words } = this.#segments
-    if (words.length * unitsPerSegment - this.#end < units) {
-      invariant(words.length < maxSegments, 'the key index must not exceed 32 GiB')
-      if (words.length > 0) this.#end = words.length * unitsPerSegment
-      this.#segments.add(Math.max(units + 1, unitsPerSegment))
-    }
-    const record = this.#end
-    this.#end = Math.min(record + units, words.length * unitsPerSegment)
+    this.#count(record >>> segmentShift, 1)
     return record
+  }
+
+  #startSegment(units: number): void {
+    const previous = this.#filling
+    const segment = this.#released.pop() ?? this.#segments.words.length
+    invariant(segment < maxSegments, 'the key index must not exceed 32 GiB')
+    this.#segments.add(Math.max(units + 1, unitsPerSegment), segment)
+    this.#filling = segment
+    this.#end = Math.max(segment * unitsPerSegment, 1)
+    this.#limit = (segment + 1) * unitsPerSegment
+    if (previous >= 0) this.#releaseIfEmpty(previous)
+  }
+
+  #count(segment: number, difference: number): void {
+    this.#counts[segment] = (this.#counts[segment] ?? 0) + difference
+  }
+
+  /** Keeps the segment that is being filled, or one key could allocate and release it repeatedly. */
+  #releaseIfEmpty(segment: number): void {
+    if (this.#counts[segment] !== 0 || segment === this.#filling) return
+    this.#free.dropSegment(segment)
+    this.#segments.release(segment)
+    this.#released.push(segment)
   }
 
   #number(record: number, unit: number): number {

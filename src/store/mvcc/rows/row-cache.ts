@@ -13,9 +13,11 @@ const lengthBytes = 4
 export class RowCache {
   readonly #chunkBytes: number
   readonly #maxChunks: number
-  readonly #chunks: Buffer[] = []
+  readonly #chunks: (Buffer | undefined)[] = []
   /** Sequence number of the current chunk. It never wraps. */
   #chunk = 0
+  /** Sequence number of the oldest chunk that is still cached. */
+  #oldest = 0
   /** Write offset in the current chunk. Position 0 is reserved. */
   #offset = 1
 
@@ -25,6 +27,18 @@ export class RowCache {
     this.#maxChunks = maxBytes === 0 ? 0 : Math.floor(maxBytes / this.#chunkBytes)
   }
 
+  /** Allocated memory. */
+  get sizeBytes(): number {
+    return this.#chunks.reduce((sum, chunk) => sum + (chunk?.length ?? 0), 0)
+  }
+
+  /** Releases the oldest chunks until at most `bytes` remain besides the current chunk. */
+  trim(bytes: number): void {
+    for (; (this.#chunk - this.#oldest) * this.#chunkBytes > bytes; this.#oldest++) {
+      this.#chunks[this.#oldest % this.#maxChunks] = undefined
+    }
+  }
+
   /** Copies the row and returns its position, or 0 if it is too large to cache. */
   add(row: Buffer): number {
     const bytes = lengthBytes + row.length
@@ -32,6 +46,7 @@ export class RowCache {
     if (this.#offset + bytes > this.#chunkBytes) {
       this.#chunk++
       this.#offset = 0
+      this.#oldest = Math.max(this.#oldest, this.#chunk - this.#maxChunks + 1)
     }
     const index = this.#chunk % this.#maxChunks
     this.#chunks[index] ??= Buffer.allocUnsafeSlow(this.#chunkBytes)
@@ -45,7 +60,7 @@ export class RowCache {
 
   /** Whether the row at this position is still cached. */
   has(place: number): boolean {
-    return place > 0 && Math.floor(place / this.#chunkBytes) > this.#chunk - this.#maxChunks
+    return place > 0 && place >= this.#oldest * this.#chunkBytes
   }
 
   /** The row must be cached. */

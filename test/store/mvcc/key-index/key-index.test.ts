@@ -305,6 +305,32 @@ describe('the key index', () => {
     expect(index.records.memoryBytes).toBeLessThan(300_000)
   })
 
+  test.each(['built', 'restored'])('releases the memory of compacted keys: %s index', (kind) => {
+    const mebibyte = 1024 * 1024
+    const keys = Array.from({ length: 3_000 }, (_, at) => Buffer.from(`${at}`.padEnd(2_000, '.')))
+    const kept = keys[1_500] as Buffer
+    let index = new KeyIndex()
+    for (let main = 2; main < 8; main += 2) {
+      for (const [sub, key] of keys.entries())
+        index.put(key, { main, sub, lease: 0n, valueBytes: 0 })
+      if (kind === 'restored' && main === 2) {
+        const image = [...imageOf(index, main)]
+        index = new KeyIndex()
+        restoreImage(index, image)
+      }
+      expect(keys.every((key) => index.records.key(index.find(key)).equals(key))).toBe(true)
+      expect(index.records.memoryBytes).toBeGreaterThan(6 * mebibyte)
+      expect(index.records.memoryBytes).toBeLessThan(7 * mebibyte)
+
+      for (const [sub, key] of keys.entries()) if (key !== kept) index.delete(key, main + 1, sub)
+      index.sweep(main + 2, 3 * keys.length, () => {})
+      index.forget(main + 2, 3 * keys.length)
+      // What remains are the segment of the kept key and the one that is being filled.
+      expect(index.records.memoryBytes).toBeLessThanOrEqual(2 * mebibyte)
+      expect(keys.filter((key) => index.has(key))).toEqual([kept])
+    }
+  })
+
   test('a walk is unaffected by changes between its steps', () => {
     const index = new KeyIndex()
     const put = (key: number, main: number) =>
