@@ -9,6 +9,7 @@ import { Member } from '../member/member.js'
 import { replacingItself } from '../member/self-replacement.js'
 import { chooseDefaultDirectory } from '../member/system/default-directory.js'
 import { system } from '../member/system/index.js'
+import { collectWhenIdle, v8Collector } from './idle-collection.js'
 import { type LogDestination, openLogger, type ProcessLogger } from './logging.js'
 import { printProblem } from './printing.js'
 import { stopSignals } from './stop-signals.js'
@@ -64,6 +65,7 @@ export async function serve(
   const stderr = process.stderr === globalThis.process.stderr ? log.stderr : process.stderr
   const serveAndFlush = async () => {
     let outcome: Outcome = 'failed'
+    const collection = collectWhenIdle(system.clock, v8Collector)
     try {
       const dataDirectory = hasDefaultDataDirectory
         ? await chooseDefaultDirectory(configuration, logger)
@@ -72,6 +74,7 @@ export async function serve(
       outcome = await serveUntil(stopRequest, chosen, logger, { env: process.env, stderr })
       return outcome
     } finally {
+      collection.cancel()
       await log.flush(outcome === 'ok' ? flushTimeoutMs.afterSignal : flushTimeoutMs.afterFailure)
     }
   }

@@ -448,6 +448,8 @@ export class KeyValueState implements History, SweepTarget {
     )
     if (changes.size > 0) this.#engine.commit(changes, this.#committed.appliedIndex)
     this.#index.forget(this.#forgettable, limit)
+    // Only current versions are read from the cache, so most of a larger one is dead rows.
+    this.#cache.trim(2 * this.#index.liveBytes)
     return bytes
   }
 
