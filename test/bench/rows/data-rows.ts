@@ -7,6 +7,7 @@ import { type BenchRow, repeated, type Step } from '../measurement.js'
 import type { DataSet } from './data-set.js'
 import { listStep } from './list-rows.js'
 import { compactionStep, longJobSteps } from './long-job-rows.js'
+import { memorySteps } from './memory-rows.js'
 import { residentMemory } from './process-usage.js'
 
 type DataStep = Step<DataSet>
@@ -46,6 +47,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     keepAliveStep(Math.min(mostLeases, keys)),
     memoryStep('after all rows', keys),
     listStep(keys),
+    ...memorySteps(keys),
   ]
 }
 
