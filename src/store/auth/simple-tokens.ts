@@ -60,7 +60,8 @@ export class SimpleTokens {
     if (leftMs > this.#ttlMs * (1 - leastUsedPart)) return granted.caller
     this.#tokens.delete(token)
     if (leftMs <= 0) return undefined
-    this.add(token, granted.caller)
+    // Not `add`: finding a map's first entry takes time for each entry deleted before it.
+    this.#tokens.set(token, { ...granted, expiresAtMs: this.#clock.nowMs() + this.#ttlMs })
     return granted.caller
   }
 

@@ -4,8 +4,8 @@ import type { Event } from '../../wire/index.js'
 /** Sorts after every key. Used as the end of unbounded intervals. */
 export const afterAllKeys: ByteString = '\u0100'
 
-/** New groups are sorted into the tree when there are more than this. */
-const minNewGroups = 32
+/** New groups are sorted into a tree when there are this many. */
+const maxNewGroups = 32
 
 /** The keys in [start, end), or only `start` if `end` is undefined. */
 export interface KeyInterval {
@@ -129,37 +129,76 @@ function takeEvents<Member>(group: Group<Member>): Matched<Member> {
 }
 
 /**
- * An augmented interval tree with logarithmic lookup, stored as an array sorted by interval start.
- * The middle of each slice is its subtree's root.
- *
- * New groups go in a short list that is searched linearly, and merged once it reaches about the
- * square root of the total. Empty groups are skipped until then.
+ * Finds the groups whose interval contains a key. New groups go in a short list, and then into
+ * immutable trees. A tree is merged with the next one until it is more than twice as large, so each
+ * group is merged O(log n) times and a lookup searches O(log n) trees. Empty groups are skipped
+ * until they are merged away.
  */
 export class IntervalTree<Member> {
-  #sorted: Group<Member>[] = []
-  /** The maximum interval end in each subtree, indexed by its root. */
-  #highestEnds: ByteString[] = []
+  /** Largest first. */
+  readonly #trees: SortedTree<Member>[] = []
   #newGroups: Group<Member>[] = []
-  #emptyGroups = 0
+  /** Groups with members. */
+  #size = 0
+  #emptiedGroups = 0
 
   /** The group must have a member. */
   add(group: Group<Member>): void {
+    this.#size++
     this.#newGroups.push(group)
-    if (this.#newGroups.length > maxNewGroups(this.#sorted.length)) this.#rebuild()
+    if (this.#newGroups.length < maxNewGroups) return
+    let from = this.#trees.length
+    for (let merged = maxNewGroups; from > 0; from--) {
+      const { length } = (this.#trees[from - 1] as SortedTree<Member>).groups
+      if (length > 2 * merged) break
+      merged += length
+    }
+    this.#merge(from)
   }
 
   /** Call when a group loses its last member. The group must not be reused. */
   groupEmptied(): void {
-    this.#emptyGroups++
-    if (this.#emptyGroups * 2 > this.#sorted.length + minNewGroups) this.#rebuild()
+    this.#size--
+    if (++this.#emptiedGroups <= this.#size + maxNewGroups) return
+    this.#emptiedGroups = 0
+    this.#merge(0)
   }
 
   /** Appends the groups whose interval contains `key` to `found`. */
   collect(key: ByteString, found: Group<Member>[]): void {
-    this.#collectBetween(0, this.#sorted.length, key, found)
+    for (const tree of this.#trees) tree.collect(key, found)
     for (const group of this.#newGroups) {
       if (group.start <= key && key < group.end && group.members.size > 0) found.push(group)
     }
+  }
+
+  /** Replaces the new groups and the trees from index `from` on with one tree. */
+  #merge(from: number): void {
+    const lists = this.#trees.splice(from).map(({ groups }) => groups)
+    const groups = this.#newGroups.concat(...lists).filter(({ members }) => members.size > 0)
+    this.#newGroups = []
+    if (groups.length > 0) this.#trees.push(new SortedTree(groups))
+  }
+}
+
+/**
+ * An augmented interval tree with logarithmic lookup, stored as an array sorted by interval start.
+ * The middle of each slice is its subtree's root.
+ */
+class SortedTree<Member> {
+  readonly groups: readonly Group<Member>[]
+  /** The maximum interval end in each subtree, indexed by its root. */
+  readonly #highestEnds: ByteString[]
+
+  /** Sorts `groups` in place, which is fast for concatenated sorted runs. */
+  constructor(groups: Group<Member>[]) {
+    this.groups = groups.sort((left, right) => compare(left.start, right.start))
+    this.#highestEnds = new Array<ByteString>(groups.length)
+    this.#setHighestEnds(0, groups.length)
+  }
+
+  collect(key: ByteString, found: Group<Member>[]): void {
+    this.#collectBetween(0, this.groups.length, key, found)
   }
 
   #collectBetween(low: number, high: number, key: ByteString, found: Group<Member>[]): void {
@@ -167,19 +206,10 @@ export class IntervalTree<Member> {
     const middle = (low + high) >>> 1
     if ((this.#highestEnds[middle] as ByteString) <= key) return
     this.#collectBetween(low, middle, key, found)
-    const group = this.#sorted[middle] as Group<Member>
+    const group = this.groups[middle] as Group<Member>
     if (group.start > key) return
     if (key < group.end && group.members.size > 0) found.push(group)
     this.#collectBetween(middle + 1, high, key, found)
-  }
-
-  #rebuild(): void {
-    const groups = [...this.#sorted, ...this.#newGroups].filter(({ members }) => members.size > 0)
-    this.#sorted = groups.sort((left, right) => compare(left.start, right.start))
-    this.#highestEnds = new Array<ByteString>(this.#sorted.length)
-    this.#newGroups = []
-    this.#emptyGroups = 0
-    this.#setHighestEnds(0, this.#sorted.length)
   }
 
   /** Returns the highest end between the indexes `low` and `high`. */
@@ -188,16 +218,12 @@ export class IntervalTree<Member> {
     const middle = (low + high) >>> 1
     const before = this.#setHighestEnds(low, middle)
     const after = this.#setHighestEnds(middle + 1, high)
-    let highest = (this.#sorted[middle] as Group<Member>).end
+    let highest = (this.groups[middle] as Group<Member>).end
     if (before > highest) highest = before
     if (after > highest) highest = after
     this.#highestEnds[middle] = highest
     return highest
   }
-}
-
-function maxNewGroups(size: number): number {
-  return Math.max(minNewGroups, Math.sqrt(size))
 }
 
 function compare(left: ByteString, right: ByteString): number {

@@ -1,3 +1,4 @@
+import { fromByteString } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { hasCode } from '../../base/errors.js'
 import type { Event } from '../../wire/index.js'
@@ -190,12 +191,29 @@ export class UnsyncedWatchers {
     // It may have been cancelled.
     if (!this.#queue.isReady(watcher)) return
     watcher.nextRevision = lastRevision + 1
+    if (this.#missesNothing(watcher)) watcher.nextRevision = publishedRevision() + 1
     if (watcher.nextRevision > publishedRevision()) {
       this.#queue.delete(watcher)
       onSynced(watcher)
     } else {
       this.#queue.moveToEnd(watcher)
     }
+  }
+
+  /**
+   * Whether the key index shows that the rest of the history has no event for a single key. Without
+   * this, every watcher of a slow stream would follow the history to its end.
+   */
+  #missesNothing(watcher: Watcher): boolean {
+    const { history, publishedRevision } = this.#options
+    const { interval, nextRevision } = watcher
+    if (interval.end !== undefined || nextRevision > publishedRevision()) return false
+    if (nextRevision <= Math.max(watcher.knownChange, history.compactedRevision)) return false
+    watcher.knownChange = history.lastChange(
+      fromByteString(interval.start),
+      Number.MAX_SAFE_INTEGER,
+    )
+    return watcher.knownChange < nextRevision
   }
 
   /** Cancels watchers whose next revision is compacted. As in etcd, the header revision is 0. */

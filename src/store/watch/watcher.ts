@@ -46,11 +46,16 @@ export class Watcher {
   isIdle = true
   /** The client knows that it has all events up to at least this revision, and would resume after it. */
   reportedRevision: number
+  /** A revision that changed the watched key, as last looked up while catching up. */
+  knownChange = 0
 
   constructor(
     readonly stream: WatcherStream,
     readonly id: bigint,
-    options: Omit<Watcher, 'stream' | 'id' | 'state' | 'isIdle' | 'reportedRevision'>,
+    options: Omit<
+      Watcher,
+      'stream' | 'id' | 'state' | 'isIdle' | 'reportedRevision' | 'knownChange'
+    >,
   ) {
     this.keys = options.keys
     this.interval = options.interval

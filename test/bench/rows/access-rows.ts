@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AuthService } from '../../../src/api/grpc/generated/services.js'
+import { AuthService, KVService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import {
   AuthEnableRequest,
   AuthenticateRequest,
@@ -7,7 +7,11 @@ import {
   AuthRoleGrantPermissionRequest,
   AuthUserAddRequest,
   AuthUserGrantRoleRequest,
+  LeaseGrantRequest,
   PermissionType,
+  PutRequest,
+  RequestOp,
+  TxnRequest,
 } from '../../../src/wire/index.js'
 import { selfSigned, writeIdentity } from '../../support/certificates.js'
 import { RawClient } from '../../support/raw-client.js'
@@ -17,6 +21,7 @@ import type { LoadGenerator } from '../load/generator.js'
 import { h2load } from '../load/h2load.js'
 import { durationOf, openLoopOf } from '../load/jobs.js'
 import { putMessage, rangeMessage } from '../load/messages.js'
+import { watchLifeCycle } from '../load/watch-life-cycle.js'
 import { median, type Outcome, type RunTime, type Step } from '../measurement.js'
 import { cpuTimeMs } from './process-usage.js'
 
@@ -110,8 +115,51 @@ const logInStep: Step<AccessBench> = {
     }),
 }
 
-/** Measures the cost of TLS and authentication. Each step starts its own servers. */
-export const accessSteps: readonly Step<AccessBench>[] = [...tlsSteps, userStep, logInStep]
+const leaseSteps: readonly Step<AccessBench>[] = [1_000, 10_000].map((keys) => ({
+  rows: [
+    {
+      name: `CPU time per put, authenticated, lease with ${keys.toLocaleString('en')} keys`,
+      unit: 'µs',
+    },
+  ],
+  measure: ({ subject }, time) =>
+    onServer(subject, {}, async (server) => {
+      const lease = await leaseWithKeys(server, keys)
+      const token = await turnOnAuth(server)
+      const message = PutRequest.encode(PutRequest.create({ key: Buffer.from('0'), lease }))
+      return [
+        {
+          figure: (await timedPuts(server, time, token, { message, connections: 10 })).microseconds,
+        },
+      ]
+    }),
+}))
+
+const watchSteps: readonly Step<AccessBench>[] = (['key', 'prefix'] as const).flatMap((kind) =>
+  [10_000, 100_000].map((watches) => ({
+    rows: [
+      {
+        name: `CPU time per watch (create, one event, cancel), ${watches.toLocaleString('en')} ${kind} watches`,
+        unit: 'µs',
+      },
+    ],
+    measure: ({ subject }) =>
+      onServer(subject, {}, async ({ port, pid }) => {
+        const beforeMs = await cpuTimeMs(pid)
+        await watchLifeCycle(port, watches, kind)
+        return [{ figure: (((await cpuTimeMs(pid)) - beforeMs) * 1000) / watches }]
+      }),
+  })),
+)
+
+/** Measures the cost of TLS, authentication and many watches. Each step starts its own servers. */
+export const accessSteps: readonly Step<AccessBench>[] = [
+  ...tlsSteps,
+  userStep,
+  logInStep,
+  ...leaseSteps,
+  ...watchSteps,
+]
 
 async function onServer<Result>(
   subject: BenchSubject,
@@ -149,6 +197,25 @@ async function turnOnAuth({ endpoint }: RunningServer): Promise<string> {
   }
 }
 
+async function leaseWithKeys({ endpoint }: RunningServer, keys: number): Promise<bigint> {
+  const client = new RawClient(endpoint)
+  try {
+    const grant = LeaseGrantRequest.create({ ttl: 3600 })
+    const { id: lease } = await client.call(LeaseService.leaseGrant, grant)
+    for (let first = 0; first < keys; first += 100) {
+      const success = Array.from({ length: 100 }, (_unused, index) =>
+        RequestOp.create({
+          requestPut: PutRequest.create({ key: Buffer.from(`${first + index}`), lease }),
+        }),
+      )
+      await client.call(KVService.txn, TxnRequest.create({ success }))
+    }
+    return lease
+  } finally {
+    client.close()
+  }
+}
+
 interface TimedPuts {
   readonly callsPerSecond: number
   /** CPU time per put. */
@@ -159,13 +226,14 @@ async function timedPuts(
   { port, pid }: RunningServer,
   time: RunTime,
   token?: string,
+  call?: { readonly message: Buffer; readonly connections: number },
 ): Promise<TimedPuts> {
   const beforeMs = await cpuTimeMs(pid)
   const startedAt = performance.now()
   // A dummy token keeps the request size the same. The server ignores it while authentication is
   // disabled.
   const access = { token: token ?? 'nobody.1' }
-  const { figure } = await h2load({ port, ...put, ...hundred, ...time, ...access })
+  const { figure } = await h2load({ port, ...put, ...hundred, ...call, ...time, ...access })
   const calls = (figure * (performance.now() - startedAt)) / 1000
   const usedMs = (await cpuTimeMs(pid)) - beforeMs
   return { callsPerSecond: figure, microseconds: (usedMs * 1000) / calls }

@@ -124,9 +124,26 @@ describe('an interval tree', () => {
     expect(CountedGroup.comparisons).toBeLessThan(150)
   })
 
-  test('is rarely re-sorted while many intervals are added', () => {
+  test('needs few comparisons per added interval', () => {
     CountedGroup.comparisons = 0
     treeOf(10_000)
-    expect(CountedGroup.comparisons / 10_000).toBeLessThan(500)
+    expect(CountedGroup.comparisons / 10_000).toBeLessThan(30)
+  })
+
+  test('finds the remaining intervals while hundreds are added and removed', () => {
+    const index = new IntervalIndex<Member>()
+    const members: Member[] = []
+    for (let step = 0; step < 1500; step++) {
+      const start = `${(step * 7919) % 1009}`
+      const isGrowing = step < 600 || step >= 1150
+      if (isGrowing) members.push(new Member({ start, end: `${start}5` }))
+      if (isGrowing) index.add(members.at(-1) as Member)
+      else index.delete(members.splice(step % members.length, 1)[0] as Member)
+      if (step % 50 !== 0) continue
+      const asked = ['1', '42', '777', start].filter((each, at, all) => all.indexOf(each) === at)
+      const found = index.match(asked.map(eventOn)).flatMap((each) => [...each.members])
+      const expected = members.filter(({ interval }) => asked.some((each) => holds(interval, each)))
+      expect(new Set(found)).toEqual(new Set(expected))
+    }
   })
 })

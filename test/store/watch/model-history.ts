@@ -50,6 +50,13 @@ export class ModelHistory implements History {
     return batch
   }
 
+  lastChange(key: Uint8Array, upTo: number): number {
+    const last = this.batches.findLast(
+      ({ revision, events }) => revision <= upTo && events.some(({ kv }) => kv.key.equals(key)),
+    )
+    return last === undefined || last.revision <= this.compactedRevision ? 0 : last.revision
+  }
+
   compact(revision: number): void {
     this.compactedRevision = revision
   }

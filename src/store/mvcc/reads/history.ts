@@ -48,6 +48,11 @@ export interface History {
    * `disk-failed` or `data-corrupt` if an event cannot be read
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
+  /**
+   * The revision of the key's last put or deletion up to `revision`. May be 0 if that is at or
+   * before the compacted revision.
+   */
+  lastChange(key: Uint8Array, revision: number): number
 }
 
 /** Reads historical events from change rows; see {@link History.read}. */
