@@ -79,6 +79,7 @@ export class Proposer {
    * with responses.
    */
   readonly #writer = new Writer(chunkBytes)
+  #isClosed = false
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
@@ -195,6 +196,7 @@ export class Proposer {
     header: CommandHeader | undefined,
     options: WriteOptions,
   ): Promise<Response> {
+    if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
     const { versions, state, stamps } = this.#parts
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
@@ -315,8 +317,9 @@ export class Proposer {
     void this.#parts.stamps.ready()
   }
 
-  /** Rejects all throttled writes. Idempotent. */
+  /** Rejects all throttled and later writes. Idempotent. */
   close(): void {
+    this.#isClosed = true
     this.#throttle.close()
   }
 
