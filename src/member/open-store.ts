@@ -5,13 +5,16 @@ import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'
 import {
   BcryptPasswords,
+  type MemoryOptions,
   type OpenStoreOptions,
   openStore,
   type ReplicatedStore,
 } from '../store/index.js'
+import { availableMemory } from './available-memory.js'
 import { ClusterLog } from './cluster-log.js'
 import { corruptError } from './corruption-check.js'
 import type { DataDirectory } from './data-directory/data-directory.js'
+import { logMemoryWarning } from './memory-warnings.js'
 import type { MemberSpace } from './open-space.js'
 import { hasOpenPeerPort, type PeerHost } from './peer-host.js'
 import { entriesLostError, removedError } from './self-replacement.js'
@@ -48,6 +51,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       quotaAlarmClears: configuration.quotaAlarmClears,
       keysPerTurn: tuning?.keysPerTurn,
     },
+    memory: memoryOptionsOf(options),
     admitsGrowth: (bytes) =>
       space.log.admit('keys', bytes) &&
       (space.data === space.log || space.data.admit('keys', bytes)),
@@ -93,6 +97,15 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     },
     onBackgroundError: (what, error) => logger.warn('background task failed', { what, error }),
   })
+}
+
+function memoryOptionsOf(options: MemberStoreOptions): MemoryOptions {
+  const { logger, heapBytes = Number.POSITIVE_INFINITY } = options.environment
+  const { rowCacheBytes } = options.configuration
+  return {
+    limits: () => ({ availableBytes: availableMemory(options), heapBytes, rowCacheBytes }),
+    onWarning: (warning, status) => logMemoryWarning(logger, warning, status),
+  }
 }
 
 function wallClocksOf({ environment, peers }: MemberStoreOptions): OpenStoreOptions['wallClocks'] {

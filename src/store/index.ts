@@ -2,9 +2,17 @@ export { BcryptPasswords } from './auth/passwords.js'
 export { maxTxnElements } from './kv/request-checks.js'
 export type { CompactionRetention } from './maintenance/compaction.js'
 export type { HashOptions } from './maintenance/hashes.js'
+export type { MemoryOptions, MemoryWarning } from './maintenance/memory-guard.js'
 export { type MemberLimits, requireFreeName } from './membership/member-rules.js'
 export { type MemberInfo, wireMember } from './membership/members.js'
 export { type OpenStoreOptions, openStore, type StoreLimits } from './open-store.js'
 export { ReplicatedState } from './replicated-state.js'
 export type { ReplicatedStore } from './replicated-store.js'
-export type { CallOptions, Credentials, StorageStatus, Store, WatchStatus } from './store.js'
+export type {
+  CallOptions,
+  Credentials,
+  MemoryStatus,
+  StorageStatus,
+  Store,
+  WatchStatus,
+} from './store.js'

@@ -13,6 +13,8 @@ import { ReadBudget } from './kv/read-budget.js'
 import { LeaseService } from './lease/lease-service.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
 import { type IndexSaving, startIndexSaver } from './maintenance/index-saver.js'
+import { reportedAlarms } from './maintenance/memory-alarms.js'
+import { MemoryGuard, type MemoryOptions } from './maintenance/memory-guard.js'
 import { ClusterService, encodeRemoval } from './membership/cluster.js'
 import type { MemberLimits } from './membership/member-rules.js'
 import {
@@ -70,6 +72,8 @@ export interface OpenStoreOptions {
   readonly limits: StoreLimits
   /** Returns false if the disk has no room for this much new data. */
   readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
+  /** Without it, memory use raises no warning or alarm. */
+  readonly memory?: MemoryOptions | undefined
   readonly clock: Clock
   /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
@@ -207,11 +211,21 @@ function connect(
     nextTurn,
     onReadError: (error) => onBackgroundError('reading history for a watch', error),
   })
-  state.onEvents((batch) => hub.publish(batch))
+  const memoryGuard = new MemoryGuard({
+    ...context,
+    memberId: options.node.memberId,
+    memory: options.memory,
+    hasAutoCompaction: autoCompaction !== undefined,
+  })
+  state.onEvents((batch) => {
+    hub.publish(batch)
+    memoryGuard.grown()
+  })
   state.onCompaction(({ revision }) => hub.compacting(revision))
   state.onRestored(() => hub.restored())
   state.onAlarms((alarms) => {
-    options.onAlarms?.(alarms, state.keyValues.alarms.concerningAll.length > 0)
+    const reported = reportedAlarms(alarms, context.members)
+    options.onAlarms?.(reported, state.keyValues.alarms.concerningAll.length > 0)
     if (state.keyValues.alarms.stop(options.node.memberId)) options.onCorrupt?.()
   })
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options.node
@@ -241,6 +255,7 @@ function connect(
     cluster,
     operations,
     publisher,
+    memoryGuard,
     maxTxnOperations: limits.maxTxnOperations,
     reads: new ReadBudget(clock, nextTurn, limits.maxReadBytes),
   })

@@ -59,6 +59,8 @@ import { handleAlarm } from './maintenance/alarms.js'
 import type { Compactions } from './maintenance/compaction.js'
 import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
+import { reportedAlarms } from './maintenance/memory-alarms.js'
+import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { Snapshots } from './maintenance/snapshots.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
@@ -72,7 +74,14 @@ import {
   recordedMember,
 } from './mvcc/index.js'
 import type { OperationCounts } from './operation-counts.js'
-import type { CallOptions, MembersOptions, StorageStatus, Store, WatchStatus } from './store.js'
+import type {
+  CallOptions,
+  MembersOptions,
+  MemoryStatus,
+  StorageStatus,
+  Store,
+  WatchStatus,
+} from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
 export interface ReplicatedStoreParts extends StoreContext {
@@ -81,6 +90,7 @@ export interface ReplicatedStoreParts extends StoreContext {
   readonly compactions: Compactions
   readonly indexSaver: BackgroundTask | undefined
   readonly publisher: SelfPublisher
+  readonly memoryGuard: MemoryGuard
   readonly auth: AuthService
   readonly cluster: ClusterService
   readonly operations: OperationCounts
@@ -325,6 +335,10 @@ export class ReplicatedStore implements Store {
     return this.#parts.node.status()
   }
 
+  memoryStatus(): MemoryStatus {
+    return this.#parts.memoryGuard.status()
+  }
+
   storageStatus(): StorageStatus {
     const { totalBytes, inUseBytes } = this.#parts.engine.sizes()
     const { quota, alarms, leases } = this.#parts.state.keyValues
@@ -334,7 +348,7 @@ export class ReplicatedStore implements Store {
       quotaBytes: quota.bytes,
       quotaUsedBytes: quota.usedBytes,
       leases: leases.size,
-      alarms: alarms.concerningAll,
+      alarms: reportedAlarms(alarms.concerningAll, this.#parts.members),
       downgradeTarget: downgradeTarget(this.#parts.engine),
     }
   }
@@ -377,6 +391,7 @@ export class ReplicatedStore implements Store {
 
   async close(): Promise<void> {
     this.#parts.publisher.close()
+    this.#parts.memoryGuard.close()
     this.#parts.leases.close()
     this.cluster.close()
     this.#parts.proposer.close()

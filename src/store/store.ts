@@ -225,6 +225,22 @@ export interface StorageStatus {
   readonly downgradeTarget: string | undefined
 }
 
+/** This member's estimate of the memory that grows with the data, in bytes. */
+export interface MemoryStatus {
+  /** The memory available to the process. Infinity if unknown. */
+  readonly availableBytes: number
+  /** NOSPACE is raised when {@link usedBytes} reaches this. */
+  readonly budgetBytes: number
+  /** The key index and the leases, and on the memory engine the rows. */
+  readonly usedBytes: number
+  /** The part of {@link usedBytes} that a compaction would free. */
+  readonly historyBytes: number
+  /** Whether history dominates and is not compacted, or not enough. */
+  readonly needsCompaction: boolean
+  /** The number of members that have raised NOSPACE for lack of memory. */
+  readonly alarms: number
+}
+
 /** Counts of open watch streams and watchers. */
 export interface WatchStatus {
   readonly streams: number

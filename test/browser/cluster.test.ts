@@ -75,6 +75,16 @@ test('the overview shows an alarm while it is active', async () => {
   await passTimeUntil(page.getByRole('heading', { name: 'Healthy' }))
 })
 
+test('the overview says what to do when history has filled the memory', async () => {
+  await using served = await serveKeys({}, '--name', 'north', '--memory-limit-bytes', '80000')
+  const put = { key: Buffer.from('k'), value: Buffer.alloc(100) }
+  await Promise.allSettled(Array.from({ length: 300 }, () => served.member.store.put(put)))
+  await using visitor = await visitWithClock(browser, served.url)
+  const alerts = visitor.page.getByRole('alert')
+  await passTimeUntil(alerts.getByText('Memory is full (north)'))
+  await passTimeUntil(alerts.getByText('Set or shorten --auto-compaction-retention'))
+})
+
 test('the overview names an unreachable member and counts its partitions', async () => {
   await using cluster = await MetastoreCluster.create(3)
   const { name, endpoints } = await cluster.leader()

@@ -14,6 +14,7 @@ export interface MetricsSources {
     ReplicatedStore,
     | 'getRaftStatus'
     | 'storageStatus'
+    | 'memoryStatus'
     | 'watchStatus'
     | 'header'
     | 'clusterVersion'
@@ -61,6 +62,7 @@ export class MetricsEndpoint {
     this.#sources = sources
     this.#addRaft()
     this.#addStorage()
+    this.#addMemory()
     this.#addOperations()
     this.#addTopics()
     this.#addPartitionHealth()
@@ -197,6 +199,41 @@ export class MetricsEndpoint {
       'etcd_debugging_mvcc_slow_watcher_total',
       'Watchers that lag behind the current revision.',
       () => store.watchStatus().behind,
+    )
+  }
+
+  #addMemory(): void {
+    const gauge = this.#adder('gauge')
+    const memory = () => this.#sources.store.memoryStatus()
+    gauge(
+      'metastore_memory_available_bytes',
+      'Memory available to the process.',
+      () => memory().availableBytes,
+    )
+    gauge(
+      'metastore_memory_data_bytes',
+      'Estimated memory that grows with the data.',
+      () => memory().usedBytes,
+    )
+    gauge(
+      'metastore_memory_data_limit_bytes',
+      'Data memory at which NOSPACE is raised.',
+      () => memory().budgetBytes,
+    )
+    gauge(
+      'metastore_memory_history_bytes',
+      'Data memory that a compaction would free.',
+      () => memory().historyBytes,
+    )
+    gauge(
+      'metastore_memory_alarms',
+      'Members that raised NOSPACE for lack of memory.',
+      () => memory().alarms,
+    )
+    gauge(
+      'metastore_history_needs_compaction',
+      'Whether history dominates memory (1) or not (0); set --auto-compaction-retention.',
+      () => Number(memory().needsCompaction),
     )
   }
 

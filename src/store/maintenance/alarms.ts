@@ -2,22 +2,40 @@ import { MetastoreError } from '../../base/errors.js'
 import { AlarmAction, AlarmRequest, AlarmResponse, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
+import { memoryAlarmId, reportedAlarms } from './memory-alarms.js'
 
 const knownActions: readonly number[] = Object.values(AlarmAction)
 const knownKinds: readonly number[] = Object.values(AlarmType)
 
 /** Lists, raises or clears alarms. See {@link Store.alarm}. */
 export async function handleAlarm(
-  { state, node, headers, proposer }: StoreContext,
+  context: StoreContext,
   init: Partial<AlarmRequest>,
   options?: CallOptions,
 ): Promise<AlarmResponse> {
+  const { state, node, headers, proposer, members } = context
   const request = AlarmRequest.create(init)
   check(request)
+  if (request.action === AlarmAction.DEACTIVATE) return deactivate(context, request, options)
   if (request.action !== AlarmAction.GET) return proposer.propose({ alarm: request }, options)
   await node.readIndex(options)
-  const alarms = state.keyValues.alarms.list(request.alarm)
+  const alarms = reportedAlarms(state.keyValues.alarms.list(request.alarm), members)
   return AlarmResponse.create({ header: headers.now(), alarms })
+}
+
+/** Also clears the member's memory alarm, which clients see under the same ID. */
+async function deactivate(
+  { state, proposer }: StoreContext,
+  request: AlarmRequest,
+  options: CallOptions | undefined,
+): Promise<AlarmResponse> {
+  const response: AlarmResponse = await proposer.propose({ alarm: request }, options)
+  const { memberId, alarm } = request
+  if (alarm !== AlarmType.NOSPACE) return response
+  const alias = memoryAlarmId(memberId)
+  if (state.keyValues.alarms.list(alarm).every((each) => each.memberId !== alias)) return response
+  await proposer.propose({ alarm: AlarmRequest.create({ ...request, memberId: alias }) }, options)
+  return AlarmResponse.create({ header: response.header, alarms: [{ memberId, alarm }] })
 }
 
 function check({ action, alarm }: AlarmRequest): void {

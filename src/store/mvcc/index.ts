@@ -7,6 +7,7 @@ export {
   restoreContents,
   type StateContents,
 } from './contents.js'
+export type { Footprint } from './footprint.js'
 export type { StateHash } from './hash.js'
 export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
 export { KeyValueState, type KeyValueStateOptions } from './key-value-state.js'

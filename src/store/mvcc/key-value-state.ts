@@ -14,6 +14,7 @@ import type { Engine, EngineReplacement } from '../engine/index.js'
 import { AlarmTable } from './alarm-table.js'
 import { AuthTable } from './auth/auth-table.js'
 import { type CapturedContents, captureContents } from './contents.js'
+import { type Footprint, footprintOf } from './footprint.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { LeaseTable } from './lease-table.js'
@@ -219,6 +220,10 @@ export class KeyValueState implements History, SweepTarget {
     const isCounted = quota.bytes > 0
     const usedBytes = isCounted ? storedBytes(this.#index, this.leases, compactedRevision) : 0
     return { bytes: quota.bytes, alarmStays: quota.alarmStays, usedBytes }
+  }
+
+  get footprint(): Footprint {
+    return footprintOf(this.#index, this.compactedRevision, this.leases.size, this.#engine.kind)
   }
 
   get appliedIndex(): number {

@@ -13,7 +13,8 @@ const plainWords: Readonly<Record<string, string>> = {
   'invalid auth management':
     'the root user and its root role are required while authentication is enabled',
   'bcrypt: password length exceeds 72 bytes': 'the password is longer than 72 bytes',
-  'mvcc: database space exceeded': 'storage quota exceeded',
+  'mvcc: database space exceeded':
+    'storage quota exceeded, or a member is out of disk space or memory',
   'request is too large': 'the request exceeds the size limit (--max-request-bytes)',
   'requested lease not found': 'the lease expired or was revoked',
   'corrupt cluster': 'members have inconsistent data, so writes are rejected',

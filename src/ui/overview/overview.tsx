@@ -34,8 +34,13 @@ export function Overview({ samples }: { readonly samples: Samples }) {
 }
 
 function Health({ status, members, samples }: MembersProps & { readonly samples: Samples }) {
-  const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members))
-  const problems = [...alarms, ...problemsOf(members), ...partitionProblems(samples)]
+  const alarms = (status.errors ?? []).map((error) => describeAlarm(error, members, samples))
+  const problems = [
+    ...alarms,
+    ...problemsOf(members),
+    ...partitionProblems(samples),
+    ...historyProblems(samples),
+  ]
   const leader = members.find(({ ID }) => ID === status.leader)
   const lead = leader === undefined ? 'no leader' : `leader: ${nameOf(leader)}`
   const size = members.length === 1 ? '1 member' : `${members.length} members`
@@ -68,12 +73,22 @@ function partitionProblems(samples: Samples): string[] {
   })
 }
 
+function historyProblems({ excessHistoryBytes: bytes }: Samples): string[] {
+  if (bytes === undefined) return []
+  return [
+    `History takes ${formatBytes(bytes)} of memory, more than the current keys. Set or shorten --auto-compaction-retention, for example to 1h.`,
+  ]
+}
+
 /** The server writes alarms as `memberID:123 alarm:NOSPACE`. */
-function describeAlarm(error: string, members: readonly Member[]): string {
+function describeAlarm(error: string, members: readonly Member[], samples: Samples): string {
   const [, id, alarm] = /^(?:memberID:(\d+) )?alarm:(\w+)$/.exec(error) ?? []
   if (alarm === undefined) return error.replace(/^etcdserver: /, '')
   const member = members.find(({ ID }) => ID === id)
   const at = member === undefined ? '' : ` (${nameOf(member)})`
+  if (alarm === 'NOSPACE' && samples.memoryAlarms > 0) {
+    return `Memory is full${at}: new data is rejected. Compact the history (--auto-compaction-retention), delete keys and compact, or add memory.`
+  }
   if (alarm === 'NOSPACE') return `Storage quota exceeded${at}: new data is rejected.`
   if (alarm === 'CORRUPT') return `Data inconsistency detected${at}: all writes are rejected.`
   return `Alarm ${alarm}${at}`

@@ -23,6 +23,7 @@ const repeatedRangeSizes = [
 ]
 const mostWatchers = 10_000
 const mostLeases = 10_000
+const mostHistoryPuts = 300_000
 
 /** Benchmarks that run when half of `keys` are loaded. */
 export function halfwaySteps(keys: number): readonly DataStep[] {
@@ -47,6 +48,7 @@ export function dataSteps(keys: number): readonly DataStep[] {
     keepAliveStep(Math.min(mostLeases, keys)),
     memoryStep('after all rows', keys),
     listStep(keys),
+    historyStep(keys),
     ...memorySteps(keys),
   ]
 }
@@ -76,6 +78,23 @@ function memoryStep(when: string, keys: number): DataStep {
         { figure: fileBackedMib },
         { figure: anonymousMib + fileBackedMib },
       ]
+    },
+  }
+}
+
+/** Includes a restart on each side, so that garbage and caches do not count. */
+function historyStep(keys: number): DataStep {
+  const puts = Math.min(keys, mostHistoryPuts)
+  return {
+    rows: [{ name: `memory per put without compaction, ${count(puts)} puts`, unit: 'bytes' }],
+    async measure(data) {
+      const restartedMib = async () => {
+        await data.restart()
+        return (await residentMemory(data.pid)).anonymousMib
+      }
+      const beforeMib = await restartedMib()
+      await data.generator.measure(data.port, fillOf({ kind: 'scattered puts', keys }, puts))
+      return [{ figure: (((await restartedMib()) - beforeMib) * 2 ** 20) / puts }]
     },
   }
 }

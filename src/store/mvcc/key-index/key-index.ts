@@ -73,6 +73,7 @@ export class KeyIndex {
   #changes = 0
   #liveCount = 0
   #liveBytes = 0
+  #liveKeyBytes = 0
   /** Total key size of all {@link tombstones}. */
   #deletedBytes = 0
 
@@ -94,6 +95,11 @@ export class KeyIndex {
   /** Quota cost of the current version of all keys. */
   get liveBytes(): number {
     return this.#liveBytes
+  }
+
+  /** Total size of the live keys, and of the keys of all {@link tombstones}. */
+  get keyBytes(): { readonly live: number; readonly deleted: number } {
+    return { live: this.#liveKeyBytes, deleted: this.#deletedBytes }
   }
 
   /** Totals for all indexed changes. */
@@ -341,7 +347,7 @@ export class KeyIndex {
   #change(record: number, change: KeyChange): void {
     const { records } = this
     this.#changes++
-    if (records.createRevision(record) === 0) this.#countLive(1)
+    if (records.createRevision(record) === 0) this.#countLive(record, 1)
     else this.#replace(record, change.main)
     records.change(record, change)
     this.attached.add(record)
@@ -354,7 +360,7 @@ export class KeyIndex {
     this.#changes++
     if (this.records.createRevision(record) > 0) {
       this.#replace(record, main)
-      this.#countLive(-1)
+      this.#countLive(record, -1)
     }
     this.#addTombstone(record, main, sub)
     this.records.change(record, deletionAt(main, sub))
@@ -380,7 +386,7 @@ export class KeyIndex {
     leaf.records[leaf.size++] = record
     if (!this.#isLive(record)) return
     this.#leafAt = at
-    this.#countLive(1)
+    this.#countLive(record, 1)
     this.#liveBytes += this.#cost(record)
     this.attached.add(record)
   }
@@ -399,9 +405,10 @@ export class KeyIndex {
     return versionCost(this.records.keyBytes(record), this.records.valueBytes(record))
   }
 
-  #countLive(difference: number): void {
+  #countLive(record: number, difference: number): void {
     ;(this.#leaves[this.#leafAt] as Leaf).liveCount += difference
     this.#liveCount += difference
+    this.#liveKeyBytes += difference * this.records.keyBytes(record)
   }
 
   #walkOn(

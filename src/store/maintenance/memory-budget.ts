@@ -1,0 +1,45 @@
+import type { Footprint } from '../mvcc/index.js'
+
+const mebibyte = 1024 * 1024
+/** The runtime, the engine's buffers, the log's tail and requests in flight. */
+const processBytes = 192 * mebibyte
+/** The key index can address 32 GiB. */
+const maxIndexBytes = 30 * 1024 * mebibyte
+/** About 20 MB of key index. Less history is not worth a warning, unless memory is short. */
+const leastHistoryChanges = 500_000
+/** Kubernetes compacts every five minutes, and auto-compaction at least hourly. */
+const compactionOverdueMs = 2 * 3_600_000
+
+export interface MemoryLimits {
+  /** The memory available to the process. */
+  readonly availableBytes: number
+  readonly heapBytes: number
+  readonly rowCacheBytes: number
+}
+
+/**
+ * The footprint at which new data is rejected. It is half of what is left for data, because a
+ * member holds two copies while it installs a snapshot, and deleting keys takes memory too.
+ */
+export function budgetOf(footprint: Footprint, limits: MemoryLimits): number {
+  const { availableBytes, heapBytes, rowCacheBytes } = limits
+  const forData = Math.max(availableBytes - processBytes - rowCacheBytes, availableBytes / 4)
+  const totalWhen = (partBytes: number, maxBytes: number) =>
+    partBytes === 0 ? Number.POSITIVE_INFINITY : (footprint.totalBytes / partBytes) * maxBytes
+  const byHeap = totalWhen(footprint.heapBytes, heapBytes * 0.4)
+  return Math.floor(Math.min(forData / 2, byHeap, totalWhen(footprint.indexBytes, maxIndexBytes)))
+}
+
+/**
+ * Whether history is most of the footprint and nothing keeps it in check. `uncompactedMs` is the
+ * time since the last compaction: Infinity if there was none, and 0 with auto-compaction.
+ */
+export function needsCompaction(
+  { totalBytes, historyBytes, historyChanges }: Footprint,
+  budgetBytes: number,
+  uncompactedMs: number,
+): boolean {
+  if (historyBytes <= totalBytes / 2) return false
+  if (historyBytes >= budgetBytes / 2) return true
+  return historyChanges >= leastHistoryChanges && uncompactedMs >= compactionOverdueMs
+}
