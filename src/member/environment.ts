@@ -203,7 +203,9 @@ export interface ClientListener {
 export interface MemberTuning {
   /** The release to behave as, for mixed-version clusters. */
   readonly release?: Release | undefined
-  readonly storage?: Pick<NodeStorage, 'segmentBytes' | 'snapshotThresholdBytes'> | undefined
+  readonly storage?:
+    | Pick<NodeStorage, 'segmentBytes' | 'snapshotThresholdBytes' | 'catchUpBytes'>
+    | undefined
   readonly indexSaving?: { readonly intervalMs: number; readonly leastChanges: number } | undefined
   /** Number of keys that a request processes before yielding. */
   readonly keysPerTurn?: number | undefined

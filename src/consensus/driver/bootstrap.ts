@@ -192,6 +192,7 @@ async function openLog(
       configuration: configurationOf(options.initialVoters),
       applied: options.stateMachine.appliedIndex,
       retain: { entries: settings.catchUpEntries, bytes: maxRetainedBytes },
+      skipsOldSegments: settings.catchUpBytes > 0,
       installedSnapshot: installedSnapshot(options, snapshots.loaded),
       random: options.random,
       clock: options.clock,

@@ -7,6 +7,8 @@ import type { SnapshotCapture } from './state-machine.js'
 
 /** The interval between snapshots that are taken to free disk space. */
 const shrinkIntervalMs = 2000
+/** Segments kept only for lagging followers take at most this share of the free space. */
+const maxFreeShare = 1 / 8
 
 interface LogCompactorOptions extends NodeContext {
   readonly lastSnapshotBytes: number
@@ -25,6 +27,7 @@ export class LogCompactor {
   /** The state is persisted outside the log up to this index. */
   #durableIndex = 0
   #compactedIndex = 0
+  #keptBytes = 0
   #appendedAtSnapshot = 0
   #lastSnapshotBytes: number
   #nextShrinkMs = 0
@@ -142,14 +145,16 @@ export class LogCompactor {
    * restart.
    */
   #compactStorage(): void {
-    const { raft, log, retention, space } = this.#options
+    const { raft, log, retention, space, catchUpBytes } = this.#options
     const retainsNone = isSingleMember(raft.configuration) || space.isLow('records')
     const index = retainsNone
       ? this.#durableIndex
       : Math.min(this.#durableIndex, retention.compactIndex)
-    if (this.#stopped || index <= this.#compactedIndex) return
-    this.#compactedIndex = index
-    log.compact(index).catch((error) => {
+    const keepBytes = retainsNone ? 0 : Math.min(catchUpBytes, space.freeBytes * maxFreeShare)
+    if (this.#stopped || (index <= this.#compactedIndex && keepBytes >= this.#keptBytes)) return
+    this.#compactedIndex = Math.max(this.#compactedIndex, index)
+    this.#keptBytes = keepBytes
+    log.compact(this.#compactedIndex, keepBytes).catch((error) => {
       if (!this.#stopped) this.#options.onFailure(error)
     })
   }

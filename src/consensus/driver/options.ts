@@ -22,6 +22,11 @@ export interface NodeStorage {
   readonly segmentBytes?: number
   /** Minimum log growth between snapshots. Default 64 MiB. */
   readonly snapshotThresholdBytes?: number
+  /**
+   * Total size of the full log segments kept for followers that are behind the in-memory log. Default
+   * 256 MiB, or 0 if `catchUpEntries` is below 5,000.
+   */
+  readonly catchUpBytes?: number
   /** Watches the disk that holds `directory`. */
   readonly space?: SpaceGuard | undefined
 }
@@ -69,8 +74,8 @@ export interface RaftNodeOptions {
   readonly proposalLimits?: ProposalLimits
   /**
    * Number of applied entries retained in memory and on disk for lagging followers, up to 64 MiB. A
-   * follower that is further behind receives a snapshot. A single-member group retains none.
-   * Default 10,000.
+   * follower that is further behind is served from {@link NodeStorage.catchUpBytes}, or receives a
+   * snapshot. A single-member group retains none. Default 10,000.
    */
   readonly catchUpEntries?: number
   /** Called once on a fatal error. The node is then closed. */
@@ -140,7 +145,16 @@ export interface NodeSettings {
   readonly proposalLimits: ProposalLimits
   readonly snapshotThresholdBytes: number
   readonly catchUpEntries: number
+  readonly catchUpBytes: number
   readonly defer: (callback: () => void) => void
+}
+
+/** etcd's default. Whoever retains fewer entries wants a short log, on disk too. */
+const shortLogEntries = 5000
+
+function catchUpBytesOf({ storage, catchUpEntries = shortLogEntries }: RaftNodeOptions): number {
+  if (storage === undefined) return 0
+  return storage.catchUpBytes ?? (catchUpEntries < shortLogEntries ? 0 : 256 * mebibyte)
 }
 
 export function settingsOf(options: RaftNodeOptions): NodeSettings {
@@ -153,6 +167,7 @@ export function settingsOf(options: RaftNodeOptions): NodeSettings {
     proposalLimits: options.proposalLimits ?? { count: 32_768, bytes: 128 * mebibyte },
     snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,
     catchUpEntries: options.catchUpEntries ?? 10_000,
+    catchUpBytes: catchUpBytesOf(options),
     defer: options.defer ?? ((callback) => void setImmediate(callback)),
   }
 }

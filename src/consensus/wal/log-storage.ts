@@ -50,6 +50,22 @@ export interface RecoveredLog {
   readonly tornTail: TornTail | undefined
 }
 
+/** Consecutive committed entries, and the entry before them. */
+export interface CommittedEntries {
+  readonly previous: LogPosition
+  readonly entries: readonly Entry[]
+}
+
+/** Reads committed entries back from the disk, in order. */
+export interface CommittedReader {
+  /**
+   * Does one bounded read and returns the next entries up to `applied`, possibly none yet. Returns
+   * undefined if they are no longer in the log. Calls must not overlap.
+   * @throws MetastoreError `log-corrupt`; a system error
+   */
+  read(applied: number): Promise<CommittedEntries | undefined>
+}
+
 /** Stores a Raft member's entries and hard state. Must not be shared. */
 export interface LogStorage {
   /**
@@ -62,8 +78,13 @@ export interface LogStorage {
    * `server-stopped` after close.
    */
   append(write: LogWrite): Promise<void>
-  /** Removes entries up to `index`. The state machine must be durable up to that index. */
-  compact(index: number): Promise<void>
+  /**
+   * Removes entries up to `index`, but stops once the full segments fit in `keepBytes` (default 0).
+   * The state machine must be durable up to that index.
+   */
+  compact(index: number, keepBytes?: number): Promise<void>
+  /** Returns a reader of the entries after the committed `index`; undefined if they are removed. */
+  readAfter(index: number): CommittedReader | undefined
   /** Log growth: the unapplied bytes at startup plus all bytes written since. */
   readonly appendedBytes: number
   /** Waits for pending writes and closes the files. Idempotent. */
@@ -86,6 +107,10 @@ export class MemoryLogStorage implements LogStorage {
 
   compact(): Promise<void> {
     return Promise.resolve()
+  }
+
+  readAfter(): undefined {
+    return undefined
   }
 
   close(): Promise<void> {

@@ -82,6 +82,22 @@ export async function listSegments(fileSystem: FileSystem, directory: string): P
   return segments
 }
 
+/** Omits the oldest segments, which hold only applied entries beyond the limits of `retain`. */
+export function segmentsToReplay(
+  segments: readonly Segment[],
+  applied: number,
+  retain: RetentionLimits,
+): readonly Segment[] {
+  const unapplied = segments.findIndex(({ header }) => header.previous.index > applied)
+  let first = (unapplied === -1 ? segments.length : unapplied) - 1
+  for (let bytes = 0; first > 0; first--) {
+    const { previous, previousEnd } = (segments[first] as Segment).header
+    if (applied - previous.index >= retain.entries || bytes >= retain.bytes) break
+    bytes += previousEnd
+  }
+  return segments.slice(Math.max(0, first))
+}
+
 /**
  * Replays all segments, oldest first, without modifying them. `retain` limits the applied entries
  * kept in memory.

@@ -99,6 +99,10 @@ export class SegmentWriter {
     return new SegmentWriter(options, read.segments.slice(0, -1), current, read.end)
   }
 
+  get fileSystem(): FileSystem {
+    return this.#options.fileSystem
+  }
+
   /** The file that is being written. */
   get path(): string {
     return this.#current.path

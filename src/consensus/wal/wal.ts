@@ -6,6 +6,7 @@ import {
   type MemberId,
   type SnapshotMetadata,
 } from '../raft/index.js'
+import { committedReaderAfter } from './committed-reader.js'
 import { asDiskError } from './disk-io.js'
 import {
   ByteWriter,
@@ -18,7 +19,7 @@ import {
   writeSnapshot,
 } from './format.js'
 import { type EncodedBatch, GroupCommit, type Waiting } from './group-commit.js'
-import type { LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
+import type { CommittedReader, LogStorage, LogWrite, RecoveredLog } from './log-storage.js'
 import { NewestSegment } from './newest-segment.js'
 import {
   corruptAt,
@@ -26,6 +27,7 @@ import {
   type ReplayedLog,
   type RetentionLimits,
   replayLog,
+  segmentsToReplay,
 } from './recovery.js'
 import { type LogOwner, type Segment, segmentPath } from './segment.js'
 import { type LogStart, SegmentWriter, type SegmentWriterOptions } from './segment-writer.js'
@@ -73,11 +75,18 @@ export class WriteAheadLog implements LogStorage {
     return this.#commit.add(write)
   }
 
-  compact(index: number): Promise<void> {
+  compact(index: number, keepBytes = 0): Promise<void> {
+    const segments = this.#segments
     this.#compacting = this.#compacting.then(() =>
-      this.#segments.removeOldest(({ previous }) => previous.index <= index),
+      segments.removeOldest(
+        ({ previous }) => previous.index <= index && segments.sealedBytes > keepBytes,
+      ),
     )
     return this.#compacting
+  }
+
+  readAfter(index: number): CommittedReader | undefined {
+    return committedReaderAfter(this.#segments, index)
   }
 
   close(): Promise<void> {
@@ -138,6 +147,8 @@ export interface WriteAheadLogOptions extends SegmentWriterOptions {
   readonly applied: number
   /** Limits the applied entries returned for lagging followers. */
   readonly retain: RetentionLimits
+  /** Does not replay the segments that lie wholly before the retained entries. Default false. */
+  readonly skipsOldSegments?: boolean
   /**
    * The last installed snapshot, if nothing has been applied since. If a crash left the log without
    * it, the log is replaced on open.
@@ -165,8 +176,11 @@ export async function openWriteAheadLog(
   const newest = marksNewestSegment
     ? await NewestSegment.check(fileSystem, directory, segments)
     : undefined
-  const read = await replayLog(fileSystem, segments, options.applied, options.retain)
-  return read === undefined ? createLog(options, newest) : continueLog(options, read, newest)
+  const { applied, retain, skipsOldSegments = false } = options
+  const replayed = skipsOldSegments ? segmentsToReplay(segments, applied, retain) : segments
+  const read = await replayLog(fileSystem, replayed, applied, retain)
+  if (read === undefined) return createLog(options, newest)
+  return continueLog(options, { ...read, segments }, newest)
 }
 
 function describeOwner({ groupId, memberId }: LogOwner): string {

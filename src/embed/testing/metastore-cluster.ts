@@ -43,6 +43,8 @@ const maxAttempts = 5
 const testTimings = { heartbeatIntervalMs: 20, electionTimeoutMs: 200 }
 const segmentBytes = 1024 * 1024
 const snapshotThresholdBytes = 8 * 1024 * 1024
+/** The disk is in memory, so it keeps no extra segments for lagging members. */
+const catchUpBytes = 0
 const leaderTimeoutMs = 10_000
 const leaderPollMs = 5
 
@@ -232,7 +234,13 @@ export class MetastoreCluster implements AsyncDisposable {
       revisionClock: this.#clock,
       disk: {
         ...system.disk,
-        logStorage: { fileSystem: disk, directory: '/', segmentBytes, snapshotThresholdBytes },
+        logStorage: {
+          fileSystem: disk,
+          directory: '/',
+          segmentBytes,
+          snapshotThresholdBytes,
+          catchUpBytes,
+        },
       },
       network: partitionedNetwork(system.network, (from) => this.#partitions.connects(from, id)),
     })

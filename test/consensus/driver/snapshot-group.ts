@@ -41,6 +41,8 @@ export class SnapshotGroup {
   receiver: (id: bigint, receiver: PeerReceiver) => PeerReceiver = (_, receiver) => receiver
   /** Extra options for every member. */
   options: Partial<RaftNodeOptions> = {}
+  /** Extra storage options for every member. */
+  storage: Partial<NonNullable<RaftNodeOptions['storage']>> = {}
   /** Overrides how snapshots are sent. */
   send: SendSnapshot | undefined
   readonly disks = new Map<bigint, SimulatedDisk>()
@@ -82,6 +84,7 @@ export class SnapshotGroup {
       directory: '/data/member',
       segmentBytes: 16 * 1024,
       snapshotThresholdBytes: 16 * 1024,
+      ...this.storage,
     }
     const node = await this.clock.complete(
       RaftNode.open({

@@ -184,6 +184,7 @@ export const raftBugs: readonly PlantedBug[] = [
       valueBytes: 1500,
       segmentBytes: 4096,
       catchUpEntries: 4,
+      catchUpBytes: 0,
     },
     inject: () =>
       patch<(this: WriteAheadLog, index: number) => Promise<void>>(

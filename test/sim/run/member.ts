@@ -174,10 +174,11 @@ export class SimulatedMember {
   }
 
   #tuning(): MemberTuning {
-    const { segmentBytes, snapshotThresholdBytes, requestTimeoutMs } = this.#world.scenario
+    const { segmentBytes, snapshotThresholdBytes, catchUpBytes, requestTimeoutMs } =
+      this.#world.scenario
     return {
       release: this.#release(),
-      storage: { segmentBytes, snapshotThresholdBytes },
+      storage: { segmentBytes, snapshotThresholdBytes, catchUpBytes },
       indexSaving: { intervalMs: 500, leastChanges: 10 },
       keysPerTurn: this.#world.scenario.pausesAmidRequests ? 1 : undefined,
       requestTimeoutMs,
