@@ -40,6 +40,11 @@ export function areTimersFaked(): boolean {
 /** Milliseconds since the process started. */
 export const monotonicMs: () => number = performance.now.bind(performance)
 
+/** Milliseconds for which the event loop was not waiting for events. */
+export function eventLoopBusyMs(): number {
+  return performance.eventLoopUtilization().active
+}
+
 /** Resolves after pending I/O callbacks have run. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))

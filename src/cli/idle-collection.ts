@@ -1,6 +1,6 @@
-import { performance } from 'node:perf_hooks'
 import { getHeapSpaceStatistics } from 'node:v8'
 import type { Clock, Timer } from '../base/clock.js'
+import { eventLoopBusyMs } from '../base/timers.js'
 
 /** The parts of the JavaScript runtime that {@link collectWhenIdle} needs. */
 export interface Collector {
@@ -49,7 +49,7 @@ const isNode = process.versions.bun === undefined && process.versions.deno === u
 /** Uses an in-process inspector session, which needs no V8 flag and opens no port. */
 export const v8Collector: Collector = {
   // Other runtimes imitate Node's inspector and event loop statistics only in part.
-  busyMs: () => (isNode ? performance.eventLoopUtilization().active : 0),
+  busyMs: () => (isNode ? eventLoopBusyMs() : 0),
   oldBytes: () =>
     getHeapSpaceStatistics()
       .filter((space) => !space.space_name.startsWith('new_'))

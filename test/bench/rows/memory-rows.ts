@@ -26,7 +26,10 @@ export function memorySteps(dataSetKeys: number): readonly Step<Servers>[] {
   const states = ['empty', `${keys.toLocaleString('en-US')} keys`, 'keys deleted and compacted']
   return [
     {
-      rows: states.map((state) => ({ name: `resident memory of a new server, ${state}`, unit: 'MiB' })),
+      rows: states.map((state) => ({
+        name: `resident memory of a new server, ${state}`,
+        unit: 'MiB',
+      })),
       measure: (servers) => measureMemory(servers, keys),
     },
   ]
