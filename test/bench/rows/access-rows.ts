@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { AuthService, KVService, LeaseService } from '../../../src/api/grpc/generated/services.js'
+import { AuthService, KvService, LeaseService } from '../../../src/api/grpc/generated/services.js'
 import {
   AuthEnableRequest,
   AuthenticateRequest,
@@ -208,7 +208,7 @@ async function leaseWithKeys({ endpoint }: RunningServer, keys: number): Promise
           requestPut: PutRequest.create({ key: Buffer.from(`${first + index}`), lease }),
         }),
       )
-      await client.call(KVService.txn, TxnRequest.create({ success }))
+      await client.call(KvService.txn, TxnRequest.create({ success }))
     }
     return lease
   } finally {
