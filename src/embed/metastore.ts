@@ -17,6 +17,7 @@ import {
 } from '../member/configuration/index.js'
 import type { MemberEnvironment } from '../member/environment.js'
 import { Member } from '../member/member.js'
+import { smallRowCacheBytes } from '../member/row-cache-size.js'
 import { maxMessageBytes } from '../member/system/client-host.js'
 import { system } from '../member/system/index.js'
 import type { ReplicatedStore } from '../store/index.js'
@@ -217,7 +218,7 @@ export function configurationFrom(options: MetastoreOptions): MemberConfiguratio
     ['max-request-bytes', 'maxRequestBytes', options.maxRequestBytes?.toString()],
     ['quota-backend-bytes', 'quotaBytes', options.quotaBytes?.toString()],
     ['quota-alarm-clears', 'quotaAlarmClears', options.quotaAlarmClears?.toString()],
-    ['row-cache-bytes', 'rowCacheBytes', options.rowCacheBytes?.toString()],
+    ['row-cache-bytes', 'rowCacheBytes', String(options.rowCacheBytes ?? smallRowCacheBytes)],
     ['max-client-connections', 'maxClientConnections', options.maxClientConnections?.toString()],
     ['max-partition-replicas', 'maxPartitionReplicas', options.maxPartitionReplicas?.toString()],
     ['grpc-server', 'grpcServer', options.grpcServer],

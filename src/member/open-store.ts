@@ -17,6 +17,7 @@ import type { DataDirectory } from './data-directory/data-directory.js'
 import { logMemoryWarning } from './memory-warnings.js'
 import type { MemberSpace } from './open-space.js'
 import { hasOpenPeerPort, type PeerHost } from './peer-host.js'
+import { automaticRowCacheBytes } from './row-cache-size.js'
 import { entriesLostError, removedError } from './self-replacement.js'
 import type { IdentifiedStartup } from './startup.js'
 
@@ -40,18 +41,20 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const jsonWebTokens = await openJsonWebTokens(options)
   const engine = await openEngine(options)
   const log = new ClusterLog(logger)
+  const rowCacheBytes =
+    configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
   return openStore({
     engine,
     clusterId: identity.clusterId,
     limits: {
       maxTxnOperations: configuration.maxTxnOps,
       maxRequestBytes: configuration.maxRequestBytes,
-      rowCacheBytes: configuration.rowCacheBytes,
+      rowCacheBytes,
       quotaBytes: configuration.quotaBytes,
       quotaAlarmClears: configuration.quotaAlarmClears,
       keysPerTurn: tuning?.keysPerTurn,
     },
-    memory: memoryOptionsOf(options),
+    memory: memoryOptionsOf(options, rowCacheBytes),
     admitsGrowth: (bytes) =>
       space.log.admit('keys', bytes) &&
       (space.data === space.log || space.data.admit('keys', bytes)),
@@ -99,9 +102,8 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   })
 }
 
-function memoryOptionsOf(options: MemberStoreOptions): MemoryOptions {
+function memoryOptionsOf(options: MemberStoreOptions, rowCacheBytes: number): MemoryOptions {
   const { logger, heapBytes = Number.POSITIVE_INFINITY } = options.environment
-  const { rowCacheBytes } = options.configuration
   return {
     limits: () => ({ availableBytes: availableMemory(options), heapBytes, rowCacheBytes }),
     onWarning: (warning, status) => logMemoryWarning(logger, warning, status),

@@ -110,8 +110,8 @@ export interface Configuration extends ListenerConfiguration {
   readonly quotaAlarmClears: boolean
   /** 0 means the memory available to the process. */
   readonly memoryLimitBytes: number
-  /** Size of the cache for recently used keys and values; 0 disables it. */
-  readonly rowCacheBytes: number
+  /** Size of the cache for recently used keys and values; 0 disables it. Undefined if automatic. */
+  readonly rowCacheBytes: number | undefined
   readonly maxConcurrentStreams: number
   /** 0 means as many as the file descriptor limit allows. */
   readonly maxClientConnections: number

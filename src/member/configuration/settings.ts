@@ -273,11 +273,12 @@ export const settings = {
     defaultText: '0',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
   }),
-  'row-cache-bytes': limits.setting<number>({
+  'row-cache-bytes': limits.setting<number | undefined>({
     placeholder: '<bytes>',
     description: 'Size of the cache for recently read or written keys and values; 0 disables it',
-    defaultText: '67108864',
-    schema: integer(0, 17_179_869_184),
+    defaultText: '',
+    defaultNote: 'an eighth of the available memory, at most 512 MiB',
+    schema: emptyOr(integer(0, 17_179_869_184)),
   }),
   'max-concurrent-streams': limits.setting<number>({
     placeholder: '<count>',

@@ -60,7 +60,7 @@ describe('settings', () => {
       quotaBytes: 0,
       quotaAlarmClears: true,
       memoryLimitBytes: 0,
-      rowCacheBytes: 67_108_864,
+      rowCacheBytes: undefined,
       maxConcurrentStreams: 4_294_967_295,
       maxClientConnections: 0,
       listenClientHttpUrls: [],
