@@ -1,5 +1,5 @@
 import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import type { Clock } from '../../base/clock.js'
+import type { Clock, Timer } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import {
   type BasicStatus,
@@ -17,15 +17,23 @@ interface ElectionsOptions extends NodeContext {
   readonly conditions: LeaderConditions
   /** Called when Raft has pending work. */
   readonly onWork: () => void
+  /** Runs a step unless the node has stopped. Any exception is fatal. */
+  readonly guard: (step: () => void) => void
 }
 
-/** Starts the first election early, and transfers leadership. */
+/** In a failover, the time for the other followers to notice it too, in ticks. */
+const failoverDelayTicks = 0.1
+/** In a failover, the time between the campaigns of consecutive voters, in ticks. */
+const failoverStaggerTicks = 0.5
+
+/** Starts elections early, at startup and when the leader is down, and transfers leadership. */
 export class Elections {
   readonly #options: ElectionsOptions
   readonly #reached = new Set<MemberId>()
   #mayAdvanceTicks: boolean
   /** Whether this is the group's first election and this member is the voter with the lowest ID. */
   #campaignsFirst = false
+  #failoverTimer: Timer | undefined
 
   constructor(options: ElectionsOptions) {
     this.#options = options
@@ -76,6 +84,26 @@ export class Elections {
     else this.#campaignsFirst = false
   }
 
+  /** Called when `peer` appears to be down. If it is the leader, the voters campaign in turn. */
+  peerDown(peer: MemberId): void {
+    const { raft, onWork } = this.#options
+    const rank = raft.reportDown(peer)
+    if (rank !== undefined) this.#campaignAfter(failoverDelayTicks + rank * failoverStaggerTicks)
+    onWork()
+  }
+
+  /**
+   * A leader that requests pre-votes in its own term has restarted or stepped down. After a quick
+   * restart, no connection may have been refused.
+   */
+  preVoteRequested(from: MemberId, term: number): void {
+    if (term === this.#options.raft.term) this.peerDown(from)
+  }
+
+  stop(): void {
+    this.#failoverTimer?.cancel()
+  }
+
   transfer(to: MemberId, options: WaitOptions): Promise<void> {
     const { signal, timeoutMs = this.#options.timeoutMs } = options
     return transferLeadership(to, { ...this.#options, signal, timeoutMs })
@@ -92,6 +120,19 @@ export class Elections {
     if (to === undefined) return
     // If that fails, the others elect a leader after their election timeout.
     await this.transfer(to, { timeoutMs: tickMs * electionTicks }).catch(() => {})
+  }
+
+  /** Repeats once every voter has had its turn, because some may have noticed the failure late. */
+  #campaignAfter(ticks: number): void {
+    const { raft, clock, tickMs, guard, onWork } = this.#options
+    const campaign = () => {
+      if (!raft.isFailingOver) return
+      raft.campaign()
+      onWork()
+      this.#campaignAfter(raft.configuration.voters.length * failoverStaggerTicks)
+    }
+    this.#failoverTimer?.cancel()
+    this.#failoverTimer = clock.schedule(ticks * tickMs, () => guard(campaign))
   }
 
   #reachesMajority(voters: readonly MemberId[]): boolean {

@@ -79,7 +79,8 @@ export class NodeComponents implements ReadyHost {
     const onWork = () => this.loop.schedule()
     const { conditions } = this
     this.commitUpdates = new CommitUpdateTimer(raft, clock, onWork)
-    this.elections = new Elections({ ...context, conditions, onWork })
+    const guard = (step: () => void) => this.loop.guard(step)
+    this.elections = new Elections({ ...context, conditions, onWork, guard })
     this.leaderRequests = new LeaderRequests({ ...context, conditions })
     context.stall.listen({ stalled: (error) => this.outOfSpace(error), resumed: onWork })
   }
@@ -102,6 +103,9 @@ export class NodeComponents implements ReadyHost {
   admits(message: Message): boolean {
     const { raft, limits, stall } = this.#context
     if (message.type === 'heartbeat-response') this.health.heartbeatAcknowledged(message.from)
+    if (message.type === 'pre-vote-request') {
+      this.elections.preVoteRequested(message.from, message.term)
+    }
     const hasEntries = message.type === 'append-request' && message.entries.length > 0
     return !hasEntries || (stall.error === undefined && !isApplyingBehind(raft.logStatus, limits))
   }

@@ -251,6 +251,7 @@ export class RaftNode {
         loop.schedule()
       },
       connected: (peer) => loop.guard(() => elections.connected(peer)),
+      refused: (peer) => loop.guard(() => elections.peerDown(peer)),
       receiveSnapshot: (...snapshot) => snapshotReceiver.receive(...snapshot),
       handleRequest: (_from, request, signal) => leaderRequests.handle(request, signal),
     })
@@ -321,6 +322,7 @@ export class RaftNode {
     this.#stopped = true
     this.#components.loop.stop()
     this.#components.commitUpdates.stop()
+    this.#components.elections.stop()
     this.#ticker.stop()
     this.#stall.close()
     this.#components.roles.clear()

@@ -80,6 +80,11 @@ export interface PeerReceiver {
   /** Called when `peer` appears reachable, which lets a newly started member campaign sooner. */
   connected(peer: MemberId): void
   /**
+   * Called when the connection to `peer` has closed and a new one was refused, so its process has
+   * probably exited. This is a hint: it may be wrong, repeated or missing.
+   */
+  refused?(peer: MemberId): void
+  /**
    * Receives a snapshot. Resolves once it is durably installed or no longer needed, and rejects if
    * it is not accepted. May stop reading `chunks` early. Installation can take minutes after the
    * last chunk; `onProgress` is called every few seconds until it completes.

@@ -14,7 +14,7 @@ import {
   type PeerUrls,
   settingsOf,
 } from './options.js'
-import { OutgoingRequest, Peer } from './peer.js'
+import { OutgoingRequest, Peer, type PeerListener } from './peer.js'
 import { OutgoingSnapshot } from './snapshot-transfer.js'
 
 /** Maximum number of unknown members admitted while this member lags. */
@@ -96,7 +96,7 @@ export class PeerNetwork {
     for (const [id, addresses] of wanted) {
       const known = this.#peers.get(id)
       if (known !== undefined) known.setAddresses(addresses)
-      else this.#peers.set(id, new Peer(this.#settings, id, addresses, this.#onConnected))
+      else this.#peers.set(id, new Peer(this.#settings, id, addresses, this.#listener))
     }
   }
 
@@ -124,8 +124,13 @@ export class PeerNetwork {
     this.#settings.resolver.close()
   }
 
-  readonly #onConnected = (peer: Peer): void => {
-    for (const group of this.#groups.values()) group.receiver?.connected(peer.id)
+  readonly #listener: PeerListener = {
+    connected: (peer) => {
+      for (const group of this.#groups.values()) group.receiver?.connected(peer)
+    },
+    refused: (peer) => {
+      for (const group of this.#groups.values()) group.receiver?.refused?.(peer)
+    },
   }
 
   /**
@@ -136,7 +141,7 @@ export class PeerNetwork {
     if (id === this.#settings.memberId || this.#introduced.size >= maxIntroduced) return false
     if (urls.length === 0 || !urls.every(isPeerUrl)) return false
     this.#introduced.add(id)
-    this.#peers.set(id, new Peer(this.#settings, id, urls.map(parsePeerUrl), this.#onConnected))
+    this.#peers.set(id, new Peer(this.#settings, id, urls.map(parsePeerUrl), this.#listener))
     return true
   }
 

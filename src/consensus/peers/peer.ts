@@ -14,6 +14,7 @@ import { type PeerError, PeerRequest, PeerResponse } from '../../wire/index.js'
 import type { PeerMessage } from '../driver/index.js'
 import type { MemberId } from '../raft/index.js'
 import { incompatiblePeer, probeRelease } from './compatibility.js'
+import { ExitDetector } from './exit-detector.js'
 import { PeerService } from './generated/services.js'
 import { callMetadata } from './handshake.js'
 import { MessageStream, maxEncodedBytes, splitMessage } from './message-stream.js'
@@ -21,6 +22,14 @@ import { dialOptions, type PeerAddress, type PeerSettings } from './options.js'
 import { backedOffMs } from './timeouts.js'
 
 const unreachable = 'cannot reach peer'
+const timedOut = 'connection timed out'
+
+export interface PeerListener {
+  /** Called after each successful connection. */
+  connected(peer: MemberId): void
+  /** See `PeerReceiver.refused`. */
+  refused(peer: MemberId): void
+}
 
 /**
  * A self-reconnecting connection to one peer. It has two message streams, so that heartbeats and
@@ -35,7 +44,8 @@ export class Peer {
   readonly #settings: PeerSettings
   readonly #logger: Logger
   readonly #warnings: RateLimitedLogger
-  readonly #onConnected: (peer: Peer) => void
+  readonly #listener: PeerListener
+  readonly #exitDetector: ExitDetector
   /** For appends and proposals. */
   readonly #dataStream: MessageStream
   /** For all other messages. */
@@ -54,17 +64,18 @@ export class Peer {
   #connectedAtMs = 0
   #attemptListeners: (() => void)[] = []
 
-  /** Starts connecting. `onConnected` is called after each successful connection. */
+  /** Starts connecting. */
   constructor(
     settings: PeerSettings,
     id: MemberId,
     addresses: readonly PeerAddress[],
-    onConnected: (peer: Peer) => void,
+    listener: PeerListener,
   ) {
     this.id = id
     this.#settings = settings
     this.#addresses = addresses
-    this.#onConnected = onConnected
+    this.#listener = listener
+    this.#exitDetector = new ExitDetector(settings.maxReconnectDelayMs)
     const { logger, clock, maxQueuedControlBytes, maxQueuedDataBytes, dataWindowBytes } = settings
     this.#logger = logger.with({ caller: 'consensus/peers/peer.ts', peer: toHexId(id) })
     this.#warnings = new RateLimitedLogger(this.#logger, clock)
@@ -180,7 +191,7 @@ export class Peer {
     this.#restartableAtMs = clock.nowMs() + connectTimeoutMs / 2
     this.#timer = clock.schedule(backedOffMs(connectTimeoutMs, this.#timeouts), () => {
       this.#timeouts++
-      this.#failed('connection timed out')
+      this.#failed(timedOut)
       this.isLate = true
     })
     try {
@@ -238,7 +249,7 @@ export class Peer {
     this.#controlStream.start()
     this.#dataStream.start()
     this.#attemptEnded()
-    this.#onConnected(this)
+    this.#listener.connected(this.id)
   }
 
   #streamEnded({ message }: CallStatus): void {
@@ -252,7 +263,10 @@ export class Peer {
     if (this.#state === 'closed') return
     this.isLate = false
     this.isIncompatible = reason === incompatiblePeer
-    if (this.#state === 'connected') this.#resetDelay()
+    const wasConnected = this.#state === 'connected'
+    if (wasConnected) this.#connectionLost()
+    const wasRefused = reason !== timedOut && this.#connection?.wasRefused === true
+    const hasExited = !wasConnected && this.#exitDetector.attemptFailed(wasRefused)
     this.#settings.onSendFailed(this.id)
     if (this.isIncompatible) this.#warnings.warn(incompatiblePeer, { address: this.#address })
     else this.#warnings.warn(unreachable, { address: this.#address, reason })
@@ -262,11 +276,13 @@ export class Peer {
     const delayMs = this.#reconnectDelayMs(waitLongest)
     this.#timer = this.#settings.clock.schedule(delayMs, () => this.#connect())
     this.#attemptEnded()
+    if (hasExited) this.#listener.refused(this.id)
   }
 
-  /** Resets the backoff, unless the connection was short-lived. */
-  #resetDelay(): void {
+  /** Also resets the backoff, unless the connection was short-lived. */
+  #connectionLost(): void {
     const { clock, maxReconnectDelayMs } = this.#settings
+    this.#exitDetector.connectionLost(this.#addresses.length, clock.nowMs())
     if (clock.nowMs() - this.#connectedAtMs < maxReconnectDelayMs) return
     this.#failedAttempts = 0
     this.#warnings.reset(unreachable)
@@ -276,7 +292,7 @@ export class Peer {
   #reconnectDelayMs(longest: boolean): number {
     const { minReconnectDelayMs, maxReconnectDelayMs, random } = this.#settings
     const count = Math.max(this.#addresses.length, 1)
-    if (!longest && this.#failedAttempts % count !== 0) return 0
+    if (!longest && (this.#exitDetector.isUrgent || this.#failedAttempts % count !== 0)) return 0
     const doublings = Math.min(Math.ceil(this.#failedAttempts / count) - 1, 30)
     const delayMs = longest
       ? maxReconnectDelayMs

@@ -16,6 +16,15 @@ export function campaign(member: RaftState): void {
   else requestVotes(member, false)
 }
 
+/** See `Raft.reportDown`. */
+export function reportDown(member: RaftState, id: MemberId): number | undefined {
+  if (!member.preVote || member.role !== 'follower' || member.leaderId !== id) return undefined
+  member.beginFailover()
+  const voters = votersOf(member)
+  if (!voters.has(member.id)) return undefined
+  return [...voters].filter((voter) => voter !== id && voter < member.id).length
+}
+
 /** Campaigns at the leader's request. */
 export function campaignForTransfer(member: RaftState): void {
   if (mayCampaign(member)) requestVotes(member, true)
@@ -53,10 +62,18 @@ export function handleVoteResponse(member: RaftState, message: VoteResponse): vo
   if (result === 'lost') member.becomeFollower(member.term, noMember)
 }
 
-/** A pre-vote concerns the next term, in which this member has not voted yet. */
+/**
+ * A pre-vote concerns the next term, in which this member has not voted yet. In a failover, all
+ * voters campaign at almost the same time. To avoid a split vote, the worse of two candidates
+ * withdraws, and the better one campaigns at once, since the other is evidently free to vote.
+ */
 export function handlePreVoteRequest(member: RaftState, message: PreVoteRequest): void {
+  const competes = member.isFailingOver && mayCampaign(member)
+  const takesOver = competes && isBetterCandidate(member, message)
   const granted =
-    !member.heardFromLeaderRecently && member.log.isUpToDate(message.lastIndex, message.lastTerm)
+    !takesOver &&
+    !member.heardFromLeaderRecently &&
+    member.log.isUpToDate(message.lastIndex, message.lastTerm)
   member.outbox.send({
     type: 'pre-vote-response',
     from: member.id,
@@ -64,6 +81,14 @@ export function handlePreVoteRequest(member: RaftState, message: PreVoteRequest)
     term: member.term,
     reject: !granted,
   })
+  if (takesOver) requestPreVotes(member)
+  else if (competes) member.becomeFollower(member.term, noMember)
+}
+
+/** The more recent log wins, then the lower ID. */
+function isBetterCandidate({ id, log }: RaftState, other: PreVoteRequest): boolean {
+  const isTie = other.lastIndex === log.lastIndex && other.lastTerm === log.lastTerm
+  return isTie ? id < other.from : !log.isUpToDate(other.lastIndex, other.lastTerm)
 }
 
 export function handlePreVoteResponse(member: RaftState, message: PreVoteResponse): void {

@@ -41,6 +41,7 @@ export class RaftState {
   readonly #votes = new Map<MemberId, boolean>()
   #ticksWithoutLeader = 0
   #electionTimeoutTicks = 0
+  #failoverTicksLeft = 0
 
   constructor(options: RaftOptions) {
     invariant(options.id !== noMember, 'a member has an id')
@@ -115,6 +116,14 @@ export class RaftState {
   }
 
   /**
+   * Whether this term's leader was reported down, and neither it nor a later term has been heard of
+   * since.
+   */
+  get isFailingOver(): boolean {
+    return this.#failoverTicksLeft > 0
+  }
+
+  /**
    * Whether this leader has committed a configuration change but not yet applied it. The commit
    * must be durable here before a removed member learns of it: that member then stops, and a leader
    * that lost the commit in a crash could still need its vote.
@@ -168,6 +177,13 @@ export class RaftState {
     )
     this.#leaderId = leaderId
     this.#ticksWithoutLeader = 0
+    this.#failoverTicksLeft = 0
+  }
+
+  /** Lasts until the voters that did not see the leader go down have timed out too. */
+  beginFailover(): void {
+    this.forgetLeader()
+    this.#failoverTicksLeft = 2 * this.electionTicks
   }
 
   forgetLeader(): void {
@@ -193,6 +209,7 @@ export class RaftState {
 
   /** Returns true, and forgets the leader, when the election timeout has elapsed. */
   tickElectionTimer(): boolean {
+    if (this.#failoverTicksLeft > 0) this.#failoverTicksLeft -= 1
     this.#ticksWithoutLeader += 1
     if (this.#ticksWithoutLeader < this.#electionTimeoutTicks) return false
     this.#ticksWithoutLeader = 0
@@ -202,7 +219,9 @@ export class RaftState {
 
   #enterTerm(term: number): void {
     invariant(term >= this.#term, 'the term never decreases')
-    if (term > this.#term) this.#vote = noMember
+    if (term === this.#term) return
+    this.#vote = noMember
+    this.#failoverTicksLeft = 0
     this.#term = term
   }
 

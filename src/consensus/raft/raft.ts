@@ -5,7 +5,7 @@ import {
   leaveJoint,
   proposeChange,
 } from './configuration-change.js'
-import { campaign, tickTransfer, transferLeadership } from './election.js'
+import { campaign, reportDown, tickTransfer, transferLeadership } from './election.js'
 import type { RaftOptions } from './options.js'
 import { type LeaderState, RaftState } from './raft-state.js'
 import { addRead, beginReadRound, mayBeginReadRound } from './read-index.js'
@@ -152,6 +152,22 @@ export class Raft {
   /** Lets a follower vote as if it had no leader, until it hears from the leader again. */
   forgetLeader(): void {
     this.#member.forgetLeader()
+  }
+
+  /**
+   * Reports that a member appears to be down. If it is this follower's leader, a failover begins:
+   * the follower may vote at once, and should {@link campaign} while {@link isFailingOver}. Returns
+   * how many voters should campaign before it, or undefined if it should not campaign.
+   *
+   * A false report is harmless unless a quorum makes it, which costs an election. Needs `preVote`.
+   */
+  reportDown(id: MemberId): number | undefined {
+    return reportDown(this.#member, id)
+  }
+
+  /** True from {@link reportDown} until a leader or a new term appears, or two election timeouts. */
+  get isFailingOver(): boolean {
+    return this.#member.isFailingOver
   }
 
   /**

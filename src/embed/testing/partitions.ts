@@ -64,6 +64,9 @@ function partitioned(transport: Transport, reaches: (from: MemberId) => boolean)
       if (reaches(message.from)) receiver.receive(message)
     },
     connected: (peer) => receiver.connected(peer),
+    refused(peer) {
+      if (reaches(peer)) receiver.refused?.(peer)
+    },
     async receiveSnapshot(request, pieces) {
       check(request.from)
       await receiver.receiveSnapshot(request, whileReached(request.from, pieces))

@@ -75,6 +75,8 @@ export class ClientConnection {
   #openCalls = 0
   #missedPings = 0
   #lastError: string
+  #socketError: Error | undefined
+  #isEstablished = false
   #destroyed = false
 
   /** Starts connecting. Calls can be made immediately. */
@@ -88,7 +90,9 @@ export class ClientConnection {
         : connectTls(options, { ...tls, ...route })
     this.#socket.once('connect', () => this.#socket.setKeepAlive(true, tcpKeepaliveMs))
     // The session handles socket errors, but creating it may throw.
-    this.#socket.on('error', () => {})
+    this.#socket.on('error', (error) => {
+      this.#socketError ??= error
+    })
     this.#lastError = closedReason(tls !== undefined)
     this.#session = connectHttp2(
       `${tls === undefined ? 'http' : 'https'}://${endpointOf(options)}`,
@@ -102,12 +106,23 @@ export class ClientConnection {
       this.#lastError = describeTlsFailure(error) ?? reasonOf(error)
     })
     this.#session.once('remoteSettings', () => {
+      this.#isEstablished = true
       this.#lastError = closedReason(false)
       if (!this.#destroyed) options.onConnected?.()
     })
     this.#session.on('goaway', (code) => this.#onGoAway(code))
     this.#session.on('close', () => this.#lose(this.#lastError))
     this.#pingTimer = this.#schedulePing()
+  }
+
+  /**
+   * Once the connection is lost, whether it was refused, or reset or closed before the server's
+   * first frame, as a proxy does for a server that is down. False after a DNS, routing or
+   * certificate error.
+   */
+  get wasRefused(): boolean {
+    if (this.#isEstablished) return false
+    return this.#socketError === undefined ? !this.#socket.connecting : isRefusal(this.#socketError)
   }
 
   /** Starts a call. Returns undefined if the connection is lost. */
@@ -362,6 +377,17 @@ function afterEvents(close: () => void): void {
 function reasonOf(error: Error): string {
   const { errors } = (error.cause ?? error) as Partial<AggregateError>
   return Array.isArray(errors) ? errors.map(messageOf).join('; ') : messageOf(error)
+}
+
+/** Of a name's addresses, some may be unroutable, but one that timed out may be the server's. */
+function isRefusal(error: NodeJS.ErrnoException & Partial<AggregateError>): boolean {
+  const { errors, code, syscall } = error
+  if (Array.isArray(errors)) {
+    return errors.some(isRefusal) && errors.every((each) => each.code !== 'ETIMEDOUT')
+  }
+  if (code === 'ECONNRESET' || code === 'EPIPE') return true
+  // ENOENT is a Unix socket that was removed.
+  return syscall === 'connect' && (code === 'ECONNREFUSED' || code === 'ENOENT')
 }
 
 /** Allocates the prefix for a message of `length` bytes, followed by `extraBytes` of space. */

@@ -86,6 +86,7 @@ export class PartitionSpace {
             if (this.#admits(message)) receiver.receive(message)
           },
           connected: (peer) => receiver.connected(peer),
+          refused: (peer) => receiver.refused?.(peer),
           receiveSnapshot: (request, pieces, ...rest) =>
             receiver.receiveSnapshot(request, this.#whileThereIsRoom(pieces), ...rest),
           handleRequest: (from, request, signal) =>

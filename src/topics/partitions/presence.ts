@@ -15,7 +15,7 @@ interface PresenceOptions {
   readonly run: number
   /** Called when a peer starts or restarts. */
   readonly onAppeared: (peer: MemberId) => void
-  /** Called when a peer times out or restarts. */
+  /** Called when a peer times out, refuses connections or restarts. */
   readonly onGone: (peer: MemberId) => void
 }
 
@@ -36,6 +36,7 @@ export class Presence {
     options.transport.start({
       receive: (message) => this.#receive(message),
       connected: (peer) => this.#send([peer]),
+      refused: (peer) => this.#forget(peer),
       receiveSnapshot: () =>
         Promise.reject(new Error('the heartbeat group does not accept snapshots')),
       handleRequest: () =>
@@ -53,14 +54,16 @@ export class Presence {
     if (this.#ticks % heartbeatTicks === 0) this.#send(peers)
     for (const [id, peer] of this.#peers) {
       peer.silentTicks += 1
-      if (peer.silentTicks < silentTicks) continue
-      this.#peers.delete(id)
-      this.#options.onGone(id)
+      if (peer.silentTicks >= silentTicks) this.#forget(id)
     }
   }
 
   close(): Promise<void> {
     return this.#options.transport.close()
+  }
+
+  #forget(peer: MemberId): void {
+    if (this.#peers.delete(peer)) this.#options.onGone(peer)
   }
 
   #send(peers: Iterable<MemberId>): void {
@@ -78,7 +81,7 @@ export class Presence {
       known.silentTicks = 0
       return
     }
-    if (this.#peers.delete(from)) this.#options.onGone(from)
+    this.#forget(from)
     this.#peers.set(from, { run, silentTicks: 0 })
     this.#options.onAppeared(from)
   }

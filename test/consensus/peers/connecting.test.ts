@@ -11,11 +11,11 @@ import { NameServer } from '../../net/dns/name-server.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { type Line, recordingLogger } from '../../support/recording-logger.js'
 import { waitFor } from '../../support/wait-for.js'
-import { clusterId, TestPeer } from './test-peer.js'
+import { clusterId, FaultyProxy, TestPeer } from './test-peer.js'
 
 function dial(clock: Clock, names: NameServer, port: number, electionTimeoutMs = 1000) {
   const lines: Line[] = []
-  const counts = { failures: 0 }
+  const counts = { failures: 0, refusals: 0 }
   const settings = settingsOf({
     memberId: 1n,
     clusterId,
@@ -27,7 +27,10 @@ function dial(clock: Clock, names: NameServer, port: number, electionTimeoutMs =
     onSendFailed: () => counts.failures++,
     limits: { ...peerTimeouts(electionTimeoutMs), minReconnectDelayMs: 0 },
   })
-  const peer = new Peer(settings, 2n, [{ host: 'b.test', port, isSecure: false }], () => {})
+  const peer = new Peer(settings, 2n, [{ host: 'b.test', port, isSecure: false }], {
+    connected: () => {},
+    refused: () => counts.refusals++,
+  })
   const close = () => {
     peer.close()
     settings.resolver.close()
@@ -85,4 +88,41 @@ test('the warning gives the reason for each address', async () => {
   using dialed = dial(new FakeClock(), names, port)
   await waitFor('the attempt has failed', () => dialed.counts.failures > 0)
   expect(JSON.stringify(dialed.lines)).toContain(`ECONNREFUSED 127.0.0.1:${port}; connect E`)
+})
+
+test.each(['directly', 'through a proxy'])('a peer reached %s is seen to exit', async (how) => {
+  using names = await NameServer.start()
+  names.files.hosts = '127.0.0.1 b.test\n::1 b.test'
+  await using other = await TestPeer.start({ id: 2n, peers: new Map([[1n, []]]) })
+  await using proxy = await FaultyProxy.to(other.port)
+  const port = how === 'directly' ? other.port : Number(new URL(proxy.url).port)
+  using dialed = dial(systemClock, names, port)
+  await waitFor('it is connected', () => dialed.peer.isConnected)
+  await other.close()
+  await waitFor('it is refused', () => dialed.counts.refusals > 0)
+})
+
+test('a broken connection, a failed lookup and a timeout are not an exit', async () => {
+  using names = await NameServer.start()
+  names.records.set('A b.test', ['127.0.0.1'])
+  await using other = await TestPeer.start({ id: 2n, peers: new Map([[1n, []]]) })
+  await using proxy = await FaultyProxy.to(other.port)
+  const clock = new FakeClock()
+  using dialed = dial(clock, names, Number(new URL(proxy.url).port))
+  const { peer, counts } = dialed
+  const fail = async (cause: () => unknown) => {
+    const { failures } = counts
+    await cause()
+    await waitFor('it has failed', () => counts.failures > failures)
+  }
+  await waitFor('it is connected', () => peer.isConnected)
+  await fail(() => proxy.cut())
+  await clock.advance(1)
+  await waitFor('it is connected again', () => peer.isConnected)
+  await fail(() => proxy.cut())
+  names.records.set('A b.test', [])
+  await fail(() => clock.advance(1))
+  names.records.set('A b.test', 'silent')
+  await fail(() => clock.advance(2001))
+  expect(counts.refusals).toBe(0)
 })

@@ -136,7 +136,8 @@ class RandomCluster {
     else if (kind < 204) this.#change(member, second)
     else if (kind < 206) member.appliesByHand = !member.appliesByHand
     else if (kind < 211) member.apply()
-    else member.raft.forgetLeader()
+    else if (second % 2 === 0) member.raft.forgetLeader()
+    else member.raft.reportDown(member.raft.status().leaderId)
   }
 
   /** Clears all faults and runs until all members have applied the same entries. */

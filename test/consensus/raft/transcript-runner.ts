@@ -33,6 +33,10 @@ export class TranscriptRunner {
       this.#say(BigInt(id), outcome === 'accepted' ? 'accepts the change' : `refuses: ${outcome}`)
     },
     forget: ([id = '']) => this.#of(id).raft.forgetLeader(),
+    down: ([id = '', peer = '']) => {
+      const rank = this.#of(id).raft.reportDown(BigInt(peer))
+      this.#say(BigInt(id), rank === undefined ? 'will not campaign' : `has turn ${rank}`)
+    },
     'apply-later': ([id = '']) => {
       this.#of(id).appliesByHand = true
     },

@@ -31,6 +31,7 @@ const plainScenario = {
   losesDisk: false,
   stallsDisks: false,
   failsReads: false,
+  refusesFalsely: false,
   writesBackups: false,
   disturbsBootstrap: false,
   shutdownGraceMs: undefined,

@@ -36,6 +36,7 @@ export class Nemesis {
     this.hasBegun = true
     this.world.network.conditions = this.world.scenario.conditions
     if (this.world.scenario.failsReads) injectReadFaults(this.world, this.later.bind(this))
+    if (this.world.scenario.refusesFalsely) this.refuseFalsely()
     this.next()
   }
 
@@ -94,6 +95,20 @@ export class Nemesis {
       this.world.note(`fault: ${fault}`)
       this.cause(fault, this.anyMember())
       this.next()
+    })
+  }
+
+  /** When a quorum is misled about the leader, it elects another while the first still serves. */
+  private refuseFalsely(): void {
+    const { scenario, random, network, members, note } = this.world
+    this.later(random.below(scenario.faultIntervalMs), () => {
+      const leader = members.find(({ serving }) => serving?.node.status().state === 'leader')
+      const { id, name } = leader !== undefined && random.below(4) > 0 ? leader : this.anyMember()
+      note(`fault: false refusal by ${name}`)
+      for (const host of network.hosts) {
+        if (host.id !== id && random.below(4) > 0) host.refusedBy(id)
+      }
+      this.refuseFalsely()
     })
   }
 

@@ -94,6 +94,8 @@ export interface Scenario {
   readonly stallsDisks: boolean
   /** Whether opens and reads sometimes fail, and scans skip rows. */
   readonly failsReads: boolean
+  /** Whether members are told that a running peer has refused a connection. */
+  readonly refusesFalsely: boolean
   /**
    * If set, writes go through the client port and are retried by the Go client's rules, and a member that shuts down
    * gives them this long to finish.
@@ -199,6 +201,7 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     pausesAmidRequests: random.below(3) === 0,
     stallsDisks: seededRandom(seed ^ 0x57a11).below(3) === 0,
     failsReads: seededRandom(seed ^ 0x10fa).below(4) === 0,
+    refusesFalsely: seededRandom(seed ^ 0x4ef5).below(3) === 0,
     shutdownGraceMs: drawShutdownGraceMs(seed),
     writesBackups: random.below(4) === 0,
     waitForLeaderMs: random.below(4) === 0 ? 5000 : 1,

@@ -57,12 +57,12 @@ class Writers {
 }
 
 test.each([1, 2, 3])(
-  'a lost leader is replaced within the election timeouts (seed %i)',
+  'a leader that loses power is replaced within the election timeouts (seed %i)',
   async (seed) => {
     const cluster = await SimulatedCluster.start({ seed })
     const leader = await cluster.converged()
     const { term } = cluster.store(leader).getRaftStatus()
-    cluster.kill(leader)
+    cluster.kill(leader, 'power')
     const tookMs = await durationMs(cluster, () => cluster.converged())
     const elections = cluster.store(await cluster.converged()).getRaftStatus().term - term
     expect(elections).toBeGreaterThan(0)
@@ -93,8 +93,7 @@ describe.each(engineFlags)('a cluster with %s', (engine) => {
       await cluster.start(leader)
       await writers.verify()
     }
-    const [, medianMs] = outagesMs.sort((left, right) => left - right)
-    expect(medianMs).toBeLessThan(3000)
+    expect(Math.max(...outagesMs)).toBeLessThan(electionTimeoutMs / 4)
   })
 
   test('transfers leadership on graceful shutdown, without waiting for an election', async () => {

@@ -119,11 +119,12 @@ export class SimulatedMachine {
     return this.#exited
   }
 
-  /** Kills the process. A power loss also discards unsynced writes. */
+  /** Kills the process. A power loss also discards unsynced writes, and closes no connections. */
   kill(how: 'process' | 'power' = 'process'): void {
     if (this.process === undefined) return
     this.process.end()
     void this.peers?.close()
+    if (how === 'process' && this.peers !== undefined) this.#world.network.processExited(this.peers)
     this.process = undefined
     this.peers = undefined
     this.port = undefined

@@ -45,6 +45,8 @@ export interface NetworkHost {
   isConnected(member: bigint): boolean
   /** Opens a connection if possible, and then notifies every group. */
   connect(other: NetworkHost): void
+  /** Tells every group that `member` has refused a connection. */
+  refusedBy(member: bigint): void
   /** The handshake, in which a removed caller learns of its removal. */
   admits(caller: NetworkHost): boolean
   trusts(caller: NetworkHost): boolean
@@ -137,6 +139,18 @@ export class SimulatedNetwork {
 
   isCut(from: string, to: string): boolean {
     return this.#cut.size > 0 && this.#cut.has(`${from}>${to}`)
+  }
+
+  /** The peers of an exited process see their connections close, and try to connect again. */
+  processExited({ id, machine }: NetworkHost): void {
+    for (const other of this.hosts) {
+      if (!other.knows(id)) continue
+      const refuse = () => {
+        if ((this.hostOf(id)?.addresses.size ?? 0) > 0) return
+        this.afterDelay(machine, other.machine, () => other.refusedBy(id))
+      }
+      this.afterDelay(machine, other.machine, () => this.afterDelay(other.machine, machine, refuse))
+    }
   }
 
   carry(sender: GroupEndpoint, message: PeerMessage): void {

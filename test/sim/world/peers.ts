@@ -105,6 +105,12 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
     })
   }
 
+  refusedBy(member: bigint): void {
+    this.process.run(() => {
+      for (const endpoint of this.#groups.values()) endpoint.refused(member)
+    })
+  }
+
   admits(caller: NetworkHost): boolean {
     if (this.#isClosed || caller.clusterId !== this.clusterId) return false
     if (this.#options.isRemoved?.(caller.id)) {
