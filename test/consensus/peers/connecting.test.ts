@@ -119,6 +119,8 @@ test('a broken connection, a failed lookup and a timeout are not an exit', async
   await fail(() => proxy.cut())
   await clock.advance(1)
   await waitFor('it is connected again', () => peer.isConnected)
+  // Expires the result of the last lookup.
+  await clock.advance(10)
   await fail(() => proxy.cut())
   names.records.set('A b.test', [])
   await fail(() => clock.advance(1))

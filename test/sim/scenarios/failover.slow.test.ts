@@ -20,12 +20,12 @@ test.each([
     const cluster = await SimulatedCluster.start({ names: [...names], seed })
     const [leader, other] = await leaderFirst(cluster)
     const store = cluster.store(other)
-    const { id } = await cluster.complete(store.leases.grant({ ttl: 2 }))
+    const { id } = await cluster.complete(store.leaseGrant({ ttl: 2 }))
     const term = termAt(cluster, other)
     cluster.kill(leader)
     const key = Buffer.from('key')
     const all = Promise.all([
-      store.leases.keepAlive({ id }),
+      store.leaseKeepAlive({ id }),
       store.put({ key }),
       store.range({ key }),
     ])
