@@ -20,6 +20,7 @@ import { LeaderHealth } from './leader-health.js'
 import { LeaderRequests } from './leader-requests.js'
 import { Elections, LeaderConditions, RoleListeners } from './leadership.js'
 import { LogCompactor } from './log-compactor.js'
+import { LogSender } from './log-sender.js'
 import { isApplyingBehind, ProposalEncoder, Proposals } from './proposals.js'
 import { ForwardedReads, LinearizableReads } from './read-index.js'
 import { type ReadyHost, ReadyLoop, ReadyScheduler } from './ready-loop.js'
@@ -36,6 +37,7 @@ export class NodeComponents implements ReadyHost {
   readonly elections: Elections
   readonly health: LeaderHealth
   readonly leaderRequests: LeaderRequests
+  readonly logSender: LogSender
   readonly snapshotSender: SnapshotSender
   readonly snapshotReceiver: SnapshotReceiver
   readonly compactor: LogCompactor
@@ -57,6 +59,13 @@ export class NodeComponents implements ReadyHost {
       ...context,
       appliedIfIdle: () => (this.applier.isIdle ? this.applier.applied : undefined),
       onEnded: () => this.loop.schedule(),
+    })
+    this.logSender = new LogSender({
+      ...context,
+      sendSnapshot: (to) => {
+        this.loop.guard(() => this.snapshotSender.request([to]))
+        this.loop.run()
+      },
     })
     this.snapshotReceiver = new SnapshotReceiver({
       ...context,
@@ -97,7 +106,9 @@ export class NodeComponents implements ReadyHost {
       if (problem !== undefined) this.dropped(message, problem)
     } else if (message.type === 'snapshot-request') {
       this.dropped(message, 'snapshot request without snapshot data')
-    } else this.loop.step(message)
+    } else if (this.loop.step(message) && message.type === 'append-response') {
+      this.logSender.responded(message)
+    }
   }
 
   admits(message: Message): boolean {
@@ -175,7 +186,7 @@ export class NodeComponents implements ReadyHost {
   }
 
   snapshotsNeeded(members: readonly MemberId[]): void {
-    this.snapshotSender.request(members)
+    this.logSender.request(members)
   }
 
   readyProcessed({ entries }: Ready): void {

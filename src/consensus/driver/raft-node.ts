@@ -269,6 +269,7 @@ export class RaftNode {
     this.#raft.tick()
     this.#components.elections.tick()
     this.#components.health.tick()
+    this.#components.logSender.tick(nowMs)
     this.#components.snapshotSender.tick(nowMs)
     this.#components.snapshotReceiver.tick(nowMs)
     const { applier, compactor } = this.#components
@@ -300,12 +301,12 @@ export class RaftNode {
     this.#components.proposals.rejectWaiting(new MetastoreError('server-stopped'))
     if (this.#leadsFollowers) await this.#components.elections.tryTransfer()
     this.halt()
-    const { snapshotSender, snapshotReceiver } = this.#components
-    const snapshots = [snapshotSender.close(), snapshotReceiver.close()]
+    const { logSender, snapshotSender, snapshotReceiver } = this.#components
+    const transfers = [logSender.close(), snapshotSender.close(), snapshotReceiver.close()]
     await this.#components.applier.stop()
     await this.#components.compactor.stop()
     await this.#options.transport?.close()
-    await Promise.all(snapshots)
+    await Promise.all(transfers)
     await this.#log.close()
   }
 

@@ -1,4 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { KvService } from '../../../src/api/grpc/generated/services.js'
+import { PutRequest, TxnRequest } from '../../../src/wire/index.js'
 import { waitFor } from '../../support/wait-for.js'
 import { h2load } from '../load/h2load.js'
 import type { Shape } from '../load/job.js'
@@ -11,6 +13,8 @@ import { portOf, type ThreeMembers } from './three-members.js'
 type ClusterStep = Step<ThreeMembers>
 
 interface ClusterSizes {
+  /** The number of keys in the store for the second catch-up benchmark; 0 skips it. */
+  readonly keys: number
   /** The number of puts that a member misses in the catch-up benchmark. */
   readonly missedPuts: number
   readonly leaderKills: number
@@ -35,7 +39,11 @@ const firstWriteTimeoutMs = 60_000
 const betweenTriesMs = 5
 
 /** All benchmarks that run against three members. */
-export function clusterSteps({ missedPuts, leaderKills }: ClusterSizes): readonly ClusterStep[] {
+export function clusterSteps({
+  keys,
+  missedPuts,
+  leaderKills,
+}: ClusterSizes): readonly ClusterStep[] {
   return [
     startStep,
     ...shapes.map((shape) => sameCallStep(put, 'the leader', shape)),
@@ -44,7 +52,8 @@ export function clusterSteps({ missedPuts, leaderKills }: ClusterSizes): readonl
     sameCallStep(put, 'a follower', hundred),
     sameCallStep(range, 'the leader', hundred),
     sameCallStep(range, 'a follower', hundred),
-    catchUpStep(missedPuts),
+    catchUpStep(missedPuts, 0),
+    ...(keys === 0 ? [] : [catchUpStep(missedPuts, keys)]),
     leaderKillStep(leaderKills),
   ]
 }
@@ -121,32 +130,54 @@ async function driven(
 }
 
 /** Measures the time from restarting a lagging member until it has caught up. */
-function catchUpStep(missed: number): ClusterStep {
+function catchUpStep(missed: number, keys: number): ClusterStep {
+  const store = keys === 0 ? '' : `, in a store of ${keys.toLocaleString('en-US')} keys`
   return {
     rows: [
       {
-        name: `catch-up of a member that missed ${missed.toLocaleString('en-US')} puts`,
+        name: `catch-up of a member that missed ${missed.toLocaleString('en-US')} puts${store}`,
         unit: 's',
       },
     ],
     async measure(members) {
+      await fill(members, keys)
       const follower = await members.follower()
+      const hasApplied = (index: number) => async () =>
+        (await members.status(follower)).raftAppliedIndex >= index
+      const { raftAppliedIndex: filled } = await members.status(await members.leader())
+      await waitFor('the member has all keys', hasApplied(filled), catchUpTimeoutMs)
       await members.kill(follower)
       const leader = await members.leader()
       const before = await members.status(leader)
       await members.generator.measure(
         portOf(leader),
-        fillOf({ kind: 'ascending puts', first: 0 }, missed),
+        fillOf({ kind: 'ascending puts', first: keys }, missed),
       )
       const { raftAppliedIndex: reached } = await members.status(leader)
       if (reached - before.raftAppliedIndex < missed) throw new Error('too few entries were missed')
       const from = performance.now()
       await members.start(follower)
-      const caughtUp = async () => (await members.status(follower)).raftAppliedIndex >= reached
-      await waitFor('the member has caught up', caughtUp, catchUpTimeoutMs)
+      await waitFor('the member has caught up', hasApplied(reached), catchUpTimeoutMs)
       return [{ figure: (performance.now() - from) / 1000 }]
     },
   }
+}
+
+/** etcd's limit. */
+const putsPerTxn = 128
+const txnsInFlight = 8
+
+async function fill(members: ThreeMembers, keys: number): Promise<void> {
+  const client = members.clientOf(await members.leader())
+  const putAll = async (_: unknown, lane: number) => {
+    for (let first = lane * putsPerTxn; first < keys; first += txnsInFlight * putsPerTxn) {
+      const success = Array.from({ length: Math.min(putsPerTxn, keys - first) }, (_, at) => ({
+        requestPut: PutRequest.decode(putMessage(first + at)),
+      }))
+      await client.call(KvService.txn, TxnRequest.create({ success }))
+    }
+  }
+  await Promise.all(Array.from({ length: txnsInFlight }, putAll))
 }
 
 function leaderKillStep(kills: number): ClusterStep {

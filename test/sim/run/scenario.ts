@@ -61,6 +61,8 @@ export interface Scenario {
    * The number of entries a leader keeps for lagging followers. Fewer entries cause more snapshots.
    */
   readonly catchUpEntries: number
+  /** The size of the WAL segments kept for followers that are further behind. */
+  readonly catchUpBytes: number
   /** Whether the first leader is predetermined rather than contested. */
   readonly initialElectionTickAdvance: boolean
   /** The maximum time a member spends restoring a snapshot after its last chunk. */
@@ -189,6 +191,7 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     segmentBytes: 4096 * (1 + random.below(8)),
     snapshotThresholdBytes: 1024 * (1 + random.below(16)),
     catchUpEntries: either(random, 10_000, 4 + random.below(60)),
+    catchUpBytes: [0, 16 * 1024, 1024 * 1024][seededRandom(seed ^ 0xca7c).below(3)] ?? 0,
     initialElectionTickAdvance: random.below(2) === 0,
     maxRestoreMs: either(random, 0, random.below(3000)),
     auth: random.below(2) === 0,

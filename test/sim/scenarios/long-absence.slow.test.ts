@@ -29,3 +29,25 @@ test.each(engineFlags)(
     await expectEqualData(cluster)
   },
 )
+
+test.each(engineFlags)(
+  'a member with %s catches up from the WAL of a new leader',
+  async (engine) => {
+    const storage = { segmentBytes: 8192, snapshotThresholdBytes: 4096, catchUpBytes: 1024 * 1024 }
+    const flags = [engine, '--snapshot-catchup-entries=8']
+    const cluster = await SimulatedCluster.start({ flags, tuning: { storage } })
+    const [leader, absent] = await leaderFirst(cluster)
+    await put(cluster, absent, 'before', 'value')
+    await cluster.converged()
+    cluster.kill(absent)
+    for (let key = 0; key < 100; key++) await put(cluster, leader, `key ${key}`, 'x'.repeat(500))
+    cluster.kill(leader)
+
+    let snapshots = 0
+    cluster.network.onSnapshot = () => snapshots++
+    cluster.launch(absent)
+    await cluster.converged()
+    expect(snapshots).toBe(0)
+    await expectEqualData(cluster)
+  },
+)
