@@ -39,7 +39,7 @@ describe('clusters of one, three and five members under faults', () => {
     expect(seen.answered).toBeGreaterThan(seeds * 100)
     expect(seen.elections).toBeGreaterThan(seeds)
     expect(seen.lives).toBeGreaterThan(seeds * 3)
-    expect(seen.snapshots).toBeGreaterThan(3)
+    expect(seen.snapshots).toBeGreaterThan(seeds / 4)
     expect(seen.watchEvents).toBeGreaterThan(seeds * 20)
     expect(seen.leases).toBeGreaterThan(seeds)
     expect(seen.denied).toBeGreaterThan(seeds * 5)
