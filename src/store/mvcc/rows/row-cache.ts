@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/errors.js'
+import { Slabs } from '../../../base/slabs.js'
 
 /** Allocation unit. A row never spans chunks. */
 const mostChunkBytes = 1024 * 1024
@@ -14,6 +15,7 @@ export class RowCache {
   readonly #chunkBytes: number
   readonly #maxChunks: number
   readonly #chunks: (Buffer | undefined)[] = []
+  readonly #slabs = new Slabs()
   /** Sequence number of the current chunk. It never wraps. */
   #chunk = 0
   /** Sequence number of the oldest chunk that is still cached. */
@@ -29,14 +31,20 @@ export class RowCache {
 
   /** Allocated memory. */
   get sizeBytes(): number {
-    return this.#chunks.reduce((sum, chunk) => sum + (chunk?.length ?? 0), 0)
+    return this.#chunks.reduce((sum, chunk) => sum + (chunk?.length ?? 0), this.#slabs.wastedBytes)
   }
 
   /** Releases the oldest chunks until at most `bytes` remain besides the current chunk. */
   trim(bytes: number): void {
     for (; (this.#chunk - this.#oldest) * this.#chunkBytes > bytes; this.#oldest++) {
-      this.#chunks[this.#oldest % this.#maxChunks] = undefined
+      const index = this.#oldest % this.#maxChunks
+      const chunk = this.#chunks[index]
+      if (chunk !== undefined) this.#slabs.release(chunk)
+      this.#chunks[index] = undefined
     }
+    this.#slabs.compact(this.#chunks, (index, copy) => {
+      this.#chunks[index] = copy
+    })
   }
 
   /** Copies the row and returns its position, or 0 if it is too large to cache. */
@@ -49,7 +57,7 @@ export class RowCache {
       this.#oldest = Math.max(this.#oldest, this.#chunk - this.#maxChunks + 1)
     }
     const index = this.#chunk % this.#maxChunks
-    this.#chunks[index] ??= Buffer.allocUnsafeSlow(this.#chunkBytes)
+    this.#chunks[index] ??= this.#slabs.take(this.#chunkBytes, this.sizeBytes)
     const chunk = this.#chunks[index] as Buffer
     const place = this.#chunk * this.#chunkBytes + this.#offset
     chunk.writeUInt32LE(row.length, this.#offset)
