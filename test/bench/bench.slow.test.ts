@@ -253,7 +253,8 @@ describe('the benchmark', () => {
       expect(failures).toEqual([])
       const cells = figures(markdown)
       expect(cells.length).toBeGreaterThan(25)
-      for (const cell of cells) expect(cell).toMatch(/^[\d,.]+/)
+      // At this size, the difference of two memory readings can be negative.
+      for (const cell of cells) expect(cell).toMatch(/^-?[\d,.]+/)
     },
     longTestMs,
   )

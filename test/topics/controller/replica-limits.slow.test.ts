@@ -131,7 +131,7 @@ test('a member with more replicas than its heap holds runs the oldest topics', a
 })
 
 test('all leaders of a large topic are recorded, a limited number at a time', async () => {
-  const cluster = await withLimits(600, 0, 0)
+  const cluster = await withLimits(600, 600, 600)
   const { store } = cluster.at(1n)
   const send = store.txn.bind(store)
   let [inFlight, most] = [0, 0]
@@ -139,7 +139,7 @@ test('all leaders of a large topic are recorded, a limited number at a time', as
     most = Math.max(most, ++inFlight)
     return send(...request).finally(() => inFlight--)
   })
-  expect((await cluster.create(1, 300)).warnings).toEqual([])
+  expect((await cluster.create(1, 900)).warnings).toEqual([])
   expect(most).toBe(256)
 })
 
