@@ -102,7 +102,7 @@ const status: CommandDefinition = {
   flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
 }
 
-/** The parser itself answers these two, so they have no handler. */
+/** These two need no handler: the parser prints their output. */
 const help: CommandDefinition = {
   name: 'help',
   summary: 'Print the help for a command',

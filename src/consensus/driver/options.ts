@@ -149,7 +149,7 @@ export interface NodeSettings {
   readonly defer: (callback: () => void) => void
 }
 
-/** etcd's default. Whoever retains fewer entries wants a short log, on disk too. */
+/** etcd's default. A lower setting also turns off WAL retention for lagging followers. */
 const shortLogEntries = 5000
 
 function catchUpBytesOf({ storage, catchUpEntries = shortLogEntries }: RaftNodeOptions): number {
