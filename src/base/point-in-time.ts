@@ -6,6 +6,9 @@ export type PointInTime = { revision: number } | { timeMs: number }
 /** Returns how far local time is ahead of UTC at an instant, in milliseconds. */
 export type TimeZone = (timeMs: number) => number
 
+/** The latest time that a Date can hold. */
+export const maxDateMs = 8.64e15
+
 const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs
 const unitMs: Record<string, number> = {

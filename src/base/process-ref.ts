@@ -1,7 +1,5 @@
 import { isPromise } from './realm.js'
-import { clearInterval, setInterval } from './timers.js'
-
-const longestIntervalMs = 2 ** 31 - 1
+import { clearInterval, maxTimerMs, setInterval } from './timers.js'
 
 /**
  * Keeps the process alive while the program awaits an in-process server or client. Their sockets
@@ -21,7 +19,7 @@ export class ProcessRef {
 
   /** Keeps the process alive until the matching {@link unref}. */
   ref(): void {
-    if (this.#count++ === 0) this.#timer = setInterval(() => {}, longestIntervalMs)
+    if (this.#count++ === 0) this.#timer = setInterval(() => {}, maxTimerMs)
   }
 
   unref(): void {

@@ -32,6 +32,9 @@ export const queueMicrotask: (callback: () => void) => void =
 export const nextTick: typeof process.nextTick =
   fakeClockOf(process.nextTick)?._nextTick ?? process.nextTick
 
+/** Node's maximum timer delay, about 24 days. A timer with a longer one fires immediately. */
+export const maxTimerMs = 2 ** 31 - 1
+
 /** Whether the global timers, which libraries use, are currently fakes. */
 export function areTimersFaked(): boolean {
   return fakeClockOf(globalThis.setTimeout) !== undefined

@@ -1,9 +1,16 @@
-import { type CommandDefinition, clientFlags, flag, reasonFlag } from './command-definition.js'
+import {
+  type CommandDefinition,
+  clientFlags,
+  flag,
+  ignoredPrefixFlag,
+  jsonFlag,
+  prefixFlag,
+  reasonFlag,
+} from './command-definition.js'
 
 const times =
   'A time is a duration ago (15m, 1h30m, 2d), a local time (2026-03-01 14:30), RFC 3339 or a revision.'
 const prefix = ['<prefix>', 'Key prefix; "" selects all keys'] as const
-const ignoredPrefix = flag('--prefix', 'Has no effect').hideHelp()
 
 /** The commands that show and undo changes. */
 export const historyCommands: readonly CommandDefinition[] = [
@@ -13,12 +20,12 @@ export const historyCommands: readonly CommandDefinition[] = [
     details: `Prints the newest change first, back to the last compaction. ${times}`,
     operands: [['<key>', 'Key']],
     flags: [
-      flag('--prefix', 'Select all keys that start with the given key'),
+      prefixFlag,
       flag('--since <time>', 'Print only changes after this time'),
       flag('--until <time>', 'Print only changes at or before this time'),
       flag('--author <name>', 'Print only changes by this user or certificate name'),
       flag('--limit <number>', 'Maximum number of changes (default: all)'),
-      flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64'),
+      jsonFlag,
       ...clientFlags,
     ],
     load: async () => (await import('./history-command.js')).runHistory,
@@ -32,7 +39,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       flag('--since <time>', 'The earlier time (required)'),
       flag('--until <time>', 'The later time (default: now)'),
       flag('--json', 'Print an array with the entry before and after for each key'),
-      ignoredPrefix,
+      ignoredPrefixFlag,
       ...clientFlags,
     ],
     load: async () => (await import('./diff-command.js')).runDiff,
@@ -50,7 +57,7 @@ export const historyCommands: readonly CommandDefinition[] = [
       flag('--dry-run', 'Print the changes without making them'),
       flag('--all', 'Allow an empty prefix together with --yes'),
       reasonFlag,
-      ignoredPrefix,
+      ignoredPrefixFlag,
       ...clientFlags,
     ],
     load: async () => (await import('./rollback-command.js')).runRollback,

@@ -3,12 +3,13 @@ import {
   type CommandDefinition,
   clientFlags,
   flag,
+  ignoredPrefixFlag,
+  jsonFlag,
+  prefixFlag,
   reasonFlag,
 } from './command-definition.js'
 
 const handlers = () => import('./key-commands.js')
-const prefix = flag('--prefix', 'Select all keys that start with the given key')
-const json = flag('--json', 'Print JSON; binary data is in keyBase64 and valueBase64')
 const pageFlags = [
   flag('--rev <number>', 'Read at this revision (default: the latest)'),
   atFlag,
@@ -25,8 +26,8 @@ export const keyCommands: readonly CommandDefinition[] = [
       'Exits with code 3 if the key does not exist.',
     operands: [['<key>', 'Key']],
     flags: [
-      prefix,
-      json,
+      prefixFlag,
+      jsonFlag,
       ...pageFlags,
       flag('--keys-only', 'Print only keys, one per line'),
       flag('--print-value-only', 'Print only values, each followed by a newline'),
@@ -49,7 +50,7 @@ export const keyCommands: readonly CommandDefinition[] = [
     summary: 'Delete a key or a prefix, and print the number of deleted keys',
     operands: [['<key>', 'Key']],
     flags: [
-      prefix,
+      prefixFlag,
       flag('--all', 'Allow an empty prefix, which deletes every key'),
       flag('--json', 'Print the number of deleted keys and the revision as JSON'),
       reasonFlag,
@@ -61,7 +62,7 @@ export const keyCommands: readonly CommandDefinition[] = [
     name: 'ls',
     summary: 'List the keys under a prefix',
     operands: [['[prefix]', 'Key prefix (default: all keys)']],
-    flags: [flag('--prefix', 'Has no effect').hideHelp(), json, ...pageFlags, ...clientFlags],
+    flags: [ignoredPrefixFlag, jsonFlag, ...pageFlags, ...clientFlags],
     load: async () => (await handlers()).runList,
   },
   {
@@ -70,8 +71,8 @@ export const keyCommands: readonly CommandDefinition[] = [
     details: 'Resumes after a disconnect without gaps. With --json, prints one object per line.',
     operands: [['<key>', 'Key']],
     flags: [
-      prefix,
-      json,
+      prefixFlag,
+      jsonFlag,
       flag('--rev <number>', 'First revision to print (default: the next)'),
       ...clientFlags,
     ],

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Channel, ChannelCredentials, ChannelOptions, experimental } from '@grpc/grpc-js'
-import { areTimersFaked } from '../base/timers.js'
+import { areTimersFaked, maxTimerMs } from '../base/timers.js'
 import type { Grpc } from './load-grpc.js'
 
 /** etcd closes the connections of clients that ping more often than every 5 s. */
@@ -8,7 +8,6 @@ const pingIntervalMs = 6000
 const pingTimeoutMs = 9000
 /** The most that Go's gRPC grows its windows to. HTTP/2's default allows 64 KiB per round trip. */
 const receiveWindowBytes = 16 * 1024 * 1024
-const longestTimerMs = 2 ** 31 - 1
 
 const scheme = 'metastore'
 const addressesOption = 'metastore.addresses'
@@ -32,7 +31,7 @@ export function createGrpcChannel(grpc: Grpc, options: GrpcChannelOptions): Chan
     'grpc.enable_http_proxy': 0,
     'grpc.enable_channelz': 0,
     'grpc.use_local_subchannel_pool': 1,
-    'grpc.client_idle_timeout_ms': longestTimerMs,
+    'grpc.client_idle_timeout_ms': maxTimerMs,
     'grpc.max_receive_message_length': -1,
     'grpc-node.flow_control_window': receiveWindowBytes,
     // A test that advances fake timers would time out a ping before its reply can arrive.

@@ -2,6 +2,7 @@ import { abortable, type CancelSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { Event, KeyValue, RangeRequest } from '../wire/index.js'
+import { byRevision } from './by-revision.js'
 import type { StoreCalls } from './concurrency/index.js'
 import type { KeyRange } from './keys.js'
 import { LiveFeed } from './live-feed.js'
@@ -123,14 +124,4 @@ export class LiveSession {
   #setInSync(inSync: boolean): void {
     if (!this.#source.aborted) this.#options.setInSync(inSync)
   }
-}
-
-function byRevision(events: readonly Event[]): Map<number, Event[]> {
-  const groups = new Map<number, Event[]>()
-  for (const event of events) {
-    const group = groups.get(event.kv.modRevision)
-    if (group === undefined) groups.set(event.kv.modRevision, [event])
-    else group.push(event)
-  }
-  return groups
 }

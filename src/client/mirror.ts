@@ -17,6 +17,7 @@ import {
   RequestOp,
   type ResponseHeader,
 } from '../wire/index.js'
+import { byRevision } from './by-revision.js'
 import { isTemporary } from './channel.js'
 import { type StoreCalls, Watch } from './concurrency/index.js'
 import type { RemoteStore } from './remote-store.js'
@@ -184,7 +185,7 @@ export class Mirror {
       for (;;) {
         const events = await watch.next()
         if (events === undefined) return
-        for (const changes of byRevision(events))
+        for (const changes of byRevision(events).values())
           await this.#batch.add(await this.#changing(changes))
         this.#copiedRevision = events.at(-1)?.kv.modRevision ?? this.#copiedRevision
         if (!watch.hasWaiting) await this.#batch.flush()
@@ -370,15 +371,6 @@ function keyOf({ requestPut, requestDeleteRange }: RequestOp): string | undefine
 function sizeOf({ requestPut, requestDeleteRange }: RequestOp): number {
   const { key } = requestPut ?? requestDeleteRange ?? DeleteRangeRequest.create()
   return 32 + key.length + (requestPut?.value.length ?? requestDeleteRange?.rangeEnd.length ?? 0)
-}
-
-function* byRevision(events: readonly Event[]): Generator<readonly Event[]> {
-  let start = 0
-  for (let end = 1; end <= events.length; end++) {
-    if (events[end]?.kv.modRevision === events[start]?.kv.modRevision) continue
-    yield events.slice(start, end)
-    start = end
-  }
 }
 
 /** Sorts changes by key and groups consecutive deletions. Each put is its own group. */

@@ -2,6 +2,7 @@ import { type CancelSignal, readCanceledError, withLinkedSource } from '../../ba
 import { type Clock, pause, type Timer } from '../../base/clock.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
+import { maxTimerMs } from '../../base/timers.js'
 import { FilterType, type ResponseHeader } from '../../wire/index.js'
 import { enqueue, proclaim, type QueueKey, waitUntilFirst } from './queue.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'
@@ -16,8 +17,6 @@ interface SessionOptions {
 
 /** The default TTL of leases, locks, elections and registrations. */
 export const defaultTtlSeconds = 15
-/** Node fires a timer with a longer delay immediately. */
-const maxTimerMs = 2 ** 31 - 1
 const minRenewalTimeoutMs = 1000
 const minRenewalRetryMs = 250
 

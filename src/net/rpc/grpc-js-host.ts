@@ -13,9 +13,8 @@ import {
 } from '@grpc/grpc-js'
 import { containErrors } from '../../base/contain-errors.js'
 import { abridge, maxQuotedBytes } from '../../base/quoting.js'
-import { setImmediate } from '../../base/timers.js'
+import { maxTimerMs, setImmediate } from '../../base/timers.js'
 import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
-import { maxTimerMs } from './grpc-timeout.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 

@@ -1,6 +1,3 @@
-/** Node's maximum timer delay, about 24 days. Longer deadlines are ignored. */
-export const maxTimerMs = 0x7fff_ffff
-
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,

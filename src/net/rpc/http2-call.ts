@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../../base/clock.js'
 import { messageOf } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
 import { isError } from '../../base/realm.js'
+import { maxTimerMs } from '../../base/timers.js'
 import {
   errorCodes,
   type Http2Stream,
@@ -14,7 +15,7 @@ import {
 } from '../http2/index.js'
 import { type BodyHolder, evictedStatus } from './body-budget.js'
 import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
-import { maxTimerMs, parseTimeoutMs } from './grpc-timeout.js'
+import { parseTimeoutMs } from './grpc-timeout.js'
 import type { RouteTable } from './host.js'
 import type { InterceptedRoute } from './interceptor.js'
 import { smallRequestBytes } from './request-limits.js'

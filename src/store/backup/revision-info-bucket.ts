@@ -1,6 +1,7 @@
 import { deflateSync, inflateSync } from 'node:zlib'
 import { MetastoreError, messageOf } from '../../base/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { maxDateMs } from '../../base/point-in-time.js'
 import { requireReason } from '../../base/reason.js'
 import { RevisionInfo, RevisionKind } from '../../wire/index.js'
 import type { CapturedContents } from '../mvcc/index.js'
@@ -22,8 +23,6 @@ const headerBytes = 4 * numberBytes
 const fullRowBytes = 64 * 1024
 /** Leaves room for any author, since a user name must fit in a request. */
 const maxRowBytes = 64 * 1024 * 1024
-/** The latest time that a Date can hold. */
-const maxTimeMs = 8.64e15
 const recordedKinds = new Set<number>(Object.values(RevisionKind))
 recordedKinds.delete(RevisionKind.UNKNOWN)
 
@@ -168,7 +167,7 @@ function decodeRow({ value }: BoltRow, after: number, last: number): RevisionInf
 function requireValid(info: RevisionInfo, after: number, last: number): void {
   const { revision, timeMs, kind, reason } = info
   if (revision <= after || revision > last) throw new Error(`unexpected revision ${revision}`)
-  if (timeMs < 0 || timeMs > maxTimeMs) throw new Error(`invalid time ${timeMs}`)
+  if (timeMs < 0 || timeMs > maxDateMs) throw new Error(`invalid time ${timeMs}`)
   if (!recordedKinds.has(kind)) throw new Error(`invalid kind ${kind}`)
   requireReason(reason)
 }

@@ -1,5 +1,6 @@
 import { type Caller, program } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors.js'
+import { maxDateMs } from '../../base/point-in-time.js'
 import {
   type DiffRequest,
   type DiffResponse,
@@ -24,7 +25,6 @@ const maxInfoKeys = 1000
 const keysPerTurn = 100
 /** How far a client's clock may be ahead before its "now" is rejected as being in the future. */
 const maxSkewMs = 60_000
-const maxDateMs = 8.64e15
 
 /** Serves the history with its revision info, and enforces who may see what. */
 export class HistoryService implements StoreHistory {
