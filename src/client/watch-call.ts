@@ -1,8 +1,11 @@
+import { hasCode } from '../base/errors.js'
+import { systemRandom } from '../base/random.js'
 import { type Event, WatchRequest, WatchResponse } from '../wire/index.js'
 import type { Link } from './channel.js'
 import type { GrpcCall } from './grpc-call.js'
-import { errorOf } from './open-call.js'
+import { errorOf, errorOfRejection } from './open-call.js'
 import type { RemoteWatch } from './remote-watch.js'
+import { isPastEnd, unsharedEnd } from './unshared-range.js'
 
 const path = '/etcdserverpb.Watch/Watch'
 /** The watch ID of a response to a progress request. */
@@ -25,6 +28,8 @@ interface Slot {
   readonly watch: RemoteWatch
   readonly requestedId: bigint
   readonly requestBytes: number
+  /** Whether the request has an {@link unsharedEnd}. */
+  readonly isWidened: boolean
   /** Known once the server has created the watch. */
   id?: bigint
   isCanceled: boolean
@@ -42,6 +47,8 @@ export class WatchCall {
   readonly #slots = new Map<RemoteWatch, Slot>()
   readonly #slotsById = new Map<bigint, Slot>()
   readonly #awaitingProgress = new Set<RemoteWatch>()
+  /** Watches whose user may read no more than their exact range. */
+  readonly #exactOnly = new WeakSet<RemoteWatch>()
   #call: GrpcCall | undefined
   #lastId = 0n
   /**
@@ -112,11 +119,16 @@ export class WatchCall {
       if (this.#unanswered.length >= (this.#isMember ? maxUnansweredCreates : 1)) return
       this.#unsent.delete(watch)
       const requestedId = ++this.#lastId
-      const message = encode({ createRequest: { ...watch.request, watchId: requestedId } })
+      const { request } = watch
+      const widens = this.#isMember === false && !this.#exactOnly.has(watch)
+      const widenedEnd = widens ? unsharedEnd(request, systemRandom) : undefined
+      const rangeEnd = widenedEnd ?? request.rangeEnd
+      const message = encode({ createRequest: { ...request, rangeEnd, watchId: requestedId } })
       const slot: Slot = {
         watch,
         requestedId,
         requestBytes: message.length,
+        isWidened: widenedEnd !== undefined,
         isCanceled: false,
         fragments: [],
         receivedBytes: 0,
@@ -160,9 +172,16 @@ export class WatchCall {
     const slot = this.#unanswered.shift()
     if (slot === undefined) return
     const { watchId, canceled } = response
-    if (!canceled) this.#isMember ??= watchId === slot.requestedId
+    if (!canceled && this.#isMember === undefined) {
+      this.#isMember = watchId === slot.requestedId
+      // This request was sent before we knew that it needs an unshared range.
+      if (!this.#isMember && !slot.isCanceled) this.start(slot.watch)
+    }
     if (slot.isCanceled) {
       if (!canceled) this.#send(encode({ cancelRequest: { watchId } }))
+    } else if (canceled && slot.isWidened && mayBeDenial(response)) {
+      this.#exactOnly.add(slot.watch)
+      this.start(slot.watch)
     } else if (canceled) {
       this.#listener.onCanceled(slot.watch, response)
     } else {
@@ -196,8 +215,20 @@ export class WatchCall {
     slot.fragments = []
     slot.receivedBytes = 0
     const whole = fragments.length === 1 ? response : { ...response, events: fragments.flat() }
-    slot.watch.receive(whole, receivedBytes)
+    if (!slot.isWidened || whole.events.length === 0) {
+      slot.watch.receive(whole, receivedBytes)
+      return
+    }
+    const { request } = slot.watch
+    const events = whole.events.filter(({ kv }) => !isPastEnd(request, kv.key))
+    // Without events, the response would pass for a progress notification.
+    if (events.length > 0) slot.watch.receive({ ...whole, events }, receivedBytes)
   }
+}
+
+/** Some versions of `etcd grpc-proxy` give no reason for a rejection. */
+function mayBeDenial({ cancelReason }: WatchResponse): boolean {
+  return hasCode(errorOfRejection(cancelReason), 'permission-denied', 'watch-canceled')
 }
 
 function encode(request: Partial<WatchRequest>): Buffer {

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { freePort } from '../../src/embed/testing/free-ports.js'
+import { startGrpcProxy } from '../support/grpc-proxy.js'
 import { StartedProcess } from '../support/started-process.js'
 import { type Cluster, portOf } from './cluster.js'
 import { HostName } from './names.js'
@@ -46,9 +47,12 @@ export async function startGateway({ plan, endpoints, folder }: Cluster): Promis
   if (plan.setup === 'direct' || plan.setup === 'etcd') {
     return { endpoints, [Symbol.asyncDispose]: async () => {} }
   }
+  if (plan.setup === 'grpc-proxy') {
+    const proxy = await startGrpcProxy(endpoints, folder)
+    return { ...proxy, endpoints: [proxy.endpoint] }
+  }
   const endpoint = `127.0.0.1:${await freePort()}`
-  const start = plan.setup === 'nginx' ? startNginx : startGrpcProxy
-  const started = await start(endpoint, endpoints, folder)
+  const started = await startNginx(endpoint, endpoints, folder)
   return { endpoints: [endpoint], [Symbol.asyncDispose]: () => started[Symbol.asyncDispose]() }
 }
 
@@ -74,20 +78,5 @@ async function startNginx(endpoint: string, members: readonly string[], folder: 
     args: ['-e', 'stderr', '-p', folder, '-c', `${folder}/nginx.conf`],
     env: { PATH: `${process.env.PATH}:/usr/sbin` },
     readyText: 'getrlimit',
-  })
-}
-
-function startGrpcProxy(endpoint: string, members: readonly string[], folder: string) {
-  return StartedProcess.start({
-    command: 'etcd',
-    args: [
-      'grpc-proxy',
-      'start',
-      `--endpoints=${members}`,
-      `--listen-addr=${endpoint}`,
-      `--advertise-client-url=${endpoint}`,
-      `--data-dir=${folder}/grpc-proxy`,
-    ],
-    readyText: 'listening for gRPC proxy client requests',
   })
 }

@@ -1,8 +1,7 @@
 import { beforeAll, describe } from 'vitest'
-import { freePort } from '../../src/embed/testing/free-ports.js'
 import { testSharedStreamCases } from '../client/shared-stream-cases.js'
+import { startGrpcProxy } from '../support/grpc-proxy.js'
 import { startEtcd } from '../support/member-process.js'
-import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { startSubject } from './subject.js'
 
@@ -15,18 +14,8 @@ describe.each(['etcd', 'etcd grpc-proxy'])('shared streams with %s', (name) => {
     const server = await (name === 'etcd'
       ? startEtcd({ dataDirectory })
       : startSubject('memory', dataDirectory))
-    let proxy: StartedProcess | undefined
-    endpoint = server.endpoint
-    if (name !== 'etcd') {
-      endpoint = `127.0.0.1:${await freePort()}`
-      const addresses = ['--listen-addr', endpoint, '--advertise-client-url', endpoint]
-      proxy = await StartedProcess.start({
-        command: 'etcd',
-        args: ['grpc-proxy', 'start', '--endpoints', server.endpoint, ...addresses],
-        cwd: folder.path,
-        readyText: 'listening for gRPC proxy client requests',
-      })
-    }
+    const proxy = name === 'etcd' ? undefined : await startGrpcProxy([server.endpoint], folder.path)
+    endpoint = (proxy ?? server).endpoint
     return async () => {
       for (const each of [proxy, server, folder]) await each?.[Symbol.asyncDispose]()
     }
