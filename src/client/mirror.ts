@@ -1,9 +1,11 @@
+import { backoffMs } from '../base/backoff.js'
 import { keyAfter } from '../base/bytes.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { isTemporary } from '../base/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../base/errors.js'
 import { excerpt } from '../base/quoting.js'
+import { systemRandom } from '../base/random.js'
 import { isReservedKey } from '../base/reserved-keys.js'
 import {
   DeleteRangeRequest,
@@ -62,7 +64,7 @@ const listBrokers = {
 
 /** Per transaction. Servers accept 1.5 MiB by default. */
 const maxBatchBytes = 1024 * 1024
-const retryDelayMs = 1000
+const backoff = { firstMs: 50, maxMs: 1000 }
 const sourceCheckIntervalMs = 1000
 
 /**
@@ -274,14 +276,14 @@ export class Mirror {
   /** Retries while the server is unreachable or overloaded. */
   async #insist<T>(call: () => Promise<T>): Promise<T> {
     const { clock, signal, onProgress } = this.#options
-    for (;;) {
+    for (let retries = 0; ; retries++) {
       try {
         return await call()
       } catch (error) {
         if (signal.aborted || !isTemporary(error)) throw error
         onProgress({ kind: 'waiting', error: error as Error })
       }
-      await pause(clock, retryDelayMs, signal)
+      await pause(clock, backoffMs(backoff, retries, systemRandom), signal)
     }
   }
 }
