@@ -8,16 +8,27 @@ const longerThanBackoffMs = 2000
 
 async function startResettingServer() {
   let connections = 0
+  let hasRecovered = false
   const server = createServer((socket) => {
     connections++
-    socket.resetAndDestroy()
+    if (hasRecovered) socket.on('error', () => {}).unref()
+    else socket.resetAndDestroy()
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return {
     endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`,
     connections: () => connections,
+    /** Keeps later connections open. */
+    recover() {
+      hasRecovered = true
+    },
     [Symbol.dispose]: () => server.close(),
   }
+}
+
+/** Node lists only what keeps the process alive. */
+function referencedSockets(): string[] {
+  return process.getActiveResourcesInfo().filter((type) => /TCPSocket|Connect/.test(type))
 }
 
 async function failToRead(endpoint: string, timeoutMs: number): Promise<void> {
@@ -25,7 +36,7 @@ async function failToRead(endpoint: string, timeoutMs: number): Promise<void> {
   await expect(client.get('a')).rejects.toThrow()
 }
 
-test('a closed client does not resume its failed connection attempts', async () => {
+test('a closed client resumes no connection attempt and leaves no socket after an outage', async () => {
   using server = await startResettingServer()
   using other = await startResettingServer()
   await using client = connect(server.endpoint)
@@ -34,8 +45,10 @@ test('a closed client does not resume its failed connection attempts', async () 
   await client.close()
   expect(await read).toBe('client-closed')
   const before = server.connections()
+  server.recover()
 
   await failToRead(other.endpoint, longerThanBackoffMs)
   // The last attempt may have been under way.
   expect(server.connections()).toBeLessThanOrEqual(before + 1)
+  await expect.poll(referencedSockets).toEqual([])
 })
