@@ -10,6 +10,7 @@ import { Dialer, type DialerOptions } from './dialer.js'
 import { lacksCredentials, startAdvice, withDenialContext } from './error-context.js'
 import { loadGrpc } from './load-grpc.js'
 import { responseOf, type StartCall } from './open-call.js'
+import type { RpcOptions } from './rpc.js'
 import type { ServerConnection } from './server-connection.js'
 
 /** How long a connection attempt runs alone before the next server is tried as well. */
@@ -254,10 +255,11 @@ export function callOn(
   { connection, metadata }: Link,
   path: string,
   request: Buffer,
-  needsLeader = true,
+  { needsLeader = true, isRead }: RpcOptions = {},
 ): StartCall {
   const headers = needsLeader ? metadata : { ...metadata, hasleader: 'false' }
-  return (receiver) => connection.call({ path, metadata: headers, message: request }, receiver)
+  return (receiver) =>
+    connection.call({ path, metadata: headers, message: request, isRead }, receiver)
 }
 
 /** Whether the request certainly had no effect, so that even a write can be sent again. */

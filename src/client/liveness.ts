@@ -17,6 +17,8 @@ export interface LivenessOptions {
   readonly bytesRead: () => number
   /** The size of the requests without a response, or undefined if no call is open. */
   readonly unansweredBytes: () => number | undefined
+  /** Other requests wait for a login, so none would reveal that the server has frozen since. */
+  readonly isLoggingIn: () => boolean
   /** Sends a request that any running server responds to at once. */
   readonly probe: () => void
   /** Called repeatedly while a probe is overdue. */
@@ -66,6 +68,7 @@ export class Liveness {
     if (bytesRead === this.#bytesRead) return
     this.#bytesRead = bytesRead
     this.#reset()
+    if (this.#options.isLoggingIn()) this.#waitingMs = 0
   }
 
   #reset(): void {

@@ -20,6 +20,7 @@ import {
   LeaseRevokeRequest,
   LeaseRevokeResponse,
   type MessageCodec,
+  onlyReads,
   PutRequest,
   PutResponse,
   RangeRequest,
@@ -108,7 +109,8 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 
   txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
-    return this.call(methods.txn, request, options)
+    const asRead = onlyReads(request) && { repeatable: true, isRead: true }
+    return this.call(methods.txn, request, { ...options, ...asRead })
   }
 
   /** Retried if the response is lost; an orphaned lease simply expires. */
@@ -175,11 +177,11 @@ export class RemoteStore implements StoreCalls, Rpc {
   async *stream<Request, Response>(
     method: Method<Request, Response>,
     init: Partial<Request>,
-    { signal, needsLeader }: RpcOptions = {},
+    options: RpcOptions = {},
   ): AsyncGenerator<Response, void> {
     const request = method.request.encode(method.request.create(init))
     const source = new CancelSource()
-    const unlink = this.#link(source, signal, readCanceledError)
+    const unlink = this.#link(source, options.signal, readCanceledError)
     const startMs = this.#clock.nowMs()
     let hasResponded = false
     try {
@@ -187,7 +189,7 @@ export class RemoteStore implements StoreCalls, Rpc {
         let link: Link | undefined
         try {
           link = await this.#channel.connect(source)
-          const start = callOn(link, method.path, request, needsLeader)
+          const start = callOn(link, method.path, request, options)
           for await (const bytes of responsesOf(start, source)) {
             hasResponded = true
             yield method.response.decode(bytes)
@@ -197,7 +199,8 @@ export class RemoteStore implements StoreCalls, Rpc {
           if (source.aborted) throw source.reason
           if (link !== undefined) this.#failOver(link, error)
           const isLate = this.#clock.nowMs() - startMs >= this.#timeoutMs
-          if (hasResponded || isLate || !this.#canBeSentAgain(error)) throw error
+          if (hasResponded || isLate || !this.#canBeSentAgain(error, link === undefined))
+            throw error
           if (this.#channel.isHopeless(error, startMs)) throw error
         }
         await pause(this.#clock, this.#channel.retryDelayMs(failures), source)
@@ -241,10 +244,9 @@ export class RemoteStore implements StoreCalls, Rpc {
     errorOfAbort: (reason: unknown) => MetastoreError,
   ): Promise<Response> {
     const request = method.request.encode(method.request.create(init))
-    const { reason, needsLeader } = options
     const attempt: Attempt = {
       connect: (signal) => this.#connect(signal),
-      startOn: (link) => callOn(withReason(link, reason), method.path, request, needsLeader),
+      startOn: (link) => callOn(withReason(link, options.reason), method.path, request, options),
     }
     return method.response.decode(await this.#send(attempt, init, options, errorOfAbort))
   }
@@ -290,7 +292,8 @@ export class RemoteStore implements StoreCalls, Rpc {
       } catch (error) {
         if (link !== undefined) this.#failOver(link, error)
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
-        if (!(this.#canBeSentAgain(error) || (repeatable && isUnavailable(error)))) throw error
+        // Without a link, it was the login that failed, and the request was never sent.
+        if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
         if (this.#channel.isHopeless(error, startMs)) throw error
         unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
       }
@@ -305,7 +308,8 @@ export class RemoteStore implements StoreCalls, Rpc {
     return this.#channel.connect(signal)
   }
 
-  #canBeSentAgain(error: unknown): boolean {
+  #canBeSentAgain(error: unknown, isSafeToRepeat: boolean): boolean {
+    if (isSafeToRepeat && isUnavailable(error)) return true
     return (
       hadNoEffect(error) || isStaleAuth(error, this.#credentials) || this.#channel.needsVoter(error)
     )

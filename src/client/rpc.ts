@@ -15,6 +15,8 @@ export interface RpcOptions {
   readonly reason?: string | undefined
   /** The request is idempotent, so it can be retried if the response is lost. */
   readonly repeatable?: boolean
+  /** A repeatable request that changes nothing, so it can also leave a frozen member early. */
+  readonly isRead?: boolean
   /** If false, a member without a leader responds too. Default: true. */
   readonly needsLeader?: boolean
   /** How long the server is expected to hold the request. Extends the client's timeout. */

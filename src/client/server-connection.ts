@@ -47,6 +47,8 @@ export interface CallRequest {
   readonly message: Buffer
   /** Leaves the request stream open, as a watch needs. */
   readonly staysOpen?: boolean
+  /** The request only reads, although its method can write. */
+  readonly isRead?: boolean | undefined
 }
 
 /** Any response will do, including UNIMPLEMENTED. */
@@ -61,7 +63,7 @@ const probeRequest: CallRequest = {
  * write may not, because a frozen server could apply it after later writes.
  */
 const movableMethods =
-  /\/(Range|Watch|LeaseKeepAlive|Read|DescribeTopic|ListTopics|History\/(List|Info|Diff|Resolve))$/
+  /\/(Authenticate|Range|Watch|LeaseKeepAlive|Read|DescribeTopic|ListTopics|History\/(List|Info|Diff|Resolve))$/
 
 /**
  * One grpc-js connection to one server. It never reconnects, so that its owner chooses the next
@@ -78,9 +80,9 @@ export class ServerConnection {
   readonly #sockets = new Set<Socket>()
   /** The sockets below TLS, which also count the bytes of an incomplete record. */
   readonly #rawSockets: Socket[] = []
-  /** The open calls and their paths. */
-  readonly #calls = new Map<GrpcCall, string>()
+  readonly #calls = new Map<GrpcCall, CallRequest>()
   readonly #metadata = new WeakMap<object, Metadata>()
+  #login: GrpcCall | undefined
   #channel: Channel | undefined
   #state: 'connecting' | 'open' | 'closing' | 'destroyed' = 'connecting'
   #socketError: string | undefined
@@ -99,6 +101,7 @@ export class ServerConnection {
       probeTimeoutMs: () => listener.probeTimeoutMs(),
       bytesRead: () => this.#bytesRead(),
       unansweredBytes: () => this.#unansweredBytes(),
+      isLoggingIn: () => this.#login !== undefined,
       probe: () => this.#probe(),
       onStalled: () => listener.onStalled(),
       onDead: () => this.#lose('the server is not responding to pings'),
@@ -112,20 +115,24 @@ export class ServerConnection {
   }
 
   /** @throws MetastoreError `unreachable` if the connection takes no more calls */
-  call({ path, metadata, message, staysOpen }: CallRequest, receiver: CallReceiver): GrpcCall {
+  call(request: CallRequest, receiver: CallReceiver): GrpcCall {
+    const { path, metadata, message, staysOpen } = request
     const channel = this.#channel
     if (channel === undefined || !this.#takesCalls()) throw new MetastoreError('unreachable')
     const stream = createCall(channel, path)
     const call = new GrpcCall(stream, this.#metadataOf(metadata), receiver, this.#callOwner)
-    this.#calls.set(call, path)
+    this.#calls.set(call, request)
+    if (path.endsWith('/Authenticate')) this.#login = call
     call.send(message)
     if (!staysOpen) stream.halfClose()
     return call
   }
 
-  /** Fails the open reads and watches with `connection-lost`. Writes keep waiting for their outcome. */
+  /** Fails the open reads, watches and logins with `connection-lost`. Writes keep waiting. */
   abandonReads(): void {
-    for (const [call, path] of [...this.#calls]) if (movableMethods.test(path)) call.abandon()
+    for (const [call, { path, isRead }] of [...this.#calls]) {
+      if (isRead || movableMethods.test(path)) call.abandon()
+    }
   }
 
   /** Stops accepting calls and closes the connection once open calls finish. Idempotent. */
@@ -280,6 +287,7 @@ export class ServerConnection {
     },
     onDone: (call) => {
       this.#calls.delete(call)
+      if (call === this.#login) this.#login = undefined
       this.#finishClosing()
     },
   }

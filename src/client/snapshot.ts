@@ -22,7 +22,7 @@ export async function* readSnapshot(
   try {
     const request = SnapshotRequest.encode(SnapshotRequest.create())
     // A leaderless member can still be backed up.
-    const start = callOn(await reach(channel, signal), path, request, false)
+    const start = callOn(await reach(channel, signal), path, request, { needsLeader: false })
     for await (const bytes of responsesOf(start, signal)) yield SnapshotResponse.decode(bytes)
   } catch (error) {
     throw channel.explain(error)
@@ -38,7 +38,9 @@ async function reach(channel: Channel, signal: AbortSignal): Promise<Link> {
     try {
       return await channel.connect(signal)
     } catch (error) {
-      if (!hasCode(error, 'unreachable') || channel.isHopeless(error, startMs)) throw error
+      // A login can lose its connection, or leave a frozen member.
+      const isLost = hasCode(error, 'unreachable', 'connection-lost')
+      if (!isLost || channel.isHopeless(error, startMs)) throw error
     }
     await pause(systemClock, channel.retryDelayMs(failures), signal)
   }

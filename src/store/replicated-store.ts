@@ -30,6 +30,7 @@ import {
   type LeaseRevokeResponse,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
+  onlyReads,
   PutRequest,
   type PutResponse,
   RangeRequest,
@@ -50,7 +51,6 @@ import {
   checkPut,
   checkRange,
   checkTxn,
-  onlyReads,
   onlySerializableReads,
 } from './kv/request-checks.js'
 import type { LeaseService } from './lease/lease-service.js'

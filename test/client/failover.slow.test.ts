@@ -8,6 +8,7 @@ import { connect, remoteStoreOptions } from '../../src/client/connect.js'
 import { Dialer } from '../../src/client/dialer.js'
 import { responseOf } from '../../src/client/open-call.js'
 import { RemoteStore, type RemoteStoreOptions } from '../../src/client/remote-store.js'
+import { PutRequest, RangeRequest, RequestOp } from '../../src/wire/index.js'
 import { FakeClock } from '../support/fake-clock.js'
 import { waitFor } from '../support/wait-for.js'
 import { listen, proxyTo, respondEmpty, scriptedServer } from './scripted-servers.js'
@@ -84,7 +85,7 @@ describe('a network client', () => {
     },
   )
 
-  test('moves a read away from a frozen member, and lets a write wait there', async () => {
+  test('moves reads away from a frozen member, and lets writes wait there', async () => {
     const [first, second] = [await scriptedServer(respondEmpty), await scriptedServer(respondEmpty)]
     let toFirst: Socket | undefined
     const proxy = proxyTo(first.endpoint, (client, server) => {
@@ -94,11 +95,28 @@ describe('a network client', () => {
     const store = storeAt([await listen(proxy), second.endpoint], {})
     await store.range(key)
     toFirst?.cork()
-    const writes = [store.put(key), store.txn({}, { repeatable: true })]
-    expect(await store.range(key)).toMatchObject(succeeded)
+    const failure = [RequestOp.create({ requestPut: PutRequest.create(key) })]
+    const success = [RequestOp.create({ requestRange: RangeRequest.create(key) })]
+    const writes = [store.put(key), store.txn({ success, failure }, { repeatable: true })]
+    const reads = [store.range(key), store.txn({ success })]
+    expect(await Promise.all(reads)).toMatchObject([succeeded, succeeded])
     toFirst?.uncork()
     expect(await Promise.all(writes)).toMatchObject([succeeded, succeeded])
-    expect(second.seen.requests).toBe(1)
+    expect(second.seen.requests).toBe(2)
+  })
+
+  test('moves a login away from a frozen member, with the write that waits for it', async () => {
+    const [frozen, other] = [await scriptedServer(() => {}), await scriptedServer(respondEmpty)]
+    const clock = new FakeClock()
+    const login = { user: 'root', password: 'secret' }
+    const put = storeAt([frozen.endpoint, other.endpoint], { clock, login }).put(key)
+    await waitFor('the login', () => frozen.seen.requests > 0)
+    await clock.advance(2000)
+    await waitFor('the put', async () => {
+      await clock.advance(100)
+      return other.seen.requests === 2
+    })
+    expect(await put).toMatchObject(succeeded)
   })
 
   test('stays with a member that is slow but responds to a probe', async () => {

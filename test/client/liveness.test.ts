@@ -6,7 +6,7 @@ import { NameLookup } from '../../src/client/name-lookup.js'
 import { errorOf } from '../../src/client/open-call.js'
 import { FakeClock } from '../support/fake-clock.js'
 
-function afterRequest(requestBytes = 10) {
+function afterRequest(requestBytes = 10, isLoggingIn = false) {
   const clock = new FakeClock()
   const state = { bytesRead: 0, unanswered: requestBytes as number | undefined }
   const events = { probe: vi.fn(), onStalled: vi.fn(), onDead: vi.fn() }
@@ -16,6 +16,7 @@ function afterRequest(requestBytes = 10) {
     probeTimeoutMs: () => 1000,
     bytesRead: () => state.bytesRead,
     unansweredBytes: () => state.unanswered,
+    isLoggingIn: () => isLoggingIn,
     ...events,
   }).expectReply()
   const counts = () => Object.values(events).map(({ mock }) => mock.calls.length)
@@ -40,6 +41,13 @@ describe('a connection', () => {
       await clock.advance(5000)
     }
     expect(counts()).toEqual([0, 0, 0])
+  })
+
+  test('is stalled if it falls silent during a login', async () => {
+    const { clock, state, counts } = afterRequest(10, true)
+    state.bytesRead++
+    await clock.advance(3000)
+    expect(counts()).toEqual([1, 1, 0])
   })
 
   test('is not dead while an upload may be in transit', async () => {

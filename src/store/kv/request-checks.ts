@@ -92,12 +92,6 @@ export function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw new MetastoreError('key-not-provided')
 }
 
-/** Whether the transaction contains only ranges, and so can bypass the log. */
-export function onlyReads({ success, failure }: TxnRequest): boolean {
-  const isRange = (operation: RequestOp): boolean => operation.requestRange !== undefined
-  return success.every(isRange) && failure.every(isRange)
-}
-
 /** Whether every range in a read-only transaction is serializable. */
 export function onlySerializableReads({ success, failure }: TxnRequest): boolean {
   const isSerializable = (operation: RequestOp): boolean =>
