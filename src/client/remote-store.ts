@@ -277,7 +277,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   async #retry(
     attempt: Attempt,
     signal: CancelSignal,
-    { repeatable = false }: RpcOptions,
+    { repeatable = false, onRetry }: RpcOptions,
   ): Promise<Buffer> {
     const startMs = this.#clock.nowMs()
     let unreachable: MetastoreError | undefined
@@ -297,6 +297,7 @@ export class RemoteStore implements StoreCalls, Rpc {
         if (this.#channel.isHopeless(error, startMs)) throw error
         unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
       }
+      onRetry?.()
       await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
     }
   }

@@ -21,6 +21,8 @@ export interface RpcOptions {
   readonly needsLeader?: boolean
   /** How long the server is expected to hold the request. Extends the client's timeout. */
   readonly waitMs?: number
+  /** Called after each failed attempt that the connection will repeat. */
+  readonly onRetry?: () => void
 }
 
 /** Calls any gRPC method, over the network or in process. */

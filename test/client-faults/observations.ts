@@ -8,6 +8,11 @@ export interface Violation {
   readonly message: string
 }
 
+export interface StoredRecord {
+  readonly partition: number
+  readonly value: string
+}
+
 interface Write {
   readonly key: string
   readonly revision: number
@@ -92,8 +97,21 @@ export class Observations {
     }
   }
 
-  /** `stored` has the topic's values. */
-  checkRecords(stored: readonly string[]): void {
+  /** `records` has the topic's records, in order within each partition. */
+  checkRecords(records: readonly StoredRecord[]): void {
+    const stored = records.map(({ value }) => value)
+    for (const [owner, values] of this.consumed) {
+      // The consumer may have stopped anywhere after the last marker that it got.
+      const markers = values.filter((value) => value.startsWith('marker'))
+      const skipped = records.find(
+        ({ partition, value }, index) =>
+          !values.includes(value) &&
+          records
+            .slice(index)
+            .some((one) => one.partition === partition && markers.includes(one.value)),
+      )
+      if (skipped) this.report('topic', `${owner} skipped record ${skipped.value}`)
+    }
     const repeated = (values: readonly string[]) =>
       values.find((value, index) => values.indexOf(value) !== index)
     if (repeated(stored)) this.report('write', `record ${repeated(stored)} is stored twice`)

@@ -5,7 +5,7 @@ import { temporaryFolder } from '../support/temporary-folder.js'
 import { Cluster } from './cluster.js'
 import { injections, type World } from './faults.js'
 import { startGateway, startNetwork } from './network.js'
-import { logPrefix, Observations, type Violation } from './observations.js'
+import { logPrefix, Observations, type StoredRecord, type Violation } from './observations.js'
 import type { Plan } from './plan.js'
 import { type Marker, partitions, topic, Workload } from './workload.js'
 
@@ -118,16 +118,16 @@ async function appendToEachPartition({ topics }: Client, text: string): Promise<
   await Promise.all(Array.from({ length: partitions }, send))
 }
 
-async function readRecords(client: Client): Promise<string[]> {
+async function readRecords(client: Client): Promise<StoredRecord[]> {
   const end = `end-${crypto.randomUUID()}`
   await appendToEachPartition(client, end)
-  const values: string[] = []
+  const records: StoredRecord[] = []
   let ends = 0
-  for await (const { value } of client.topics.consumer(topic)) {
-    if (!value.startsWith(end)) values.push(value)
+  for await (const { value, partition } of client.topics.consumer(topic)) {
+    if (!value.startsWith(end)) records.push({ value, partition })
     else if (++ends === partitions) break
   }
-  return values
+  return records
 }
 
 /** Closed recipes must leave no watcher and no leased key, and a closed client no connection. */

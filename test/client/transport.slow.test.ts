@@ -2,6 +2,8 @@ import { constants, createServer as createHttp2Server, type ServerHttp2Stream } 
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { TopicsService } from '../../src/api/grpc/index.js'
+import { connectStore } from '../../src/client/index.js'
 import { connect } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -67,6 +69,16 @@ describe('the network transport', () => {
     await using client = connect(endpoint)
     expect(await client.put('key', 'value')).toBe(7)
     expect(seen.requests).toBe(3)
+  })
+
+  test('reports each attempt that it repeats', async () => {
+    const { endpoint } = await scriptedServer((stream, count) =>
+      count < 3 ? stream.close(constants.NGHTTP2_REFUSED_STREAM) : respondEmpty(stream),
+    )
+    const store = connectStore([endpoint], {})
+    const onRetry = vi.fn()
+    await store.call(TopicsService.read, {}, { onRetry }).finally(() => store.close())
+    expect(onRetry).toHaveBeenCalledTimes(2)
   })
 
   test('repeats a large write that was refused while it was being sent', async () => {

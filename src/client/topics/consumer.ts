@@ -245,7 +245,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const { onGap } = this.#options
     if (onGap === undefined) {
       const problem =
-        to > from ? `no longer has offsets ${from} to ${to - 1}` : `now ends before offset ${from}`
+        to > from
+          ? `no longer has offsets ${from} to ${to - 1}`
+          : `was rewound to before offset ${from}`
       const message = `${this.#nameOf(partition)} ${problem}: pass onGap to continue at offset ${to}`
       throw new MetastoreError('offset-out-of-range', message)
     }

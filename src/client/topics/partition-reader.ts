@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { type Clock, pause } from '../../base/clock.js'
+import { crc32 } from '../../base/crc32.js'
 import { hasCode } from '../../base/errors.js'
 import type { ReadRequest, ReadResponse } from '../../wire/index.js'
 import type { SharedReads } from './shared-reads.js'
@@ -11,6 +12,10 @@ const maxRecords = 1000
 const maxBytes = 256 * 1024
 /** Keeps a wait that ends without cause from becoming a busy loop. */
 const fruitlessReadDelayMs = 250
+/** A larger last record is read again only after an interruption. */
+const maxOverlapBytes = 16 * 1024
+/** Handling a batch for longer counts as an interruption, as a restore could pass unnoticed. */
+const maxHandlingMs = 1000
 
 /** A jump in a partition's offsets. */
 export interface RecordGap {
@@ -36,11 +41,23 @@ interface PollOptions {
   handle(batch: RecordBatch): Promise<void>
 }
 
-/** Reads the partitions of one topic, retrying through leader changes and outages. */
+/** Identifies the record before a partition's next offset. */
+interface LastRecord {
+  readonly checksum: number
+  readonly length: number
+}
+
+/**
+ * Reads the partitions of one topic, retrying through leader changes and outages. A restored
+ * partition reuses offsets, so each read overlaps the previous one by a record, which must match.
+ */
 export class PartitionReader {
   readonly #reads: SharedReads
   /** Partitions that had more records than their last batch. */
   readonly #behind = new Set<number>()
+  readonly #last = new Map<number, LastRecord>()
+  /** Partitions that were followed without interruption since their last record was checked. */
+  readonly #checked = new Set<number>()
   readonly #clock: Clock
   readonly #topic: Pick<ReadRequest, 'topic' | 'topicId'>
 
@@ -59,12 +76,20 @@ export class PartitionReader {
     from: number | undefined,
     { turns, signal, handle }: PollOptions,
   ): Promise<void> {
-    const isFruitless = await this.#retried(signal, async () => {
-      if (!this.#behind.delete(partition)) await this.#untilReadable(partition, from, signal)
+    const isFruitless = await this.#retried(signal, async (retries) => {
+      if (retries > 0) this.#checked.delete(partition)
+      // A wait cannot tell if a rewound partition has grown back to exactly `from`.
+      const isCheckDue = (from ?? 0) > 0 && !this.#checked.has(partition)
+      if (!this.#behind.delete(partition)) {
+        await this.#untilReadable(partition, isCheckDue ? undefined : from, signal)
+      }
       return turns.run(async () => {
         const batch = await this.#batchAt(partition, from, signal)
+        const readMs = this.#clock.nowMs()
         await handle(batch)
-        return batch.records.length === 0 && batch.offset === from
+        if (this.#clock.nowMs() - readMs > maxHandlingMs) this.#checked.delete(partition)
+        else this.#checked.add(partition)
+        return !isCheckDue && batch.records.length === 0 && batch.offset === from
       })
     })
     if (isFruitless) await pause(this.#clock, fruitlessReadDelayMs, signal)
@@ -96,7 +121,8 @@ export class PartitionReader {
 
   /** A read of a partition without a leader would hold up the reads of all others. */
   #untilReadable(partition: number, from: number | undefined, signal: CancelSignal): Promise<void> {
-    return this.#reads.untilReadable({ ...this.#topic, partition, offset: from ?? -1 }, signal)
+    const position = { ...this.#topic, partition, offset: from ?? -1 }
+    return this.#reads.untilReadable(position, signal, { failsOnRetry: position.offset > 0 })
   }
 
   async #batchAt(
@@ -104,32 +130,79 @@ export class PartitionReader {
     from: number | undefined,
     signal: CancelSignal,
   ): Promise<RecordBatch> {
-    const batchAt = (offset: number, records: readonly Buffer[]): RecordBatch => {
-      const gap =
-        from === undefined || from === offset ? undefined : { partition, from, to: offset }
-      return { partition, offset, records, gap }
+    const found = await this.#recordsFrom(partition, from ?? 0, signal)
+    if (found === undefined) {
+      const { firstOffset: to } = await this.#read({ partition, maxRecords: 1 }, signal)
+      this.#last.delete(partition)
+      return { partition, offset: to, records: [], gap: { partition, from: from ?? 0, to } }
     }
+    const { records, nextOffset, endOffset } = found
+    const offset = nextOffset - records.length
+    const last = records.at(-1)
+    if (last !== undefined) this.#last.set(partition, lastRecordOf(last))
+    else if (offset !== from) this.#last.delete(partition)
+    if (nextOffset < endOffset) this.#behind.add(partition)
+    const gap = from === undefined || from === offset ? undefined : { partition, from, to: offset }
+    return { partition, offset, records, gap }
+  }
+
+  /** Returns undefined if the partition was rewound to before `from`. */
+  async #recordsFrom(
+    partition: number,
+    from: number,
+    signal: CancelSignal,
+  ): Promise<ReadResponse | undefined> {
+    const last = this.#last.get(partition)
+    const isCheap = last !== undefined && last.length <= maxOverlapBytes
+    if (from === 0 || (this.#checked.has(partition) && !isCheap)) {
+      const found = await this.#readAt(partition, from, maxRecords, signal)
+      // Otherwise the read itself was interrupted.
+      if (from === 0 || this.#checked.has(partition)) return found
+    }
+    const found = await this.#readAt(partition, from - 1, maxRecords + 1, signal)
+    if (found === undefined || found.endOffset < from) return undefined
+    const [first, ...records] = found.records
+    const hasExpired = found.nextOffset - found.records.length >= from
+    if (hasExpired || first === undefined) return found
+    if (last === undefined) this.#last.set(partition, lastRecordOf(first))
+    else if (last.checksum !== crc32(first)) return undefined
+    const isCrowdedOut = records.length === 0 && found.endOffset > from
+    return isCrowdedOut ? this.#readAt(partition, from, maxRecords, signal) : { ...found, records }
+  }
+
+  /** Returns undefined if the partition ends before `offset`. */
+  async #readAt(
+    partition: number,
+    offset: number,
+    maxRecords: number,
+    signal: CancelSignal,
+  ): Promise<ReadResponse | undefined> {
     for (;;) {
       try {
-        const request = { partition, offset: from ?? 0, maxRecords }
-        const { records, nextOffset, endOffset } = await this.#read(request, signal)
-        if (nextOffset < endOffset) this.#behind.add(partition)
-        return batchAt(nextOffset - records.length, records)
+        return await this.#read({ partition, offset, maxRecords }, signal)
       } catch (error) {
         if (!hasCode(error, 'offset-out-of-range')) throw error
       }
-      const { firstOffset, endOffset } = await this.#read({ partition, maxRecords: 1 }, signal)
+      const { endOffset } = await this.#read({ partition, maxRecords: 1 }, signal)
       // Otherwise retention removed the records during the read.
-      if (endOffset < (from ?? 0)) return batchAt(firstOffset, [])
+      if (endOffset < offset) return undefined
     }
   }
 
-  #read(init: Partial<ReadRequest>, signal: CancelSignal): Promise<ReadResponse> {
+  #read(
+    init: Partial<ReadRequest> & { partition: number },
+    signal: CancelSignal,
+  ): Promise<ReadResponse> {
     const request = { ...this.#topic, ...init, maxBytes, earliest: true }
-    return this.#reads.request(signal, () => this.#reads.calls.read(request, signal))
+    const onRetry = () => this.#checked.delete(request.partition)
+    return this.#reads.request(signal, () => this.#reads.calls.read(request, signal, { onRetry }))
   }
 
-  #retried<T>(signal: CancelSignal, request: () => Promise<T>): Promise<T> {
+  #retried<T>(signal: CancelSignal, request: (retries: number) => Promise<T>): Promise<T> {
     return withRetries(this.#clock, signal, request)
   }
+}
+
+function lastRecordOf(record: Buffer): LastRecord {
+  return { checksum: crc32(record), length: record.length }
 }

@@ -5,14 +5,14 @@ import {
   readCanceledError,
 } from '../../base/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../../base/clock.js'
-import { hasCode } from '../../base/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors.js'
 import { nextTurn } from '../../base/timers.js'
 import type { DescribeQuorumResponse, PartitionOffset, ReplicaStatus } from '../../wire/index.js'
 import type { Rpc } from '../rpc.js'
 import { Slots } from './slots.js'
 import { isWorthRetrying, TopicCalls } from './topic-calls.js'
 
-/** Together well below the 128 streams that nginx allows on a connection. */
+/** Together with the appends, below the 128 streams that nginx allows on a connection. */
 const maxRequests = 32
 const maxWaits = 8
 const waitMs = 10_000
@@ -31,6 +31,7 @@ const pollingMs = 30_000
 
 interface Waiter {
   readonly position: PartitionOffset
+  readonly failsOnRetry: boolean
   wait: Wait | undefined
   settle(error?: unknown): void
 }
@@ -76,14 +77,20 @@ export class SharedReads {
 
   /**
    * Resolves when a read is worthwhile: the partition has a leader and does not end at `offset`, or
-   * the read would fail for good. It can also resolve without cause.
+   * the read would fail for good. It can also resolve without cause. With `failsOnRetry`, it
+   * reports an interruption that the connection would hide as `connection-lost`.
    */
-  untilReadable(position: PartitionOffset, signal: CancelSignal): Promise<void> {
+  untilReadable(
+    position: PartitionOffset,
+    signal: CancelSignal,
+    { failsOnRetry = false } = {},
+  ): Promise<void> {
     if (signal.aborted) return Promise.reject(readCanceledError(signal.reason))
     return new Promise((resolve, reject) => {
       const abort = (): void => waiter.settle(readCanceledError(signal.reason))
       const waiter: Waiter = {
         position,
+        failsOnRetry,
         wait: undefined,
         settle: (error) => {
           signal.removeEventListener('abort', abort)
@@ -158,9 +165,13 @@ export class SharedReads {
 
   async #wait({ waiters, stop }: Wait): Promise<void> {
     const sent = [...waiters]
+    const onRetry = (): void => {
+      const error = new MetastoreError('connection-lost')
+      for (const waiter of [...waiters]) if (waiter.failsOnRetry) waiter.settle(error)
+    }
     try {
       const partitions = sent.map(({ position }) => position)
-      const { ready } = await this.calls.wait({ partitions, waitMs }, stop)
+      const { ready } = await this.calls.wait({ partitions, waitMs }, stop, { onRetry })
       for (const index of ready) sent[index]?.settle()
     } catch (error) {
       if (!hasCode(error, 'unimplemented')) throw error
