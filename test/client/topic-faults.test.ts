@@ -26,6 +26,11 @@ class FakeTopic {
   reads = 0
   losesResponses = false
   hasWait = true
+  /** Like the server, which looks for a leader for 10 s. */
+  holdsAppends = false
+  /** Each one makes the connection resend the waits in flight. */
+  restarts = 0
+  readBytes = 0
   open = 0
   mostOpen = 0
   requests = 0
@@ -47,12 +52,12 @@ class FakeTopic {
       },
     },
     rpc: {
-      call: async ({ path }, request, { signal }) => {
+      call: async ({ path }, request, { signal, onRetry }) => {
         this.requests++
         this.mostOpen = Math.max(this.mostOpen, ++this.open)
         try {
           if (this.errors.length > 0) throw this.errors.shift()
-          return await this[path.split('/').at(-1)](request, signal)
+          return await this[path.split('/').at(-1)](request, signal, onRetry)
         } finally {
           this.open--
         }
@@ -93,9 +98,12 @@ class FakeTopic {
     return { replicas, failures: [] }
   }
 
-  async Wait({ partitions }: WaitRequest, signal) {
+  async Wait({ partitions }: WaitRequest, signal, onRetry) {
     if (!this.hasWait) throw new MetastoreError('unimplemented')
+    let { restarts } = this
     while (!signal.aborted) {
+      if (this.restarts > restarts) onRetry()
+      restarts = this.restarts
       const ready = partitions.flatMap(({ partition, offset }, index) =>
         this.offline.has(partition) || this.logs[partition].length === offset ? [] : [index],
       )
@@ -105,8 +113,9 @@ class FakeTopic {
     throw new MetastoreError('context-canceled')
   }
 
-  Append({ partition, records, producerId, sequence }: AppendRequest) {
+  async Append({ partition, records, producerId, sequence }: AppendRequest, signal) {
     this.appends++
+    if (this.holdsAppends && this.offline.has(partition)) await pause(this.clock, 10_000, signal)
     if (this.offline.has(partition)) throw new MetastoreError('partition-leaderless')
     const log = this.logs[partition]
     const header = { producerId, sequence, dateMs: 0 }
@@ -117,7 +126,7 @@ class FakeTopic {
     return { baseOffset }
   }
 
-  Read({ partition, offset = 0, maxRecords }: ReadRequest) {
+  Read({ partition, offset = 0, maxRecords, maxBytes }: ReadRequest) {
     this.reads++
     if (this.readErrors.length > 0) throw this.readErrors.shift()
     const { firstOffset, logs } = this
@@ -125,7 +134,12 @@ class FakeTopic {
     if (offset > endOffset) throw new MetastoreError('offset-out-of-range')
     if (this.offline.has(partition)) return new Promise(() => {})
     const start = Math.max(offset, firstOffset)
-    const records = logs[partition].slice(start, start + maxRecords)
+    let bytes = 0
+    const records = logs[partition].slice(start, start + maxRecords).filter(({ length }, index) => {
+      bytes += length
+      return index === 0 || bytes <= maxBytes
+    })
+    for (const { length } of records) this.readBytes += length
     return { records, nextOffset: start + records.length, endOffset, firstOffset }
   }
 }
@@ -214,6 +228,37 @@ describe('a producer', () => {
     expect(topic.texts.flat().sort()).toEqual(numbers(2))
   })
 
+  test('shares few requests with others, and appends past stalled partitions', async () => {
+    const topic = new FakeTopic(...numbers(151).map(() => []))
+    topic.holdsAppends = true
+    for (let partition = 0; partition < 150; partition++) topic.offline.add(partition)
+    const producers = numbers(150).map(() => topic.client.topics.producer('t'))
+    const stalled = producers.map((producer, partition) => producer.send('a', { partition }))
+    await topic.run(100)
+    void producers[0].send('b', { partition: 150 })
+    await topic.run(200)
+    expect(topic.texts[150]).toEqual(['b'])
+    await topic.run(3000)
+    topic.offline.clear()
+    await topic.run(7000)
+    await Promise.all(stalled)
+    expect(topic.texts.slice(0, 150)).toEqual(Array(150).fill(['a']))
+    expect(topic.mostOpen).toBeLessThanOrEqual(104)
+    expect([topic.open, topic.clock.timerCount]).toEqual([0, 0])
+  })
+
+  test('times out while it waits for its turn, and then sends nothing', async () => {
+    const topic = new FakeTopic(...numbers(100).map(() => []))
+    topic.holdsAppends = true
+    for (let partition = 0; partition < 100; partition++) topic.offline.add(partition)
+    const producer = topic.client.topics.producer('t', { timeoutMs: 500 })
+    const send = (_, partition) => producer.send('a', { partition }).catch(({ code }) => code)
+    const codes = Promise.all(numbers(100).map(send))
+    await topic.run(700)
+    expect(await codes).toEqual(Array(100).fill('request-timed-out'))
+    expect([topic.appends, topic.open, topic.clock.timerCount]).toEqual([32, 0, 0])
+  })
+
   test('retries its first lookup', async () => {
     const topic = new FakeTopic([])
     topic.errors.push(new MetastoreError('too-many-requests'), new MetastoreError('no-leader'))
@@ -277,6 +322,59 @@ describe('a consumer', () => {
     const gaps: unknown[] = []
     expect(await readPastGap({ onGap: (gap) => gaps.push(gap) })).toMatchObject({ offset: to })
     expect(gaps).toEqual([{ partition: 0, from: 2000, to }])
+  })
+
+  describe.each([
+    ['small', ''],
+    ['large', ' '.repeat(300_000)],
+  ])('of %s records', (_size, padding) => {
+    const logOf = (texts: string) => [...texts].map((text) => Buffer.from(text + padding))
+
+    test.each([
+      ['ends one record earlier', 'ab', 'earliest', 'abc!ab'],
+      ['has grown back to its offset', 'abX', 'earliest', 'abc!abX'],
+      ['has grown past its offset', 'aXYZ', 'earliest', 'abc!aXYZ'],
+      ['differs, before it has read a record', 'abXY', 'latest', '!abXY'],
+      ['has lost nothing', 'abcd', 'earliest', 'abcd'],
+    ] as const)('continues if the restored log %s', async (_name, restored, start, expected) => {
+      const topic = new FakeTopic([])
+      topic.logs[0] = logOf('abc')
+      let seen = ''
+      const onGap = () => {
+        seen += '!'
+      }
+      const consumer = topic.client.topics.consumer('t', { start, onGap })
+      const loop = async () => {
+        for await (const { value } of consumer) seen += value[0]
+      }
+      const looping = loop()
+      await topic.run(300)
+      topic.logs[0] = logOf(restored)
+      topic.restarts++
+      await topic.run(500)
+      await Promise.all([consumer.close(), looping])
+      expect(seen).toBe(expected)
+    })
+
+    test('notices a restore while its loop is busy', async () => {
+      const topic = new FakeTopic([])
+      topic.logs[0] = logOf('a')
+      const consumer = topic.client.topics.consumer('t')
+      await consumer.next()
+      topic.logs[0] = logOf('ab')
+      await topic.run(2000)
+      topic.logs[0] = logOf('aX')
+      const taking = take(consumer, 2).catch(({ code }) => code)
+      await topic.run(200)
+      expect(await taking).toBe('offset-out-of-range')
+    })
+  })
+
+  test('reads large records only once, also after a small one', async () => {
+    const topic = new FakeTopic(['a', ...Array(5).fill('x'.repeat(300_000))])
+    await using consumer = topic.client.topics.consumer('t')
+    await take(consumer, 6)
+    expect(topic.readBytes).toBe(1_500_002)
   })
 
   test('reports records that expired in partitions that it had not read', async () => {

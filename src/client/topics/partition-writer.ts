@@ -4,7 +4,8 @@ import { hasCode, MetastoreError, messageOf } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
 import { nextTurn } from '../../base/timers.js'
-import { type TopicCalls, withRetries } from './topic-calls.js'
+import type { SharedAppends } from './shared-appends.js'
+import { withRetries } from './topic-calls.js'
 
 /** Fits into a request whatever the server's `--max-request-bytes`, which gets 512 KiB of slack. */
 const maxBatchBytes = 500_000
@@ -29,7 +30,7 @@ export interface QueuedRecord {
 }
 
 interface PartitionWriterOptions {
-  readonly calls: TopicCalls
+  readonly appends: SharedAppends
   readonly clock: Clock
   readonly random: Random
   readonly topic: string
@@ -117,7 +118,7 @@ export class PartitionWriter {
   }
 
   async #append(batch: readonly QueuedRecord[], signal: CancelSource): Promise<number | undefined> {
-    const { calls, clock, topic, topicId, partition, shouldAvoid } = this.#options
+    const { appends, clock, topic, topicId, partition, shouldAvoid } = this.#options
     const producerId = this.#producerId
     const records = batch.map(({ bytes }) => bytes)
     const request = { topic, topicId, partition, records, producerId, sequence: this.#sequence++ }
@@ -127,7 +128,7 @@ export class PartitionWriter {
       try {
         // A retry by the connection would hide an attempt with an unknown outcome.
         const options = canMove ? { repeatable: false, waitMs: verdictWaitMs } : {}
-        return (await calls.append(request, signal, options)).baseOffset
+        return (await appends.append(request, signal, options)).baseOffset
       } catch (error) {
         canMove &&= hasCode(error, 'partition-leaderless', 'unreachable')
         if (!canMove || signal.aborted || !shouldAvoid()) throw error

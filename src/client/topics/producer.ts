@@ -9,7 +9,9 @@ import type { ClientContext } from '../context.js'
 import { checkOptions, textBytes } from '../values.js'
 import { checkInteger, maxPartitions } from './arguments.js'
 import { PartitionWriter, type QueuedRecord, type RecordPosition } from './partition-writer.js'
-import { isWorthRetryingAtStart, TopicCalls, withRetries } from './topic-calls.js'
+import { SharedAppends } from './shared-appends.js'
+import { SharedReads } from './shared-reads.js'
+import { isWorthRetryingAtStart, withRetries } from './topic-calls.js'
 
 export interface ProducerOptions {
   /** The limit on unacknowledged records, each counted with 512 extra bytes. Defaults to 64 MiB. */
@@ -49,7 +51,7 @@ const maxHoldMs = 250
  */
 export class Producer<Value> implements AsyncDisposable {
   readonly #context: ClientContext<unknown>
-  readonly #calls: TopicCalls
+  readonly #reads: SharedReads
   readonly #name: string
   readonly #bufferBytes: number
   readonly #timeoutMs: number
@@ -76,7 +78,7 @@ export class Producer<Value> implements AsyncDisposable {
     checkInteger('bufferBytes', options.bufferBytes, 1)
     checkInteger('timeoutMs', options.timeoutMs, 1, 60_000)
     this.#context = context
-    this.#calls = new TopicCalls(context.connection.rpc)
+    this.#reads = SharedReads.of(context.connection.rpc, context.connection.clock)
     this.#name = topic
     this.#bufferBytes = options.bufferBytes ?? 64 * 1024 * 1024
     this.#timeoutMs = options.timeoutMs ?? 30_000
@@ -221,7 +223,7 @@ export class Producer<Value> implements AsyncDisposable {
     let writer = this.#writers.get(partition)
     if (writer === undefined) {
       writer = new PartitionWriter({
-        calls: this.#calls,
+        appends: SharedAppends.of(this.#reads, this.#context.connection.clock),
         clock: this.#context.connection.clock,
         random: this.#random,
         topic: this.#name,
@@ -258,11 +260,12 @@ export class Producer<Value> implements AsyncDisposable {
   async #describe(): Promise<Topic> {
     const { connection } = this.#context
     const { clock } = connection
-    if (this.#topic !== undefined)
-      return this.#calls.describe(this.#name, undefined, this.#topic.topicId)
+    const reads = this.#reads
+    const ask = () => reads.calls.describe(this.#name, undefined, this.#topic?.topicId)
+    const describe = () => reads.request(new CancelSource(), ask)
+    if (this.#topic !== undefined) return describe()
     const deadline = new CancelSource()
     const timer = clock.schedule(this.#timeoutMs, () => deadline.abort(undefined))
-    const describe = () => this.#calls.describe(this.#name)
     return withRetries(clock, deadline, describe, isWorthRetryingAtStart(connection)).finally(() =>
       timer.cancel(),
     )
