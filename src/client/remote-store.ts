@@ -71,7 +71,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   readonly #closing = new CancelSource()
   readonly #pending = new Set<CancelSource>()
   readonly #watches: WatchStream
-  readonly #keepAlives = new KeepAliveStream()
+  readonly #keepAlives: KeepAliveStream
 
   constructor(options: RemoteStoreOptions) {
     this.endpoints = options.endpoints
@@ -80,6 +80,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#timeoutMs = options.timeoutMs
     this.#credentials = credentialsOf(options)
     this.#channel = new Channel(options)
+    this.#keepAlives = new KeepAliveStream(options.clock)
     this.#watches = new WatchStream({
       channel: this.#channel,
       clock: options.clock,
@@ -118,7 +119,9 @@ export class RemoteStore implements StoreCalls, Rpc {
     request: Partial<LeaseGrantRequest>,
     options?: CallOptions,
   ): Promise<LeaseGrantResponse> {
-    return this.call(methods.leaseGrant, request, { ...options, repeatable: true })
+    const prepare = (link: Link): void => this.#keepAlives.prepare(link, request.ttl ?? 0)
+    const retried = { ...options, repeatable: true }
+    return this.#call(methods.leaseGrant, request, retried, writeCanceledError, prepare)
   }
 
   /** Retried if the response is lost, so it may fail with `lease-not-found`. */
@@ -154,6 +157,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#closing.abort(error)
     for (const source of [...this.#pending]) source.abort(error)
     this.#watches.end(error)
+    this.#keepAlives.close()
     this.#channel.close()
   }
 
@@ -242,11 +246,16 @@ export class RemoteStore implements StoreCalls, Rpc {
     init: Partial<Request>,
     options: RpcOptions,
     errorOfAbort: (reason: unknown) => MetastoreError,
+    beforeSend?: (link: Link) => void,
   ): Promise<Response> {
     const request = method.request.encode(method.request.create(init))
     const attempt: Attempt = {
       connect: (signal) => this.#connect(signal),
-      startOn: (link) => callOn(withReason(link, options.reason), method.path, request, options),
+      startOn: (link) => {
+        this.#keepAlives.follow(link)
+        beforeSend?.(link)
+        return callOn(withReason(link, options.reason), method.path, request, options)
+      },
     }
     return method.response.decode(await this.#send(attempt, init, options, errorOfAbort))
   }

@@ -44,9 +44,12 @@ export interface ConnectionListener {
 export interface CallRequest {
   readonly path: string
   readonly metadata: Readonly<Record<string, string>>
-  readonly message: Buffer
+  /** The first message. Only a call that stays open may start without one. */
+  readonly message?: Buffer
   /** Leaves the request stream open, as a watch needs. */
   readonly staysOpen?: boolean
+  /** Nothing depends on this call alone, so a closing connection does not wait for it. */
+  readonly isStandby?: boolean
   /** The request only reads, although its method can write. */
   readonly isRead?: boolean | undefined
 }
@@ -123,7 +126,7 @@ export class ServerConnection {
     const call = new GrpcCall(stream, this.#metadataOf(metadata), receiver, this.#callOwner)
     this.#calls.set(call, request)
     if (path.endsWith('/Authenticate')) this.#login = call
-    call.send(message)
+    if (message !== undefined) call.send(message)
     if (!staysOpen) stream.halfClose()
     return call
   }
@@ -294,7 +297,9 @@ export class ServerConnection {
 
   /** grpc-js would wait for the server to close its side, which an unresponsive one never does. */
   #finishClosing(): void {
-    if (this.#state === 'closing' && this.#calls.size === 0) this.#loseSocket()
+    if (this.#state !== 'closing') return
+    for (const { isStandby } of this.#calls.values()) if (!isStandby) return
+    this.#loseSocket()
   }
 
   #loseSocket(): void {
