@@ -15,6 +15,8 @@ const standbyDelayMs = 200
 const maxStandbyAgeMs = 15_000
 /** The longest that the standby stream stays open without a grant or renewal. */
 const maxStandbyIdleMs = 45_000
+/** The lowest stream limit that RFC 9113 recommends. With more calls, a new stream may wait. */
+const usualStreamLimit = 100
 
 interface Renewal {
   readonly id: bigint
@@ -116,7 +118,7 @@ export class KeepAliveStream {
 
   /** Call when a new stream got a response, so that a replacement is unlikely to wait. */
   #refreshStandby(link: Link): void {
-    if (!this.#standby?.isOpenOn(link)) return
+    if (!this.#standby?.isOpenOn(link) || link.connection.callCount >= usualStreamLimit) return
     const isOld = this.#clock.nowMs() - this.#standbyOpenedAtMs >= maxStandbyAgeMs
     if (!isOld && !this.#standby.wasUsed) return
     try {

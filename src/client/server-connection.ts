@@ -117,6 +117,11 @@ export class ServerConnection {
     return this.#liveness.isStalled
   }
 
+  /** Includes calls that wait for a stream. */
+  get callCount(): number {
+    return this.#calls.size
+  }
+
   /** @throws MetastoreError `unreachable` if the connection takes no more calls */
   call(request: CallRequest, receiver: CallReceiver): GrpcCall {
     const { path, metadata, message, staysOpen } = request
