@@ -27,6 +27,11 @@ export class LinkedSet<Item extends Linked> {
     return this.#size
   }
 
+  /** The oldest item. */
+  get first(): Item | undefined {
+    return this.#size === 0 ? undefined : (this.#ends.linkedAfter as Item)
+  }
+
   /** Whether the item is in any LinkedSet, not necessarily this one. */
   has(item: Item): boolean {
     return item.linkedAfter !== undefined

@@ -1,5 +1,6 @@
 import type { Caller } from '../base/caller.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
+import type { ClientId } from '../base/fair-queue.js'
 import type { RequestTiming } from '../base/request-timing.js'
 import type { RaftStatus } from '../consensus/driver/raft-node.js'
 import type {
@@ -82,6 +83,11 @@ export interface CallOptions {
   readonly caller?: Caller
   /** @internal */
   readonly timing?: RequestTiming | undefined
+  /**
+   * Whose turn the request takes wherever it waits. Defaults to the embedding program.
+   * @internal
+   */
+  readonly client?: ClientId | undefined
 }
 
 /** The credentials that a client presents. */

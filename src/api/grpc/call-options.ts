@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
+import { clientOf } from '../../net/rpc/client-id.js'
 import {
   type MethodDescriptor,
   type ResponseSink,
@@ -13,8 +14,9 @@ import type { CallOptions } from '../../store/store.js'
  * The request context passed to the store. The deadline arrives only as an abort, because the
  * server sets its own timeouts.
  */
-export function callOptions({ signal, caller, timing }: CallContext): CallOptions {
-  return { signal, caller, timing }
+export function callOptions(context: CallContext): CallOptions {
+  const { signal, caller, timing, peer } = context
+  return { signal, caller, timing, client: clientOf(peer, caller.user) }
 }
 
 /** A unary route whose handler receives {@link callOptions}. */

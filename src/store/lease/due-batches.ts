@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js'
+import { type HeapItem, MinHeap } from '../../base/min-heap.js'
 
 /** Longer delays overflow Node's timers. Firing early is harmless. */
 const longestTimerMs = 24 * 60 * 60 * 1000
@@ -17,7 +18,7 @@ export interface Pace {
   readonly retryDelayMs: number
 }
 
-export interface DueBatchesOptions<Item extends Expiring> {
+export interface DueBatchesOptions<Item extends HeapItem> {
   /** The clock for due times. */
   readonly clock: Clock
   /** The clock for the pauses between batches. */
@@ -37,8 +38,8 @@ export interface DueBatchesOptions<Item extends Expiring> {
  * Processes due items in bounded batches with a pause after each. Requests wait for at most one
  * batch, even if 100,000 leases expire at once.
  */
-export class DueBatches<Item extends Expiring> {
-  readonly #queue = new ExpiryQueue<Item>()
+export class DueBatches<Item extends HeapItem> {
+  readonly #queue = new MinHeap<Item>()
   #timer: Timer | undefined
   #timerDueMs = 0
   #active = false
@@ -52,7 +53,7 @@ export class DueBatches<Item extends Expiring> {
     this.#options = options
   }
 
-  /** Replaces all items in linear time. Their `dueMs` must be set. */
+  /** Replaces all items in linear time. Their `rank` must be their due time. */
   start(items: Iterable<Item>): void {
     this.stop()
     this.#active = true
@@ -87,7 +88,7 @@ export class DueBatches<Item extends Expiring> {
     const first = this.#queue.first()
     if (first === undefined || this.#underWay || !this.#active) return
     const { clock } = this.#options
-    const { dueMs } = first
+    const dueMs = first.rank
     if (this.#timer !== undefined && this.#timerDueMs <= dueMs) return
     this.#timer?.cancel()
     this.#timerDueMs = dueMs
@@ -143,10 +144,10 @@ export class DueBatches<Item extends Expiring> {
     const batch: Item[] = []
     for (let checks = 0; batch.length < maxBatch && checks < maxBatch * checksPerItem; checks++) {
       const item = this.#queue.first()
-      if (item === undefined || item.dueMs > nowMs) break
+      if (item === undefined || item.rank > nowMs) break
       const dueMs = this.#options.dueMs(item)
       if (dueMs > nowMs) {
-        this.#queue.postpone(item, dueMs)
+        this.#queue.raise(item, dueMs)
       } else {
         this.#queue.remove(item)
         batch.push(item)
@@ -157,102 +158,3 @@ export class DueBatches<Item extends Expiring> {
 }
 
 /** An item with a due time. The queue stores the item's position in it. */
-export interface Expiring {
-  /** When to check the item. Only the queue modifies this. */
-  dueMs: number
-  /** Index in the heap, or -1 if not queued. */
-  place: number
-}
-
-/** A binary min-heap ordered by due time that supports removing any item. */
-export class ExpiryQueue<Item extends Expiring> {
-  #heap: Item[] = []
-
-  get size(): number {
-    return this.#heap.length
-  }
-
-  /** Returns the earliest item, or undefined if the queue is empty. */
-  first(): Item | undefined {
-    return this.#heap[0]
-  }
-
-  /** `item` must not be queued. */
-  add(item: Item, dueMs: number): void {
-    item.dueMs = dueMs
-    item.place = this.#heap.length
-    this.#heap.push(item)
-    this.#rise(item)
-  }
-
-  /** `item` must be queued, and `dueMs` must be later than its current due time. */
-  postpone(item: Item, dueMs: number): void {
-    item.dueMs = dueMs
-    this.#sink(item)
-  }
-
-  /** No-op if the item is not queued. */
-  remove(item: Item): void {
-    const { place } = item
-    if (place < 0) return
-    item.place = -1
-    const last = this.#heap.pop()
-    if (last === undefined || last === item) return
-    this.#put(last, place)
-    this.#rise(last)
-    this.#sink(last)
-  }
-
-  /** Replaces all items in linear time. Their `dueMs` must be set. */
-  rebuild(items: Iterable<Item>): void {
-    this.clear()
-    for (const item of items) {
-      item.place = this.#heap.length
-      this.#heap.push(item)
-    }
-    for (let place = (this.#heap.length >>> 1) - 1; place >= 0; place--) this.#sink(this.#at(place))
-  }
-
-  clear(): void {
-    for (const item of this.#heap) item.place = -1
-    this.#heap = []
-  }
-
-  #rise(item: Item): void {
-    let { place } = item
-    while (place > 0) {
-      const parentPlace = (place - 1) >>> 1
-      const parent = this.#at(parentPlace)
-      if (parent.dueMs <= item.dueMs) break
-      this.#put(parent, place)
-      place = parentPlace
-    }
-    this.#put(item, place)
-  }
-
-  #sink(item: Item): void {
-    let { place } = item
-    for (;;) {
-      const leftPlace = 2 * place + 1
-      if (leftPlace >= this.#heap.length) break
-      const rightPlace = leftPlace + 1
-      const isRight =
-        rightPlace < this.#heap.length && this.#at(rightPlace).dueMs < this.#at(leftPlace).dueMs
-      const child = this.#at(isRight ? rightPlace : leftPlace)
-      if (child.dueMs >= item.dueMs) break
-      const childPlace = child.place
-      this.#put(child, place)
-      place = childPlace
-    }
-    this.#put(item, place)
-  }
-
-  #put(item: Item, place: number): void {
-    this.#heap[place] = item
-    item.place = place
-  }
-
-  #at(place: number): Item {
-    return this.#heap[place] as Item
-  }
-}

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js'
-import { DueBatches, type Expiring, type Pace } from './due-batches.js'
+import type { HeapItem } from '../../base/min-heap.js'
+import { DueBatches, type Pace } from './due-batches.js'
 
 /** Checkpoint interval per lease, as in etcd. */
 const intervalMs = 5 * 60 * 1000
@@ -39,7 +40,7 @@ export interface LeaseCheckpointsOptions {
   readonly onError: ((error: unknown) => void) | undefined
 }
 
-interface Entry extends Expiring {
+interface Entry extends HeapItem {
   readonly lease: TimedLease
 }
 
@@ -100,7 +101,7 @@ export class LeaseCheckpoints {
     if (!this.#leading) return
     this.#leave(lease)
     const entry = this.#enter(lease)
-    if (entry !== undefined) this.#due.add(entry, entry.dueMs)
+    if (entry !== undefined) this.#due.add(entry, entry.rank)
   }
 
   /**
@@ -147,7 +148,7 @@ export class LeaseCheckpoints {
     const nowMs = this.#options.clock.nowMs()
     if (lease.deadlineMs - nowMs <= intervalMs) return undefined
     const dueMs = Math.min(this.#checkpointedAtMs(lease), nowMs) + intervalMs
-    const entry: Entry = { lease, dueMs, place: -1 }
+    const entry: Entry = { lease, rank: dueMs, place: -1 }
     this.#entries.set(lease, entry)
     return entry
   }

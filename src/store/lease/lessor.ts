@@ -1,7 +1,8 @@
 import { abortable, type CancelSignal, writeCanceledError } from '../../base/cancel-signal.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
-import { DueBatches, type Expiring, type Pace } from './due-batches.js'
+import type { HeapItem } from '../../base/min-heap.js'
+import { DueBatches, type Pace } from './due-batches.js'
 import { LeaseCheckpoints, type LeaseRemainder } from './lease-checkpoints.js'
 
 const never = Number.POSITIVE_INFINITY
@@ -31,7 +32,7 @@ export interface LessorOptions {
   readonly onError?: (what: string, error: unknown) => void
 }
 
-interface Lease extends Expiring {
+interface Lease extends HeapItem {
   readonly id: bigint
   readonly ttlSeconds: number
   /** Remaining TTL at the last checkpoint. If undefined, a new leader grants the full TTL. */
@@ -99,7 +100,7 @@ export class Lessor {
       remainingSeconds,
       deadlineMs,
       lateRenewals: undefined,
-      dueMs: deadlineMs,
+      rank: deadlineMs,
       place: -1,
     }
     this.#leases.set(id, lease)
@@ -141,7 +142,7 @@ export class Lessor {
     const startMs = this.#nowMs() + extraMs
     for (const lease of this.#leases.values()) {
       lease.deadlineMs = startMs + this.#checkpoints.secondsLeft(lease) * 1000
-      lease.dueMs = lease.deadlineMs
+      lease.rank = lease.deadlineMs
     }
     this.#expiry.start(this.#leases.values())
     this.#checkpoints.start(this.#leases.values())
@@ -261,7 +262,7 @@ export class Lessor {
     }
     this.#pendingRenewals.delete(id)
     const lease = this.#leases.get(id)
-    if (lease?.dueMs !== never) return
+    if (lease?.rank !== never) return
     // The queue checked the lease during the renewal, and postponed it indefinitely.
     this.#expiry.remove(lease)
     this.#expiry.add(lease, lease.deadlineMs)
