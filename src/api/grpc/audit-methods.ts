@@ -18,7 +18,7 @@ const readMethods: Readonly<Record<string, readonly string[]>> = {
   Election: ['Leader', 'Observe'],
   Health: ['Check', 'Watch'],
   ServerReflection: ['ServerReflectionInfo'],
-  Admin: ['GetRaftStatus', 'GetClusterStatus'],
+  Admin: ['GetRaftStatus', 'GetClusterStatus', 'GetPrefixSizes', 'GetClientActivity'],
   Keys: ['List', 'Page', 'Changes', 'Search', 'Leased'],
   History: ['List', 'Info', 'Resolve', 'Diff'],
   Topics: [

@@ -28,6 +28,8 @@ const allowedTo: Readonly<Record<string, 'everyone' | 'by-keys' | 'users' | 'roo
   'grpc.reflection.v1.ServerReflection': 'everyone',
   'grpc.reflection.v1alpha.ServerReflection': 'everyone',
   'metastore.v1.Admin': 'users',
+  'metastore.v1.Admin/GetPrefixSizes': 'root',
+  'metastore.v1.Admin/GetClientActivity': 'root',
   'metastore.v1.History': 'by-keys',
   'metastore.v1.Keys': 'by-keys',
   'metastore.v1.Topics': 'by-keys',

@@ -77,6 +77,8 @@ const methodPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = 
   'metastore.v1.Admin': {
     'metastore/raft/status': 'GetRaftStatus',
     'metastore/cluster/status': 'GetClusterStatus',
+    'metastore/top/prefixes': 'GetPrefixSizes',
+    'metastore/top/clients': 'GetClientActivity',
   },
   'metastore.v1.History': {
     'metastore/history/list': 'List',

@@ -3,7 +3,22 @@ import { emptyBuffer } from '../../base/bytes.js'
 import type { MessageCodec } from '../message-codec.js'
 import { Reader } from '../reader.js'
 import { messageWriter, type Writer } from '../writer.js'
+import { ResponseHeader } from './etcdserverpb-header.js'
 import { StatusResponse } from './etcdserverpb-maintenance.js'
+
+export const SizeOrder = {
+  TOTAL_BYTES: 0,
+  KEYS: 1,
+  BYTES: 2,
+  HISTORY_BYTES: 3,
+} as const
+
+export const ActivityOrder = {
+  TIME: 0,
+  REQUESTS: 1,
+  BYTES: 2,
+  WATCHES: 3,
+} as const
 
 export type GetClusterStatusRequest = Record<string, never>
 
@@ -345,4 +360,640 @@ function writeGetRaftStatusResponse(message: GetRaftStatusResponse, writer: Writ
   if (message.leaderId !== 0n) writer.id(24, message.leaderId)
   if (message.term !== 0) writer.uint64(16, message.term)
   if (message.nodeId !== 0n) writer.id(8, message.nodeId)
+}
+
+export interface GetPrefixSizesRequest {
+  prefix: Buffer
+  limit: number
+  order: number
+}
+
+export const GetPrefixSizesRequest: MessageCodec<GetPrefixSizesRequest> = {
+  name: 'metastore.v1.GetPrefixSizesRequest',
+  create: (init = {}) => ({
+    prefix: init.prefix ?? emptyBuffer,
+    limit: init.limit ?? 0,
+    order: init.order ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeGetPrefixSizesRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readGetPrefixSizesRequest(new Reader(bytes)),
+  read: readGetPrefixSizesRequest,
+  write: writeGetPrefixSizesRequest,
+}
+
+function readGetPrefixSizesRequest(reader: Reader): GetPrefixSizesRequest {
+  let prefix = emptyBuffer
+  let limit = 0
+  let order = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        prefix = reader.bytes()
+        break
+      case 16:
+        limit = reader.int64()
+        break
+      case 24:
+        order = reader.int32()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    prefix,
+    limit,
+    order,
+  }
+}
+
+function writeGetPrefixSizesRequest(message: GetPrefixSizesRequest, writer: Writer): void {
+  if (message.order !== 0) writer.int32(24, message.order)
+  if (message.limit !== 0) writer.int64(16, message.limit)
+  if (message.prefix.length > 0) writer.bytes(10, message.prefix)
+}
+
+export interface GetPrefixSizesResponse {
+  header: ResponseHeader | undefined
+  total: PrefixSize | undefined
+  children: readonly PrefixSize[]
+  childCount: number
+}
+
+export const GetPrefixSizesResponse: MessageCodec<GetPrefixSizesResponse> = {
+  name: 'metastore.v1.GetPrefixSizesResponse',
+  create: (init = {}) => ({
+    header: init.header,
+    total: init.total,
+    children: init.children ?? [],
+    childCount: init.childCount ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeGetPrefixSizesResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readGetPrefixSizesResponse(new Reader(bytes)),
+  read: readGetPrefixSizesResponse,
+  write: writeGetPrefixSizesResponse,
+}
+
+function readGetPrefixSizesResponse(reader: Reader): GetPrefixSizesResponse {
+  let header: ResponseHeader | undefined
+  let total: PrefixSize | undefined
+  const children: PrefixSize[] = []
+  let childCount = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        reader.once(header)
+        header = ResponseHeader.read(reader)
+        reader.leave(outer)
+        break
+      }
+      case 18: {
+        const outer = reader.enter()
+        reader.once(total)
+        total = readPrefixSize(reader)
+        reader.leave(outer)
+        break
+      }
+      case 26: {
+        const outer = reader.enter()
+        children.push(readPrefixSize(reader))
+        reader.leave(outer)
+        break
+      }
+      case 32:
+        childCount = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    header,
+    total,
+    children,
+    childCount,
+  }
+}
+
+function writeGetPrefixSizesResponse(message: GetPrefixSizesResponse, writer: Writer): void {
+  if (message.childCount !== 0) writer.int64(32, message.childCount)
+  for (let index = message.children.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePrefixSize(message.children[index] as PrefixSize, writer)
+    writer.message(26, mark)
+  }
+  if (message.total !== undefined) {
+    const mark = writer.mark()
+    writePrefixSize(message.total, writer)
+    writer.message(18, mark)
+  }
+  if (message.header !== undefined) {
+    const mark = writer.mark()
+    ResponseHeader.write(message.header, writer)
+    writer.message(10, mark)
+  }
+}
+
+export interface PrefixSize {
+  prefix: Buffer
+  isKey: boolean
+  keys: number
+  bytes: number
+  historyVersions: number
+  historyBytes: number
+}
+
+export const PrefixSize: MessageCodec<PrefixSize> = {
+  name: 'metastore.v1.PrefixSize',
+  create: (init = {}) => ({
+    prefix: init.prefix ?? emptyBuffer,
+    isKey: init.isKey ?? false,
+    keys: init.keys ?? 0,
+    bytes: init.bytes ?? 0,
+    historyVersions: init.historyVersions ?? 0,
+    historyBytes: init.historyBytes ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePrefixSize(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPrefixSize(new Reader(bytes)),
+  read: readPrefixSize,
+  write: writePrefixSize,
+}
+
+function readPrefixSize(reader: Reader): PrefixSize {
+  let prefix = emptyBuffer
+  let isKey = false
+  let keys = 0
+  let bytes = 0
+  let historyVersions = 0
+  let historyBytes = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        prefix = reader.bytes()
+        break
+      case 16:
+        isKey = reader.bool()
+        break
+      case 24:
+        keys = reader.int64()
+        break
+      case 32:
+        bytes = reader.int64()
+        break
+      case 40:
+        historyVersions = reader.int64()
+        break
+      case 48:
+        historyBytes = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    prefix,
+    isKey,
+    keys,
+    bytes,
+    historyVersions,
+    historyBytes,
+  }
+}
+
+function writePrefixSize(message: PrefixSize, writer: Writer): void {
+  if (message.historyBytes !== 0) writer.int64(48, message.historyBytes)
+  if (message.historyVersions !== 0) writer.int64(40, message.historyVersions)
+  if (message.bytes !== 0) writer.int64(32, message.bytes)
+  if (message.keys !== 0) writer.int64(24, message.keys)
+  if (message.isKey) writer.bool(16, message.isKey)
+  if (message.prefix.length > 0) writer.bytes(10, message.prefix)
+}
+
+export interface GetClientActivityRequest {
+  prefix: Buffer
+  limit: number
+  order: number
+}
+
+export const GetClientActivityRequest: MessageCodec<GetClientActivityRequest> = {
+  name: 'metastore.v1.GetClientActivityRequest',
+  create: (init = {}) => ({
+    prefix: init.prefix ?? emptyBuffer,
+    limit: init.limit ?? 0,
+    order: init.order ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeGetClientActivityRequest(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readGetClientActivityRequest(new Reader(bytes)),
+  read: readGetClientActivityRequest,
+  write: writeGetClientActivityRequest,
+}
+
+function readGetClientActivityRequest(reader: Reader): GetClientActivityRequest {
+  let prefix = emptyBuffer
+  let limit = 0
+  let order = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        prefix = reader.bytes()
+        break
+      case 16:
+        limit = reader.int64()
+        break
+      case 24:
+        order = reader.int32()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    prefix,
+    limit,
+    order,
+  }
+}
+
+function writeGetClientActivityRequest(message: GetClientActivityRequest, writer: Writer): void {
+  if (message.order !== 0) writer.int32(24, message.order)
+  if (message.limit !== 0) writer.int64(16, message.limit)
+  if (message.prefix.length > 0) writer.bytes(10, message.prefix)
+}
+
+export interface GetClientActivityResponse {
+  windowSeconds: number
+  total: Activity | undefined
+  clients: readonly ClientActivity[]
+  missing: readonly MissingMember[]
+}
+
+export const GetClientActivityResponse: MessageCodec<GetClientActivityResponse> = {
+  name: 'metastore.v1.GetClientActivityResponse',
+  create: (init = {}) => ({
+    windowSeconds: init.windowSeconds ?? 0,
+    total: init.total,
+    clients: init.clients ?? [],
+    missing: init.missing ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeGetClientActivityResponse(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readGetClientActivityResponse(new Reader(bytes)),
+  read: readGetClientActivityResponse,
+  write: writeGetClientActivityResponse,
+}
+
+function readGetClientActivityResponse(reader: Reader): GetClientActivityResponse {
+  let windowSeconds = 0
+  let total: Activity | undefined
+  const clients: ClientActivity[] = []
+  const missing: MissingMember[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        windowSeconds = reader.int64()
+        break
+      case 18: {
+        const outer = reader.enter()
+        reader.once(total)
+        total = readActivity(reader)
+        reader.leave(outer)
+        break
+      }
+      case 26: {
+        const outer = reader.enter()
+        clients.push(readClientActivity(reader))
+        reader.leave(outer)
+        break
+      }
+      case 34: {
+        const outer = reader.enter()
+        missing.push(readMissingMember(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    windowSeconds,
+    total,
+    clients,
+    missing,
+  }
+}
+
+function writeGetClientActivityResponse(message: GetClientActivityResponse, writer: Writer): void {
+  for (let index = message.missing.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeMissingMember(message.missing[index] as MissingMember, writer)
+    writer.message(34, mark)
+  }
+  for (let index = message.clients.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeClientActivity(message.clients[index] as ClientActivity, writer)
+    writer.message(26, mark)
+  }
+  if (message.total !== undefined) {
+    const mark = writer.mark()
+    writeActivity(message.total, writer)
+    writer.message(18, mark)
+  }
+  if (message.windowSeconds !== 0) writer.int64(8, message.windowSeconds)
+}
+
+export interface ClientActivity {
+  kind: string
+  name: string
+  address: string
+  total: Activity | undefined
+  prefixes: readonly PrefixActivity[]
+}
+
+export const ClientActivity: MessageCodec<ClientActivity> = {
+  name: 'metastore.v1.ClientActivity',
+  create: (init = {}) => ({
+    kind: init.kind ?? '',
+    name: init.name ?? '',
+    address: init.address ?? '',
+    total: init.total,
+    prefixes: init.prefixes ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeClientActivity(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readClientActivity(new Reader(bytes)),
+  read: readClientActivity,
+  write: writeClientActivity,
+}
+
+function readClientActivity(reader: Reader): ClientActivity {
+  let kind = ''
+  let name = ''
+  let address = ''
+  let total: Activity | undefined
+  const prefixes: PrefixActivity[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        kind = reader.string()
+        break
+      case 18:
+        name = reader.string()
+        break
+      case 26:
+        address = reader.string()
+        break
+      case 34: {
+        const outer = reader.enter()
+        reader.once(total)
+        total = readActivity(reader)
+        reader.leave(outer)
+        break
+      }
+      case 42: {
+        const outer = reader.enter()
+        prefixes.push(readPrefixActivity(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    kind,
+    name,
+    address,
+    total,
+    prefixes,
+  }
+}
+
+function writeClientActivity(message: ClientActivity, writer: Writer): void {
+  for (let index = message.prefixes.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePrefixActivity(message.prefixes[index] as PrefixActivity, writer)
+    writer.message(42, mark)
+  }
+  if (message.total !== undefined) {
+    const mark = writer.mark()
+    writeActivity(message.total, writer)
+    writer.message(34, mark)
+  }
+  if (message.address !== '') writer.string(26, message.address)
+  if (message.name !== '') writer.string(18, message.name)
+  if (message.kind !== '') writer.string(10, message.kind)
+}
+
+export interface PrefixActivity {
+  prefix: Buffer
+  activity: Activity | undefined
+}
+
+export const PrefixActivity: MessageCodec<PrefixActivity> = {
+  name: 'metastore.v1.PrefixActivity',
+  create: (init = {}) => ({
+    prefix: init.prefix ?? emptyBuffer,
+    activity: init.activity,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePrefixActivity(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPrefixActivity(new Reader(bytes)),
+  read: readPrefixActivity,
+  write: writePrefixActivity,
+}
+
+function readPrefixActivity(reader: Reader): PrefixActivity {
+  let prefix = emptyBuffer
+  let activity: Activity | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        prefix = reader.bytes()
+        break
+      case 18: {
+        const outer = reader.enter()
+        reader.once(activity)
+        activity = readActivity(reader)
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    prefix,
+    activity,
+  }
+}
+
+function writePrefixActivity(message: PrefixActivity, writer: Writer): void {
+  if (message.activity !== undefined) {
+    const mark = writer.mark()
+    writeActivity(message.activity, writer)
+    writer.message(18, mark)
+  }
+  if (message.prefix.length > 0) writer.bytes(10, message.prefix)
+}
+
+export interface Activity {
+  requests: number
+  timeMicros: number
+  receivedBytes: number
+  sentBytes: number
+  watches: number
+}
+
+export const Activity: MessageCodec<Activity> = {
+  name: 'metastore.v1.Activity',
+  create: (init = {}) => ({
+    requests: init.requests ?? 0,
+    timeMicros: init.timeMicros ?? 0,
+    receivedBytes: init.receivedBytes ?? 0,
+    sentBytes: init.sentBytes ?? 0,
+    watches: init.watches ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeActivity(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readActivity(new Reader(bytes)),
+  read: readActivity,
+  write: writeActivity,
+}
+
+function readActivity(reader: Reader): Activity {
+  let requests = 0
+  let timeMicros = 0
+  let receivedBytes = 0
+  let sentBytes = 0
+  let watches = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        requests = reader.int64()
+        break
+      case 16:
+        timeMicros = reader.int64()
+        break
+      case 24:
+        receivedBytes = reader.int64()
+        break
+      case 32:
+        sentBytes = reader.int64()
+        break
+      case 40:
+        watches = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    requests,
+    timeMicros,
+    receivedBytes,
+    sentBytes,
+    watches,
+  }
+}
+
+function writeActivity(message: Activity, writer: Writer): void {
+  if (message.watches !== 0) writer.int64(40, message.watches)
+  if (message.sentBytes !== 0) writer.int64(32, message.sentBytes)
+  if (message.receivedBytes !== 0) writer.int64(24, message.receivedBytes)
+  if (message.timeMicros !== 0) writer.int64(16, message.timeMicros)
+  if (message.requests !== 0) writer.int64(8, message.requests)
+}
+
+export interface MissingMember {
+  memberId: bigint
+  name: string
+  reason: string
+}
+
+export const MissingMember: MessageCodec<MissingMember> = {
+  name: 'metastore.v1.MissingMember',
+  create: (init = {}) => ({
+    memberId: init.memberId ?? 0n,
+    name: init.name ?? '',
+    reason: init.reason ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeMissingMember(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readMissingMember(new Reader(bytes)),
+  read: readMissingMember,
+  write: writeMissingMember,
+}
+
+function readMissingMember(reader: Reader): MissingMember {
+  let memberId = 0n
+  let name = ''
+  let reason = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        memberId = reader.unsignedId()
+        break
+      case 18:
+        name = reader.string()
+        break
+      case 26:
+        reason = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    memberId,
+    name,
+    reason,
+  }
+}
+
+function writeMissingMember(message: MissingMember, writer: Writer): void {
+  if (message.reason !== '') writer.string(26, message.reason)
+  if (message.name !== '') writer.string(18, message.name)
+  if (message.memberId !== 0n) writer.id(8, message.memberId)
 }

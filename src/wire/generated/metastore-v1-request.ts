@@ -14,6 +14,7 @@ import {
   LeaseTimeToLiveRequest,
 } from './etcdserverpb-lease.js'
 import { HashKVRequest } from './etcdserverpb-maintenance.js'
+import { GetClientActivityRequest } from './metastore-v1-admin.js'
 import {
   AppendRequest,
   ExportRecordsRequest,
@@ -321,6 +322,7 @@ export interface ProcessRequest {
   hashKv: HashKVRequest | undefined
   memberStatus: MemberStatusRequest | undefined
   wallClock: WallClockRequest | undefined
+  clientActivity: GetClientActivityRequest | undefined
   hashAnew: boolean
 }
 
@@ -331,6 +333,7 @@ export const ProcessRequest: MessageCodec<ProcessRequest> = {
     hashKv: init.hashKv,
     memberStatus: init.memberStatus,
     wallClock: init.wallClock,
+    clientActivity: init.clientActivity,
     hashAnew: init.hashAnew ?? false,
   }),
   encode: (message) => {
@@ -348,6 +351,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
   let hashKv: HashKVRequest | undefined
   let memberStatus: MemberStatusRequest | undefined
   let wallClock: WallClockRequest | undefined
+  let clientActivity: GetClientActivityRequest | undefined
   let hashAnew = false
   while (reader.more()) {
     const tag = reader.tag()
@@ -359,6 +363,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         hashKv = undefined
         memberStatus = undefined
         wallClock = undefined
+        clientActivity = undefined
         reader.leave(outer)
         break
       }
@@ -369,6 +374,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         takenPart = undefined
         memberStatus = undefined
         wallClock = undefined
+        clientActivity = undefined
         reader.leave(outer)
         break
       }
@@ -379,6 +385,7 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         takenPart = undefined
         hashKv = undefined
         wallClock = undefined
+        clientActivity = undefined
         reader.leave(outer)
         break
       }
@@ -389,6 +396,18 @@ function readProcessRequest(reader: Reader): ProcessRequest {
         takenPart = undefined
         hashKv = undefined
         memberStatus = undefined
+        clientActivity = undefined
+        reader.leave(outer)
+        break
+      }
+      case 50: {
+        const outer = reader.enter()
+        reader.once(clientActivity)
+        clientActivity = GetClientActivityRequest.read(reader)
+        takenPart = undefined
+        hashKv = undefined
+        memberStatus = undefined
+        wallClock = undefined
         reader.leave(outer)
         break
       }
@@ -404,11 +423,17 @@ function readProcessRequest(reader: Reader): ProcessRequest {
     hashKv,
     memberStatus,
     wallClock,
+    clientActivity,
     hashAnew,
   }
 }
 
 function writeProcessRequest(message: ProcessRequest, writer: Writer): void {
+  if (message.clientActivity !== undefined) {
+    const mark = writer.mark()
+    GetClientActivityRequest.write(message.clientActivity, writer)
+    writer.message(50, mark)
+  }
   if (message.wallClock !== undefined) writer.message(42, writer.mark())
   if (message.hashAnew) writer.bool(32, message.hashAnew)
   if (message.memberStatus !== undefined) writer.message(26, writer.mark())

@@ -71,8 +71,12 @@ import {
   ElectPreferredLeadersResponse,
   ExportRecordsRequest,
   ExportRecordsResponse,
+  GetClientActivityRequest,
+  GetClientActivityResponse,
   GetClusterStatusRequest,
   GetClusterStatusResponse,
+  GetPrefixSizesRequest,
+  GetPrefixSizesResponse,
   GetRaftStatusRequest,
   GetRaftStatusResponse,
   HashKVRequest,
@@ -479,6 +483,18 @@ export const AdminService = {
     kind: 'unary',
     request: GetClusterStatusRequest,
     response: GetClusterStatusResponse,
+  },
+  getPrefixSizes: {
+    path: '/metastore.v1.Admin/GetPrefixSizes',
+    kind: 'unary',
+    request: GetPrefixSizesRequest,
+    response: GetPrefixSizesResponse,
+  },
+  getClientActivity: {
+    path: '/metastore.v1.Admin/GetClientActivity',
+    kind: 'unary',
+    request: GetClientActivityRequest,
+    response: GetClientActivityResponse,
   },
 } as const satisfies Service
 
