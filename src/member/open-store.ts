@@ -1,5 +1,6 @@
 import { configurationError, MetastoreError, messageOf } from '../base/errors.js'
 import { toHexId } from '../base/ids.js'
+import { MemoryBudget } from '../base/memory-budget.js'
 import { entriesLost, type NodeStorage } from '../consensus/driver/index.js'
 import type { JsonWebTokens } from '../store/auth/json-web-tokens.js'
 import { MemoryEngine, type ReplaceableEngine } from '../store/engine/index.js'
@@ -55,6 +56,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
       keysPerTurn: tuning?.keysPerTurn,
     },
     memory: memoryOptionsOf(options, rowCacheBytes),
+    budget: new MemoryBudget(clock, availableMemory(options)),
     admitsGrowth: (bytes) =>
       space.log.admit('keys', bytes) &&
       (space.data === space.log || space.data.admit('keys', bytes)),

@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.js'
+import type { MemoryBudget } from '../base/memory-budget.js'
 import type { Random } from '../base/random.js'
 import type { RaftNode } from '../consensus/driver/index.js'
 import type { Engine } from './engine/index.js'
@@ -15,6 +16,7 @@ export interface StoreContext {
   readonly proposer: Proposer
   readonly members: Members
   readonly versions: MemberVersions
+  readonly budget: MemoryBudget
   readonly clock: Clock
   readonly random: Random
   /** Yields to the event loop. */

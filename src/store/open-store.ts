@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.js'
+import { MemoryBudget } from '../base/memory-budget.js'
 import type { Random } from '../base/random.js'
 import { RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
@@ -74,6 +75,8 @@ export interface OpenStoreOptions {
   readonly admitsGrowth?: ((bytes: number) => boolean) | undefined
   /** Without it, memory use raises no warning or alarm. */
   readonly memory?: MemoryOptions | undefined
+  /** The memory for requests in flight. Defaults to a budget for unknown available memory. */
+  readonly budget?: MemoryBudget | undefined
   readonly clock: Clock
   /** The clock for lease expiry. Defaults to `clock`. */
   readonly leaseClock?: Clock | undefined
@@ -272,7 +275,7 @@ function contextOf(
   node: RaftNode,
 ): StoreContext {
   const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
-  const { admitsGrowth } = options
+  const { admitsGrowth, budget = new MemoryBudget(clock) } = options
   const { maxRequestBytes } = options.limits
   const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex
@@ -298,6 +301,7 @@ function contextOf(
     }),
     members: new Members({ engine, configuration, staticMembers }),
     versions,
+    budget,
     clock,
     random,
     nextTurn,

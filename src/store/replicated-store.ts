@@ -2,6 +2,7 @@ import type { BackgroundTask } from '../base/background-task.js'
 import type { ByteShare } from '../base/byte-budget.js'
 import { anonymous, program } from '../base/caller.js'
 import { MetastoreError } from '../base/errors.js'
+import type { MemoryBudget } from '../base/memory-budget.js'
 import { isPromise } from '../base/realm.js'
 import type { RaftStatus } from '../consensus/driver/index.js'
 import {
@@ -108,6 +109,8 @@ export class ReplicatedStore implements Store {
   readonly history: HistoryService
   /** Operation counters since startup. */
   readonly operations: OperationCounts
+  /** The member's memory for requests in flight, which its host and topics share. */
+  readonly budget: MemoryBudget
   readonly #parts: ReplicatedStoreParts
   readonly #rangeStreams: RangeStreams
   readonly #changes: Changes
@@ -120,6 +123,7 @@ export class ReplicatedStore implements Store {
     this.cluster = parts.cluster
     this.history = new HistoryService(parts)
     this.operations = parts.operations
+    this.budget = parts.budget
     this.#rangeStreams = new RangeStreams(parts)
     this.#changes = new Changes(parts)
     this.#hashes = new Hashes(parts)
@@ -397,6 +401,7 @@ export class ReplicatedStore implements Store {
     this.#parts.proposer.close()
     this.#parts.hub.close()
     this.#rangeStreams.close()
+    this.budget.rejectWaiting(new MetastoreError('server-stopped'))
     await this.#parts.indexSaver?.close()
     await Promise.all([this.auth.close(), this.#hashes.close(), this.#parts.compactions.close()])
     await this.#parts.node.close()
