@@ -1,4 +1,4 @@
-import type { DescMethod, JsonValue } from '@bufbuild/protobuf'
+import type { DescMessage, DescMethod } from '@bufbuild/protobuf'
 import { messageOf } from '../../base/errors.js'
 import { abridge, excerpt, maxQuotedBytes } from '../../base/quoting.js'
 import { clearTimeout, maxTimerMs, setTimeout } from '../../base/timers.js'
@@ -10,7 +10,9 @@ import type { CallTransport, ServerCall } from '../../net/rpc/server-call.js'
 import { statusNumbers } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
 import { BodyError, JsonBody } from './json-body.js'
+import { JsonEncoder } from './json-encoder.js'
 import { type BytesForm, JsonMessages } from './json-messages.js'
+import { JsonResponse } from './json-response.js'
 
 export interface GatewayOptions {
   readonly calls: CallStarter
@@ -202,9 +204,7 @@ export class Gateway {
       respondStatus(exchange, problem)
       return
     }
-    const transport = new GatewayCall(exchange, method, requests, (bytes) =>
-      this.#messages.decode(method.output, bytes, form),
-    )
+    const transport = new GatewayCall(exchange, method, requests, form)
     const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
     if (call === undefined)
       exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
@@ -303,22 +303,21 @@ class GatewayCall implements CallTransport {
   readonly #exchange: Exchange
   readonly #isStream: boolean
   readonly #requests: Requests
-  readonly #decode: (bytes: Buffer) => JsonValue
+  readonly #output: DescMessage
+  readonly #form: BytesForm
+  readonly #response: JsonResponse
   #call: ServerCall | undefined
-  /** The unary response, which is sent together with the status. */
-  #response: JsonValue | undefined
-  #hasBegun = false
 
-  constructor(
-    exchange: Exchange,
-    { methodKind }: DescMethod,
-    requests: Requests,
-    decode: (bytes: Buffer) => JsonValue,
-  ) {
+  constructor(exchange: Exchange, method: DescMethod, requests: Requests, form: BytesForm) {
     this.#exchange = exchange
-    this.#isStream = methodKind !== 'unary'
+    this.#isStream = method.methodKind !== 'unary'
     this.#requests = requests
-    this.#decode = decode
+    this.#output = method.output
+    this.#form = form
+    this.#response = new JsonResponse(exchange, {
+      onSent: (bytes) => this.#call?.onSent(bytes),
+      onLost: () => this.#call?.onCancel(),
+    })
   }
 
   get peer() {
@@ -332,10 +331,6 @@ class GatewayCall implements CallTransport {
       this.timeoutMs = timeoutMs
       const timer = setTimeout(() => call.onDeadline(), timeoutMs).unref()
       call.onEnd(() => clearTimeout(timer))
-    }
-    this.#exchange.listener = {
-      onSent: (bytes) => call.onSent(bytes),
-      onLost: () => call.onCancel(),
     }
     call.start()
   }
@@ -357,54 +352,34 @@ class GatewayCall implements CallTransport {
       .catch((thrown: unknown) => this.#exchange.fail(thrown))
   }
 
-  sendMessageParts(parts: readonly Buffer[]): number {
-    return this.sendMessage(Buffer.concat(parts))
+  sendMessage(bytes: Buffer): number {
+    return this.sendMessageParts([bytes])
   }
 
-  sendMessage(bytes: Buffer): number {
-    const json = this.#decode(bytes)
-    if (this.#isStream) return this.#sendLine({ result: json })
-    this.#response = json
-    return 0
+  sendMessageParts(parts: readonly Buffer[]): number {
+    const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0)
+    const encoder = new JsonEncoder(this.#output, parts, this.#form)
+    if (this.#isStream) this.#response.sendResult(encoder, sizeBytes)
+    else this.#response.sendOnly(encoder, sizeBytes)
+    return sizeBytes
   }
 
   sendStatus(status: CallStatus): void {
-    const exchange = this.#exchange
-    if (status.code !== 0) {
-      const error = { code: status.code, message: status.message }
-      if (!this.#isStream) respondStatus(exchange, status)
-      else if (this.#hasBegun) this.#sendLine({ error })
-      else exchange.respondJson(httpStatuses[status.code] ?? 500, { error })
-      if (this.#hasBegun) exchange.end()
-    } else if (this.#response !== undefined) {
-      const bytes = exchange.respondJson(200, this.#response, successFields)
-      this.#response = undefined
-      this.#call?.onQueued(bytes)
-    } else {
-      if (!this.#hasBegun) this.#begin()
-      exchange.end()
-    }
+    const response = this.#response
+    const error = { code: status.code, message: status.message }
+    if (status.code === 0) response.end()
+    else if (response.hasBegun) {
+      if (this.#isStream) response.sendError(error)
+      response.end()
+    } else if (this.#isStream)
+      this.#exchange.respondJson(httpStatuses[status.code] ?? 500, { error })
+    else respondStatus(this.#exchange, status)
   }
 
   reset(): void {
-    this.#exchange.abort()
-  }
-
-  #sendLine(json: JsonValue): number {
-    if (!this.#hasBegun) this.#begin()
-    const line = Buffer.from(`${JSON.stringify(json)}\n`)
-    this.#exchange.write(line)
-    return line.length
-  }
-
-  #begin(): void {
-    this.#hasBegun = true
-    this.#exchange.begin(200, { 'content-type': 'application/json', ...successFields })
+    this.#response.abort()
   }
 }
-
-/** etcd's gateway forwards this gRPC response header. */
-const successFields = { 'grpc-metadata-content-type': 'application/grpc' }
 
 function respondStatus(exchange: Exchange, { code, message }: CallStatus): void {
   const fields =

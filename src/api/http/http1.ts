@@ -90,15 +90,19 @@ class Http1Exchange extends Exchange {
   readonly peer: SocketPeer
   readonly #request: IncomingMessage
   readonly #response: ServerResponse
+  #unsentBytes = 0
 
   constructor(request: IncomingMessage, response: ServerResponse, peer: SocketPeer) {
     super()
     this.#request = request
     this.#response = response
     this.peer = peer
-    response.once('close', () => {
-      if (!response.writableFinished) this.listener.onLost()
-    })
+    const onClose = () => {
+      // Node drops a write to a destroyed socket without calling back.
+      if (!response.writableFinished || this.#unsentBytes > 0) this.listener.onLost()
+    }
+    response.once('close', onClose)
+    if (response.socket === null) watchWhileQueued(request.socket, response, onClose)
   }
 
   get method(): string {
@@ -132,12 +136,12 @@ class Http1Exchange extends Exchange {
   override respond(status: number, fields: Fields, text: string): number {
     const bytes = Buffer.byteLength(text)
     this.begin(status, { ...fields, 'content-length': String(bytes) })
-    this.#response.end(text, () => this.listener.onSent(bytes))
+    this.#response.end(text, this.#trackSending(bytes))
     return bytes
   }
 
   write(bytes: Buffer): void {
-    this.#response.write(bytes, () => this.listener.onSent(bytes.length))
+    this.#response.write(bytes, this.#trackSending(bytes.length))
   }
 
   end(): void {
@@ -147,4 +151,28 @@ class Http1Exchange extends Exchange {
   abort(): void {
     this.#response.destroy()
   }
+
+  /** Returns the callback for a write. */
+  #trackSending(bytes: number): () => void {
+    this.#unsentBytes += bytes
+    return () => {
+      this.#unsentBytes -= bytes
+      this.listener.onSent(bytes)
+    }
+  }
+}
+
+const queuedResponses = new WeakMap<Socket, Set<() => void>>()
+
+/** A pipelined response emits no `close` if its connection closes before its turn. */
+function watchWhileQueued(socket: Socket, response: ServerResponse, onClose: () => void): void {
+  const queued = queuedResponses.get(socket) ?? new Set()
+  if (!queuedResponses.has(socket)) {
+    queuedResponses.set(socket, queued)
+    socket.once('close', () => {
+      for (const listener of queued) listener()
+    })
+  }
+  queued.add(onClose)
+  response.once('socket', () => queued.delete(onClose))
 }

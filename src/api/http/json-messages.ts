@@ -1,4 +1,3 @@
-import { TextDecoder } from 'node:util'
 import {
   createFileRegistry,
   type DescField,
@@ -10,7 +9,6 @@ import {
   type JsonValue,
   ScalarType,
   toBinary,
-  toJson,
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { descriptors } from './generated/descriptors.js'
@@ -19,7 +17,7 @@ import { type ElementLimit, fieldsByName, parseMessage } from './json-parser.js'
 /** How bytes fields appear in JSON: `base64` (the protobuf mapping) or UTF-8 `text`. */
 export type BytesForm = 'base64' | 'text'
 
-/** Converts between JSON and protobuf using the proto descriptors. */
+/** Converts JSON requests to protobuf using the proto descriptors. */
 export class JsonMessages {
   readonly #registry: FileRegistry = createFileRegistry(
     fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')),
@@ -37,31 +35,13 @@ export class JsonMessages {
     const value = form === 'text' ? mapBytes(type, json, toBase64) : json
     return toBinary(type, fromJson(type, value, { ignoreUnknownFields: true }))
   }
-
-  decode(type: DescMessage, bytes: Uint8Array, form: BytesForm): JsonValue {
-    const json = toJson(type, fromBinary(type, bytes), { useProtoFieldName: true })
-    return form === 'text' ? mapBytes(type, json, toText) : json
-  }
 }
 
-/**
- * Converts text to base64. Binary data arrives as `{ "base64": "…" }`, as produced by
- * {@link toText}.
- */
+/** Converts text to base64. Binary data arrives as `{ "base64": "…" }`, as in responses. */
 function toBase64(value: JsonValue): JsonValue {
   if (typeof value === 'string') return Buffer.from(value).toString('base64')
   const isBytes = typeof value === 'object' && value !== null && 'base64' in value
   return isBytes ? (value.base64 ?? null) : value
-}
-
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-
-function toText(base64: JsonValue): JsonValue {
-  try {
-    return decoder.decode(Buffer.from(String(base64), 'base64'))
-  } catch {
-    return { base64 }
-  }
 }
 
 /** Returns a copy of the message with `change` applied to every bytes field. */

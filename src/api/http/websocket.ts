@@ -69,7 +69,9 @@ class WebSocketExchange extends Exchange {
   readonly body = new Readable({ read: () => this.#webSocket.resume() })
   readonly #request: Exchange
   readonly #webSocket: WebSocket
-  #unsentMessages = 0
+  #unsentFrames = 0
+  /** Whether the last frame left a message unfinished. */
+  #isInMessage = false
   #hasEnded = false
 
   constructor(request: Exchange, webSocket: WebSocket) {
@@ -98,13 +100,15 @@ class WebSocketExchange extends Exchange {
   /** A WebSocket has no place for a status or headers. Errors are in the body too. */
   begin(): void {}
 
-  /** `line` is one JSON object and a newline. */
-  write(line: Buffer): void {
-    this.#unsentMessages++
-    this.#webSocket.send(line.subarray(0, -1), { binary: false }, () => {
-      this.#unsentMessages--
+  /** Sends one frame. A newline, which may only be the last byte, ends the message. */
+  write(chunk: Buffer): void {
+    const fin = chunk.at(-1) === newline[0]
+    this.#isInMessage = !fin
+    this.#unsentFrames++
+    this.#webSocket.send(fin ? chunk.subarray(0, -1) : chunk, { binary: false, fin }, () => {
+      this.#unsentFrames--
       try {
-        this.listener.onSent(line.length)
+        this.listener.onSent(chunk.length)
         this.#closeIfSent()
       } catch (thrown) {
         this.fail(thrown)
@@ -123,7 +127,7 @@ class WebSocketExchange extends Exchange {
 
   /** Fails the call without reading the rest of the current message. */
   reject({ code, message }: CallStatus): void {
-    this.#webSocket.send(JSON.stringify({ error: { code, message } }))
+    if (!this.#isInMessage) this.#webSocket.send(JSON.stringify({ error: { code, message } }))
     this.#webSocket.close(closeCodes.policyViolation)
     this.#lose()
     this.#webSocket.pause()
@@ -132,8 +136,7 @@ class WebSocketExchange extends Exchange {
   /** Closing starts a timeout, which must not cut off a slow reader. */
   #closeIfSent(): void {
     const webSocket = this.#webSocket
-    if (!this.#hasEnded || this.#unsentMessages > 0 || webSocket.readyState !== webSocket.OPEN)
-      return
+    if (!this.#hasEnded || this.#unsentFrames > 0 || webSocket.readyState !== webSocket.OPEN) return
     webSocket.close(closeCodes.normal)
     webSocket.resume()
   }
@@ -141,7 +144,7 @@ class WebSocketExchange extends Exchange {
   #lose(): void {
     if (this.body.destroyed) return
     this.body.destroy()
-    if (!this.#hasEnded || this.#unsentMessages > 0) this.listener.onLost()
+    if (!this.#hasEnded || this.#unsentFrames > 0) this.listener.onLost()
   }
 }
 

@@ -1,3 +1,4 @@
+import { fromBinary, toJson } from '@bufbuild/protobuf'
 import { expect, test } from 'vitest'
 import { JsonMessages } from '../../../src/api/http/json-messages.js'
 import { parseMessage } from '../../../src/api/http/json-parser.js'
@@ -13,7 +14,8 @@ function inputOf(method: string) {
 
 function roundTrip(method: string, text: string): unknown {
   const type = inputOf(method)
-  return messages.decode(type, messages.encode(type, text, 'base64', limit), 'base64')
+  const encoded = messages.encode(type, text, 'base64', limit)
+  return toJson(type, fromBinary(type, encoded), { useProtoFieldName: true })
 }
 
 test.each([

@@ -3,11 +3,13 @@ import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { request as requestTls } from 'node:https'
 import { connect as connectTls } from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { WebSocket } from 'ws'
 import { connect } from '../../../src/index.js'
 import { Authority, writeIdentity } from '../../support/certificates.js'
 import { hostDifferences } from '../../support/host-differences.js'
 import { testHost } from '../../support/hosts.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
+import { waitFor } from '../../support/wait-for.js'
 import { type HttpMember, readAll, serveHttp } from './http-member.js'
 
 const authority = new Authority()
@@ -55,6 +57,36 @@ async function askHttp2(session: ClientHttp2Session, path: string, body?: unknow
 
 /** The expected response to a non-gRPC HTTP/2 request, which grpc-js rejects itself. */
 const web = hostDifferences.webOverHttp2[testHost]
+
+test('a response of many chunks is the same over HTTP/1.1, HTTP/2 and WebSocket', async () => {
+  const value = Buffer.alloc(400_000, 'large').toString('base64')
+  const request = { key: btoa('large') }
+  await plain.post('/v3/kv/put', { ...request, value })
+  const { text } = await plain.post('/v3/kv/range', request)
+  expect(JSON.parse(text).kvs[0].value === value).toBe(true)
+
+  const socket = new WebSocket(`ws://127.0.0.1:${plain.port}/v3/kv/range`)
+  socket.once('open', () => socket.send(JSON.stringify(request)))
+  expect(`${(await once(socket, 'message'))[0]}\n` === text).toBe(true)
+
+  const session = connectHttp2(`http://127.0.0.1:${plain.port}`)
+  const overHttp2 = await askHttp2(session, '/v3/kv/range', request)
+  session.close()
+  expect(overHttp2.status).toBe(web)
+  if (web === 200) expect(overHttp2.text === text).toBe(true)
+})
+
+test('pipelined requests are canceled when their connection closes', async () => {
+  const body = '{"create_request":{"key":"YQ=="}}'
+  const head = `POST /v3/watch HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${body.length}`
+  const streams = () => plain.member.store.watchStatus().streams
+  const socket = await plain.open()
+  socket.write(`${head}\r\n\r\n${body}`.repeat(3))
+  await waitFor('the streams to open', () => streams() === 3)
+  socket.destroy()
+  await waitFor('the streams to close', () => streams() === 0)
+  expect(streams()).toBe(0)
+})
 
 test('one port serves gRPC, HTTP/1.1 and HTTP/2', async () => {
   await using client = connect(`127.0.0.1:${plain.port}`)
