@@ -175,6 +175,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       forceNewCluster: options.forceNewCluster === true ? encodeRemoval : undefined,
       groupId: options.clusterId,
       stateMachine: state,
+      stateStorage: engine,
       clock,
       random,
       onBackgroundError: options.onBackgroundError,
@@ -291,7 +292,6 @@ function contextOf(
     headers: new Headers(options.clusterId, state, node),
     proposer: new Proposer({
       engine,
-      clock,
       node,
       versions,
       stamps,

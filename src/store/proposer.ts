@@ -1,11 +1,11 @@
 import { type Caller, program } from '../base/caller.js'
 import { abortable, writeCanceledError } from '../base/cancel-signal.js'
-import type { Clock, Timer } from '../base/clock.js'
 import { hasCode, MetastoreError } from '../base/errors.js'
 import { requireReason } from '../base/reason.js'
 import {
   type Envelope,
   type MemberChange,
+  memberClient,
   type ProposeOptions,
   proposalIdBytes,
   type RaftNode,
@@ -46,7 +46,6 @@ type WriteOptions = ProposeOptions &
 
 export interface ProposerParts {
   readonly engine: Engine
-  readonly clock: Clock
   readonly node: RaftNode
   readonly versions: MemberVersions
   readonly stamps: Stamps
@@ -64,6 +63,22 @@ function isTooLarge(envelope: Envelope, { header, stamp }: Command, maxBytes: nu
   return excessBytes > Command.encode(Object.assign(Command.create(), { header, stamp })).length
 }
 
+/** Whether the member makes this write for itself, rather than for a client or its program. */
+function isOwnWrite(command: Command, { caller, onlyInTerm }: WriteOptions): boolean {
+  if (caller?.keepsTopics === true || caller?.bypassesQuota === true) return true
+  if (caller !== undefined && caller !== program) return false
+  if (command.put !== undefined) return false
+  return onlyInTerm !== undefined || ownCommands.some((kind) => command[kind] !== undefined)
+}
+
+const ownCommands = [
+  'alarm',
+  'publishMember',
+  'setClusterVersion',
+  'setQuota',
+  'stopCorruptMember',
+] as const
+
 /** Revalidates the caller's token, and keeps what is recorded about the request. */
 function refreshed(caller: Caller): Caller {
   const { certificateName, address, reason } = caller
@@ -73,7 +88,6 @@ function refreshed(caller: Caller): Caller {
 /** Proposes commands to the Raft log and returns their responses once they are applied. */
 export class Proposer {
   readonly #parts: ProposerParts
-  readonly #throttle: WriteThrottle
   /**
    * Log entries are long-lived and retain their whole backing buffer, so they do not share buffers
    * with responses.
@@ -83,7 +97,6 @@ export class Proposer {
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
-    this.#throttle = new WriteThrottle(parts.engine, parts.clock)
   }
 
   get times(): Pick<Stamps, 'ready' | 'resolver'> {
@@ -91,9 +104,9 @@ export class Proposer {
   }
 
   /**
-   * Resolves with the command's response once it is durable and applied. Waits first if the engine
-   * has too many unflushed rows.
-   * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `too-many-requests`, `no-space`, the
+   * Resolves with the command's response once it is durable and applied. Waits its turn while
+   * too many writes are in flight or the engine has too many unflushed rows.
+   * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `no-space`, the
    * errors of {@link RaftNode.propose}, and the errors of the command itself
    */
   propose<Response extends CommandResponse>(
@@ -244,9 +257,9 @@ export class Proposer {
     if (isTooLarge(envelope, command, this.#parts.maxRequestBytes)) {
       return Promise.reject(new MetastoreError('request-too-large'))
     }
-    return this.#throttle.isOpen
-      ? this.#proposeNow(envelope, command, options)
-      : this.#proposeLater(envelope, command, options)
+    const proposed: Proposed = { command, timing: options.timing }
+    const turn = isOwnWrite(command, options) ? { ...options, client: memberClient } : options
+    return this.#parts.node.propose(envelope, proposed, turn) as Promise<Response>
   }
 
   /**
@@ -316,10 +329,9 @@ export class Proposer {
     void this.#parts.stamps.ready()
   }
 
-  /** Rejects all throttled and later writes. Idempotent. */
+  /** Rejects all later writes. Idempotent. */
   close(): void {
     this.#isClosed = true
-    this.#throttle.close()
   }
 
   #encode(command: Command): Envelope {
@@ -328,121 +340,5 @@ export class Proposer {
     Command.write(command, writer)
     writer.raw(idPlaceholder)
     return { bytes: writer.finish() }
-  }
-
-  #proposeNow<Response extends CommandResponse>(
-    envelope: Envelope,
-    command: Command,
-    options: WriteOptions,
-  ): Promise<Response> {
-    const proposed: Proposed = { command, timing: options.timing }
-    return this.#parts.node.propose(envelope, proposed, options) as Promise<Response>
-  }
-
-  async #proposeLater<Response extends CommandResponse>(
-    envelope: Envelope,
-    command: Command,
-    options: WriteOptions,
-  ): Promise<Response> {
-    await abortable(this.#throttle.wait(envelope.bytes.length), options.signal, writeCanceledError)
-    return this.#proposeNow(envelope, command, options)
-  }
-}
-
-/** How often to check whether the engine accepts writes again. */
-const checkIntervalMs = 5
-/**
- * Maximum bytes admitted per check. This is below disk throughput, so the engine does not
- * immediately fill up again.
- */
-const admittedBytes = 256 * 1024
-/** Maximum number of queued writes. */
-const maxWaiting = 5_000
-const maxWaitingBytes = 16 * 1024 * 1024
-const maxWaitMs = 5_000
-
-interface Waiter {
-  readonly bytes: number
-  readonly sinceMs: number
-  admit(): void
-  reject(error: MetastoreError): void
-}
-
-/**
- * Queues writes while the engine has too many unflushed rows, and admits them in order as the disk
- * catches up. Clients that outpace the disk are slowed down rather than rejected.
- */
-export class WriteThrottle {
-  readonly #engine: Pick<Engine, 'congested' | 'failure'>
-  readonly #clock: Clock
-  #waiting: Waiter[] = []
-  #waitingBytes = 0
-  #timer: Timer | undefined
-
-  constructor(engine: Pick<Engine, 'congested' | 'failure'>, clock: Clock) {
-    this.#engine = engine
-    this.#clock = clock
-  }
-
-  /** Whether a write can be proposed immediately. Otherwise it must call {@link wait}. */
-  get isOpen(): boolean {
-    return this.#waiting.length === 0 && !this.#engine.congested
-  }
-
-  /**
-   * Resolves when a write of `bytes` can be proposed.
-   * @throws MetastoreError `too-many-requests` if the queue is full or after 5 s, `server-stopped`,
-   * or the engine's failure
-   */
-  wait(bytes: number): Promise<void> {
-    const isFull =
-      this.#waiting.length >= maxWaiting || this.#waitingBytes + bytes > maxWaitingBytes
-    if (isFull) return Promise.reject(new MetastoreError('too-many-requests'))
-    this.#waitingBytes += bytes
-    this.#timer ??= this.#clock.schedule(checkIntervalMs, () => this.#check())
-    return new Promise((admit, reject) => {
-      this.#waiting.push({ bytes, sinceMs: this.#clock.nowMs(), admit, reject })
-    })
-  }
-
-  /** Rejects all queued writes. Idempotent. */
-  close(): void {
-    this.#reject(this.#waiting.length, new MetastoreError('server-stopped'))
-    this.#timer?.cancel()
-    this.#timer = undefined
-  }
-
-  #check(): void {
-    this.#timer = undefined
-    const { failure } = this.#engine
-    if (failure !== undefined) this.#reject(this.#waiting.length, failure)
-    if (!this.#engine.congested) this.#admit()
-    const latestMs = this.#clock.nowMs() - maxWaitMs
-    const late = this.#waiting.findIndex(({ sinceMs }) => sinceMs > latestMs)
-    const count = late < 0 ? this.#waiting.length : late
-    this.#reject(count, new MetastoreError('too-many-requests'))
-    if (this.#waiting.length > 0)
-      this.#timer = this.#clock.schedule(checkIntervalMs, () => this.#check())
-  }
-
-  #admit(): void {
-    let bytes = 0
-    let count = 0
-    for (const waiter of this.#waiting) {
-      if (count > 0 && bytes + waiter.bytes > admittedBytes) break
-      bytes += waiter.bytes
-      count++
-    }
-    for (const waiter of this.#take(count)) waiter.admit()
-  }
-
-  #reject(count: number, error: MetastoreError): void {
-    for (const waiter of this.#take(count)) waiter.reject(error)
-  }
-
-  #take(count: number): Waiter[] {
-    const taken = this.#waiting.splice(0, count)
-    for (const { bytes } of taken) this.#waitingBytes -= bytes
-    return taken
   }
 }

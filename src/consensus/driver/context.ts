@@ -7,6 +7,7 @@ import type { NodeSettings, ProposalLimits, RaftNodeOptions } from './options.js
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 import type { StateMachine } from './state-machine.js'
 import type { Transport } from './transport.js'
+import type { StateStorage } from './write-throttle.js'
 
 /** What the components of one node share. */
 export interface NodeContext extends NodeSettings {
@@ -22,6 +23,9 @@ export interface NodeContext extends NodeSettings {
   /** The default timeout for requests. */
   readonly timeoutMs: number
   readonly stateMachine: StateMachine
+  readonly stateStorage?: StateStorage
+  /** Schedules the Ready loop. */
+  readonly onWork: () => void
   /** Undefined if there are no other members. */
   readonly transport: Transport | undefined
   /** A random number for this run of the process. Responses to an earlier run are ignored. */

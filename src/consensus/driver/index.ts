@@ -15,3 +15,4 @@ export type {
   StateMachine,
 } from './state-machine.js'
 export type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from './transport.js'
+export { memberClient } from './write-throttle.js'

@@ -6,12 +6,13 @@ import {
   withLinkedSource,
 } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
+import { FairBudget } from '../../base/fair-budget.js'
 import { type MemberId, noMember } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { LeaderConditions } from './leadership.js'
 import type { WaitOptions } from './options.js'
 
-/** Maximum number of concurrent requests. Further ones are rejected. */
+/** Maximum number of concurrent requests. Further ones wait. */
 const maxHandledRequests = 4096
 
 export type RequestHandler = (request: Buffer, signal: CancelSignal) => Promise<Buffer>
@@ -37,7 +38,7 @@ export class LeaderRequests {
   readonly #options: LeaderRequestsOptions
   #handler: RequestHandler | undefined
   readonly #forwarded = new Set<CancelSource>()
-  #handledCount = 0
+  readonly #slots = new FairBudget(maxHandledRequests)
   #closed = false
 
   constructor(options: LeaderRequestsOptions) {
@@ -69,18 +70,18 @@ export class LeaderRequests {
     return withLinkedSource(signal, run, readCanceledError)
   }
 
-  /** Handles a local or forwarded request. */
-  async handle(request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const handler = this.#handler
-    if (handler === undefined || this.#closed || this.#options.raft.status().role !== 'leader') {
-      throw new MetastoreError('not-leader')
-    }
-    if (this.#handledCount >= maxHandledRequests) throw new MetastoreError('too-many-requests')
-    this.#handledCount++
+  /** Handles a local or forwarded request. When all slots are taken, the members take turns. */
+  async handle(from: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer> {
+    const turn = this.#slots.acquire(1, { client: `member ${from}`, signal })
+    if (turn !== undefined) await turn
     try {
+      const handler = this.#handler
+      if (handler === undefined || this.#closed || this.#options.raft.status().role !== 'leader') {
+        throw new MetastoreError('not-leader')
+      }
       return await handler(request, signal)
     } finally {
-      this.#handledCount--
+      this.#slots.release(1)
     }
   }
 
@@ -88,6 +89,7 @@ export class LeaderRequests {
   close(): void {
     this.#closed = true
     for (const source of this.#forwarded) source.abort(new MetastoreError('server-stopped'))
+    this.#slots.rejectWaiting(new MetastoreError('not-leader'))
   }
 
   async #sendUntilDeadline(request: ForwardedRequest): Promise<Buffer> {
@@ -160,7 +162,7 @@ export class LeaderRequests {
     try {
       const isLocal = leaderId === memberId || transport === undefined
       const response = isLocal
-        ? this.handle(payload, attempt)
+        ? this.handle(memberId, payload, attempt)
         : transport.sendRequest(leaderId, payload, attempt)
       return await abortable(response, attempt)
     } finally {

@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
 import type { SpaceGuard } from '../../base/disk-guard.js'
+import type { ClientId } from '../../base/fair-queue.js'
 import type { FileSystem } from '../../base/file-system.js'
 import type { Random } from '../../base/random.js'
 import { setImmediate } from '../../base/timers.js'
@@ -8,6 +9,7 @@ import type { LogPosition, MemberId } from '../raft/index.js'
 import type { TornTail } from '../wal/log-storage.js'
 import type { StateMachine } from './state-machine.js'
 import type { PeerMessage, Transport } from './transport.js'
+import type { StateStorage } from './write-throttle.js'
 
 /** Storage for a member's log and, with an in-memory state machine, its snapshots. */
 export interface NodeStorage {
@@ -31,7 +33,7 @@ export interface NodeStorage {
   readonly space?: SpaceGuard | undefined
 }
 
-/** Limits on unapplied proposals. When exceeded, `propose` rejects with `too-many-requests`. */
+/** Limits on unapplied proposals. When exceeded, proposals wait. */
 export interface ProposalLimits {
   /** Default 32,768. */
   readonly count: number
@@ -46,6 +48,8 @@ export interface RaftNodeOptions {
   /** The voters of a new group. An existing log has its own configuration. */
   readonly initialVoters: readonly MemberId[]
   readonly stateMachine: StateMachine
+  /** Local proposals wait while it is congested. */
+  readonly stateStorage?: StateStorage
   /**
    * If set, removes all other members at startup. Returns the state machine payload for each
    * removal.
@@ -111,6 +115,8 @@ export interface ProposeOptions {
    * proposal is forwarded to the current leader.
    */
   readonly onlyInTerm?: number | undefined
+  /** Whose turn the proposal takes if it has to wait. Defaults to the embedding program. */
+  readonly client?: ClientId | undefined
 }
 
 export interface ReadIndexOptions {

@@ -2,6 +2,8 @@ import { asBuffer, emptyBuffer } from '../../base/bytes.js'
 import { writeCanceledError } from '../../base/cancel-signal.js'
 import type { ErrorCode } from '../../base/error-catalogue.js'
 import { MetastoreError } from '../../base/errors.js'
+import { maxWaitingRequests } from '../../base/fair-budget.js'
+import { programClient } from '../../base/fair-queue.js'
 import {
   type ChangeResult,
   decodeChange,
@@ -15,30 +17,36 @@ import {
   type Raft,
 } from '../raft/index.js'
 import type { NodeContext } from './context.js'
+import { InFlightProposals } from './in-flight-proposals.js'
 import type { ProposalLimits, ProposeOptions } from './options.js'
 import { PendingRequest, type PendingRequestOwner, PendingRequests } from './pending-requests.js'
 import type { AppliedEntry } from './state-machine.js'
 import type { NodeMessage } from './transport.js'
+import { type ThrottledWrite, WriteThrottle } from './write-throttle.js'
 
 type Rejection = Extract<NodeMessage, { type: 'proposals-refused' }>
 
 /** Payload limits per forwarded message. A larger payload is sent alone. */
 const maxMessageBytes = 1024 * 1024
 const maxMessageCount = 1024
+/** Only an embedding program can reach this. The memory budget holds other clients back earlier. */
+const maxPendingBytes = 4 * 1024 ** 3
 
 interface ProposalsOptions extends NodeContext {
   readonly encoder: ProposalEncoder
 }
 
 /**
- * Tracks local proposals. Each waits first for a leader and then for its entry to be applied, both
- * with a deadline. A proposal is resubmitted only if it is definitely lost, so none takes effect
- * twice.
+ * Tracks local proposals. Each waits for its turn, for a leader, and then for its entry to be
+ * applied, all with a deadline. A proposal is resubmitted only if it is definitely lost, so none
+ * takes effect twice.
  */
 export class Proposals {
   readonly #options: ProposalsOptions
   readonly #pending: PendingRequests<PendingProposal>
-  readonly #inFlight = new InFlightProposals()
+  readonly #inFlight = new InFlightProposals<PendingProposal>()
+  readonly #throttle: WriteThrottle<PendingProposal>
+  /** Admitted by the throttle, but not submitted. */
   #waiting: PendingProposal[] = []
   /** Set when the leader rejects proposals. Forwarding resumes on the next tick. */
   #paused = false
@@ -48,7 +56,15 @@ export class Proposals {
 
   constructor(options: ProposalsOptions) {
     this.#options = options
-    this.#pending = new PendingRequests(options.limits)
+    this.#pending = new PendingRequests({ count: maxWaitingRequests, bytes: maxPendingBytes })
+    const { clock, raft, limits, stateStorage, onWork } = options
+    this.#throttle = new WriteThrottle({
+      clock,
+      storage: stateStorage,
+      maxCount: limits.count,
+      isOverloaded: () => isOverloaded(raft.logStatus, limits),
+      onWork,
+    })
   }
 
   /** Number of pending proposals. */
@@ -57,11 +73,19 @@ export class Proposals {
   }
 
   get hasWaiting(): boolean {
-    return this.#waiting.length > 0
+    return this.#waiting.length > 0 || this.#throttle.hasWaiting
+  }
+
+  get hasLeader(): boolean {
+    return this.#options.raft.status().leaderId !== noMember
   }
 
   add(envelope: Envelope, attachment: unknown, options: ProposeOptions): Promise<unknown> {
-    return this.#admit(envelope, attachment, options, (proposal) => this.#waiting.push(proposal))
+    return this.#admit(envelope, attachment, options, (proposal) => {
+      if (this.#throttle.enter(proposal, options.client ?? programClient))
+        this.#waiting.push(proposal)
+      else proposal.delayed()
+    })
   }
 
   /**
@@ -130,10 +154,11 @@ export class Proposals {
   }
 
   /**
-   * Submits all waiting proposals, as a single append if this member is the leader. Without a
+   * Submits all admitted proposals, as a single append if this member is the leader. Without a
    * leader, they keep waiting.
    */
   submit(raft: Raft): void {
+    this.#throttle.admitWaiting(this.#waiting)
     const { role, term, leaderId, leadTransferee } = raft.status()
     const leads = role === 'leader'
     const batch: PendingProposal[] = []
@@ -193,15 +218,14 @@ export class Proposals {
       const proposal = this.#inFlight.get(counter)
       if (proposal === undefined || proposal.forwardedIn?.to !== from) continue
       this.#inFlight.delete(proposal)
-      if (reason === 'too-many-requests') {
-        proposal.reject(new MetastoreError(reason))
-      } else {
-        proposal.resetToWaiting()
-        returned.push(proposal)
-      }
+      if (reason === 'too-many-requests') proposal.delayed()
+      proposal.resetToWaiting()
+      returned.push(proposal)
     }
     this.#paused ||= returned.length > 0
-    this.#waiting = returned.concat(this.#waiting)
+    // Proposals from earlier rejections stay ahead. Those that were never submitted stay behind.
+    const end = this.#waiting.findLastIndex(({ counter }) => counter !== 0) + 1
+    this.#waiting.splice(end, 0, ...returned)
   }
 
   /**
@@ -223,6 +247,7 @@ export class Proposals {
   rejectWaiting(error: MetastoreError): void {
     for (const proposal of this.#waiting) proposal.reject(error)
     this.#waiting = []
+    this.#throttle.rejectWaiting(error)
   }
 
   /**
@@ -248,12 +273,13 @@ export class Proposals {
 
   rejectAll(error: MetastoreError): void {
     this.#pending.rejectAll(error)
-    this.#waiting = []
+    this.rejectWaiting(error)
   }
 
   /** Called by a proposal when it is settled. */
   delete(proposal: PendingProposal): void {
     this.#pending.delete(proposal)
+    this.#throttle.remove(proposal)
     if (!this.#inFlight.isEmpty) this.#inFlight.delete(proposal)
   }
 
@@ -267,12 +293,10 @@ export class Proposals {
         index += 1
         proposal.submitted()
       }
-    } else if (outcome === 'not-leader' || outcome === 'transferring') {
-      this.#waiting = batch
-    } else {
-      this.failedCount += batch.length
-      for (const proposal of batch) proposal.reject(new MetastoreError('too-many-requests'))
+      return
     }
+    this.#waiting = batch
+    if (outcome === 'too-much-uncommitted') for (const proposal of batch) proposal.delayed()
   }
 
   #forward(batch: PendingProposal[], to: MemberId, term: number): void {
@@ -325,8 +349,16 @@ const noEnvelope: Envelope = { bytes: emptyBuffer }
 /** Fraction of the timeout that a proposal may spend waiting for submission. */
 const submitShare = 5 / 7
 
+interface ProposalOwner extends PendingRequestOwner {
+  readonly hasLeader: boolean
+}
+
 /** A pending proposal. Once committed, it doubles as the entry passed to the state machine. */
-export class PendingProposal extends PendingRequest<unknown> implements AppliedEntry {
+export class PendingProposal
+  extends PendingRequest<unknown>
+  implements AppliedEntry, ThrottledWrite
+{
+  readonly #owner: ProposalOwner
   readonly #timeoutMs: number
   /** The local log index if appended as leader; later, the index at which it was committed. */
   index = 0
@@ -343,12 +375,15 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   forwardedTerm: number | undefined = undefined
   /** Set if the leader it was submitted to has stepped down, in which case it may be lost. */
   leaderFailed = false
+  place: ThrottledWrite['place'] = undefined
   envelope: Envelope
+  /** Whether it has had to wait for other writes. */
+  #isDelayed = false
   readonly #submitDeadlineMs: number
   readonly #onlyInTerm: number | undefined
 
   constructor(
-    owner: PendingRequestOwner,
+    owner: ProposalOwner,
     envelope: Envelope,
     public attachment: unknown,
     nowMs: number,
@@ -360,6 +395,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     const submitDeadlineMs = nowMs + timeoutMs * submitShare
     const sizeBytes = envelope.bytes.length + proposalOverheadBytes
     super(owner, sizeBytes, submitDeadlineMs, options.signal, fulfill, fail)
+    this.#owner = owner
     this.#submitDeadlineMs = submitDeadlineMs
     this.#onlyInTerm = options.onlyInTerm
     this.#timeoutMs = timeoutMs
@@ -386,7 +422,17 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
   /** Marks the proposal as submitted and waiting to be committed and applied. */
   submitted(): void {
     this.isSubmitted = true
-    this.deadlineMs = this.#submitDeadlineMs + this.#timeoutMs * (1 - submitShare)
+    this.deadlineMs = this.#finalDeadlineMs
+  }
+
+  /** Marks the proposal as waiting for other writes, which may take its whole timeout. */
+  delayed(): void {
+    this.#isDelayed = true
+    this.deadlineMs = this.#finalDeadlineMs
+  }
+
+  get #finalDeadlineMs(): number {
+    return this.#submitDeadlineMs + this.#timeoutMs * (1 - submitShare)
   }
 
   /** Requeues a proposal that the leader rejected or lost. */
@@ -398,7 +444,7 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
     this.forwardedIn = undefined
     this.forwardedTerm = undefined
     this.leaderFailed = false
-    this.deadlineMs = this.#submitDeadlineMs
+    if (!this.#isDelayed) this.deadlineMs = this.#submitDeadlineMs
   }
 
   protected override canceledError(reason: unknown): MetastoreError {
@@ -407,72 +453,8 @@ export class PendingProposal extends PendingRequest<unknown> implements AppliedE
 
   override expire(): void {
     const late = this.leaderFailed ? 'leader-failed' : 'request-timed-out'
-    this.reject(new MetastoreError(this.isSubmitted ? late : 'no-leader'))
-  }
-}
-
-/**
- * Submitted proposals whose entries may be applied without an attachment, because they were
- * forwarded or this member lost leadership. They are looked up by counter.
- */
-class InFlightProposals {
-  readonly #byCounter = new Map<number, PendingProposal>()
-  /** Proposals appended locally while this member was the leader, in log order. */
-  #appended: PendingProposal[] = []
-
-  get isEmpty(): boolean {
-    return this.#byCounter.size === 0
-  }
-
-  get(counter: number): PendingProposal | undefined {
-    return this.#byCounter.get(counter)
-  }
-
-  add(proposal: PendingProposal): void {
-    this.#byCounter.set(proposal.counter, proposal)
-  }
-
-  /** Adds the proposals that this member appended before losing leadership. */
-  addAppended(proposals: readonly PendingProposal[]): void {
-    for (const proposal of proposals) this.add(proposal)
-    const open = this.#appended.filter(({ settled }) => !settled)
-    this.#appended = open.concat(proposals).sort((left, right) => left.index - right.index)
-  }
-
-  delete(proposal: PendingProposal): void {
-    if (this.#byCounter.get(proposal.counter) === proposal) this.#byCounter.delete(proposal.counter)
-  }
-
-  /** A proposal is lost if a later leader's entry is applied at its index. */
-  appliedTo(index: number): void {
-    this.#rejectAppended(index, 'leader-changed')
-  }
-
-  /**
-   * Call when an entry of `term` is applied. No entry of an earlier term can follow, so outstanding
-   * proposals forwarded in earlier terms are lost.
-   */
-  takeForwardedBefore(term: number): PendingProposal[] {
-    const lost = [...this.#byCounter.values()].filter(
-      ({ forwardedTerm = term }) => forwardedTerm < term,
-    )
-    for (const proposal of lost) this.delete(proposal)
-    return lost
-  }
-
-  /** These proposals may have taken effect, since a snapshot does not list its entries. */
-  snapshotInstalled(index: number): void {
-    this.#rejectAppended(index, 'request-timed-out')
-    for (const proposal of this.#byCounter.values()) proposal.forwardedTerm = undefined
-  }
-
-  #rejectAppended(index: number, code: ErrorCode): void {
-    while (true) {
-      const [oldest] = this.#appended
-      if (oldest === undefined || oldest.index > index) return
-      this.#appended.shift()
-      oldest.reject(new MetastoreError(code))
-    }
+    const hadLeader = this.isSubmitted || (this.#isDelayed && this.#owner.hasLeader)
+    this.reject(new MetastoreError(hadLeader ? late : 'no-leader'))
   }
 }
 
@@ -568,7 +550,7 @@ export function payloadOf(data: Buffer): Buffer {
 const maxUnappliedEntries = 5_000
 
 /**
- * Whether the commit or apply backlog is too large to accept proposals. Measured on the log, which
+ * Whether the commit or apply backlog is too large to submit proposals. Measured on the log, which
  * also holds abandoned proposals.
  */
 export function isOverloaded(status: LogStatus, limits: ProposalLimits): boolean {

@@ -25,7 +25,7 @@ import {
   settingsOf,
   type WaitOptions,
 } from './options.js'
-import { type Envelope, isOverloaded, proposalIdBytes, proposalIdOf } from './proposals.js'
+import { type Envelope, proposalIdBytes, proposalIdOf } from './proposals.js'
 
 /**
  * One member of a Raft group. Connects the Raft core to the WAL, the state machine and the peers.
@@ -44,7 +44,6 @@ export class RaftNode {
     return node
   }
 
-  readonly #settings: NodeSettings
   readonly #raft: Raft
   readonly #log: LogStorage
   readonly #stall: WriteStall
@@ -60,7 +59,6 @@ export class RaftNode {
     bootstrapped: BootstrappedNode,
   ) {
     this.#options = options
-    this.#settings = settings
     this.#raft = bootstrapped.raft
     this.#log = bootstrapped.log
     this.#stall = bootstrapped.stall
@@ -76,6 +74,7 @@ export class RaftNode {
       run: options.random.below(0x1_0000_0000),
       nextId: () => ++lastId,
       onBackgroundError: options.onBackgroundError ?? (() => {}),
+      onWork: () => this.#components.loop.schedule(),
       onFailure: (cause) => this.#fail(cause),
       onRemoved: () => this.stopAfterRemoval(),
     })
@@ -86,7 +85,8 @@ export class RaftNode {
   /**
    * Proposes an entry. All changes to the replicated state go through this method. Resolves with
    * the state machine's response once the entry is committed and applied locally. The payload must
-   * not be empty. The node takes ownership of the envelope.
+   * not be empty. The node takes ownership of the envelope. While too many writes are in flight,
+   * proposals take turns by client.
    *
    * Rejects with the state machine's error, or with `no-leader`, `not-leader`, `leader-changed`,
    * `leader-failed`, `too-many-requests`, `request-timed-out`, `request-canceled`, `no-space` or
@@ -95,9 +95,6 @@ export class RaftNode {
   propose(envelope: Envelope, attachment: unknown, options: ProposeOptions = {}): Promise<unknown> {
     invariant(envelope.bytes.length > proposalIdBytes, 'a proposal has a payload')
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
-    if (isOverloaded(this.#raft.logStatus, this.#settings.proposalLimits)) {
-      return Promise.reject(new MetastoreError('too-many-requests'))
-    }
     const result = this.#components.proposals.add(envelope, attachment, options)
     this.#components.loop.schedule()
     return result
@@ -253,7 +250,7 @@ export class RaftNode {
       connected: (peer) => loop.guard(() => this.#components.connected(peer)),
       refused: (peer) => loop.guard(() => elections.peerDown(peer)),
       receiveSnapshot: (...snapshot) => snapshotReceiver.receive(...snapshot),
-      handleRequest: (_from, request, signal) => leaderRequests.handle(request, signal),
+      handleRequest: (from, request, signal) => leaderRequests.handle(from, request, signal),
     })
     this.#ticker.start()
     loop.guard(() => {

@@ -1,5 +1,6 @@
 import { readCanceledError } from '../../base/cancel-signal.js'
 import type { MetastoreError } from '../../base/errors.js'
+import { maxWaitingRequests } from '../../base/fair-budget.js'
 import { noMember, type Raft, type ReadState } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { ReadIndexOptions } from './options.js'
@@ -7,8 +8,6 @@ import { PendingRequest, PendingRequests } from './pending-requests.js'
 import type { NodeMessage } from './transport.js'
 
 type ReadIndexResponse = Extract<NodeMessage, { type: 'read-index-response' }>
-
-const maxPendingReads = 65_536
 
 type PendingRead = PendingRequest<void>
 
@@ -23,7 +22,7 @@ type PendingRead = PendingRequest<void>
 export class LinearizableReads {
   readonly #options: NodeContext
   readonly #pending = new PendingRequests<PendingRead>({
-    count: maxPendingReads,
+    count: maxWaitingRequests,
     bytes: Number.POSITIVE_INFINITY,
   })
   #waiting: PendingRead[] = []

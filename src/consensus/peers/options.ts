@@ -86,7 +86,7 @@ export interface PeerLimits {
    * sockets. Must be at least 64 KiB, the acknowledgement interval. Default 1 MiB.
    */
   readonly dataWindowBytes: number
-  /** Maximum outstanding requests per group and peer. Default 1,000. */
+  /** Maximum outstanding requests per group and peer. Further ones wait. Default 1,000. */
   readonly maxPendingRequests: number
   /** How long a peer may take to accept a connection, before backoff. Default 2,000. */
   readonly connectTimeoutMs: number

@@ -1,5 +1,6 @@
 import { type CancelSignal, type CancelSource, withLinkedSource } from '../../base/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
+import { FairBudget } from '../../base/fair-budget.js'
 import { quote } from '../../base/quoting.js'
 import { parseSocketUrl, serverNameOf } from '../../base/socket-url.js'
 import type { Route } from '../../net/rpc/method.js'
@@ -170,7 +171,7 @@ class GroupTransport implements Transport {
   /**
    * Outstanding requests by peer, counted per group so that a busy group cannot starve the others.
    */
-  readonly #requestCounts = new Map<MemberId, number>()
+  readonly #requestSlots = new Map<MemberId, FairBudget>()
   #receiver: PeerReceiver | undefined
   #closed = false
 
@@ -217,18 +218,19 @@ class GroupTransport implements Transport {
 
   async sendRequest(to: MemberId, payload: Buffer, signal: CancelSignal): Promise<Buffer> {
     const { groupId, settings } = this.#options
-    const peer = this.#peer(to)
-    const counts = this.#requestCounts
-    const count = counts.get(to) ?? 0
-    if (count >= settings.maxPendingRequests) {
-      throw new MetastoreError('too-many-requests')
-    }
     if (payload.length >= settings.maxMessageBytes) throw new MetastoreError('request-too-large')
-    counts.set(to, count + 1)
-    return this.#untilClosed(
-      signal,
-      (source) => new OutgoingRequest(peer, groupId, payload, source).response,
-    ).finally(() => counts.set(to, (counts.get(to) ?? 1) - 1))
+    const slots = this.#requestSlots.get(to) ?? new FairBudget(settings.maxPendingRequests)
+    this.#requestSlots.set(to, slots)
+    return this.#untilClosed(signal, async (source) => {
+      const turn = slots.acquire(1, { signal: source })
+      if (turn !== undefined) await turn
+      try {
+        if (source.aborted) throw source.reason
+        return await new OutgoingRequest(this.#peer(to), groupId, payload, source).response
+      } finally {
+        slots.release(1)
+      }
+    })
   }
 
   close(): Promise<void> {

@@ -98,7 +98,7 @@ test('a proposal restricted to one term is not forwarded', async () => {
   await group.close()
 })
 
-test("a leader's rejection reaches the proposer", async () => {
+test('a proposal that the leader has no room for is forwarded again', async () => {
   const group = await RaftGroup.start({ proposalLimits: { count: 1000, bytes: 1_000_000 } })
   const { id } = await group.leader()
   const [follower] = group.followers()
@@ -110,9 +110,11 @@ test("a leader's rejection reaches the proposer", async () => {
   const large = propose(group, id, 'x'.repeat(900_000))
   await group.clock.advance(50)
   const refused = propose(group, follower?.id ?? 0n, 'x'.repeat(200_000))
-  expect(await codeOf(group.clock, refused)).toBe('too-many-requests')
+  await group.clock.advance(300)
   release()
+  expect(await group.clock.complete(refused)).toBe('x'.repeat(200_000))
   expect(await group.clock.complete(large)).toBe('x'.repeat(900_000))
+  expect(await group.settled()).toHaveLength(2)
   await group.close()
 })
 

@@ -137,20 +137,13 @@ test('a proposal aborted before submission never takes effect', async () => {
   expect(machine.texts).toEqual([])
 })
 
-test('proposals over the count or size limit are rejected until the backlog drains', async () => {
-  const proposalLimits = { count: 3, bytes: 4000 }
-  const { node, clock } = await startLeader({ proposalLimits })
-  const small = [1, 2, 3].map(() => node.propose(envelopeOf(payload), undefined))
-  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe(
-    'too-many-requests',
+test('proposals over the limit wait, and clients take turns', async () => {
+  const { node, clock, machine } = await startLeader({ proposalLimits: { count: 1, bytes: 4000 } })
+  const proposals = ['a1', 'a2', 'a3', 'a4', 'b1'].map((text) =>
+    node.propose(envelopeOf(Buffer.from(text)), undefined, { client: text[0] }),
   )
-  await clock.complete(Promise.all(small))
-  const large = node.propose(envelopeOf(Buffer.alloc(3900, 1)), undefined)
-  expect(await codeOf(clock, node.propose(envelopeOf(payload), undefined))).toBe(
-    'too-many-requests',
-  )
-  await clock.complete(large)
-  expect(await clock.complete(node.propose(envelopeOf(payload), undefined))).toBe('a payload')
+  await clock.complete(Promise.all(proposals))
+  expect(machine.texts).toEqual(['a1', 'a2', 'b1', 'a3', 'a4'])
 })
 
 test('closing rejects all pending proposals and reads', async () => {
@@ -189,7 +182,7 @@ test('a proposal on a deposed leader fails within its timeout', async () => {
   expect(node.pendingCount).toBe(0)
 })
 
-test('new proposals are rejected when the apply backlog exceeds 5,000 entries', async () => {
+test('new proposals wait while the apply backlog exceeds 5,000 entries', async () => {
   const { node, clock, machine } = await startLeader()
   let release = () => {}
   machine.held = new Promise((resolve) => {
@@ -201,7 +194,9 @@ test('new proposals are rejected when the apply backlog exceeds 5,000 entries', 
   await clock.until(() => node.status().commit === commit + 5000)
   waiting.push(propose())
   await clock.until(() => node.status().commit === commit + 5001)
-  expect(await codeOf(clock, propose())).toBe('too-many-requests')
+  waiting.push(propose())
+  await clock.advance(200)
+  expect(node.status().commit).toBe(commit + 5001)
   machine.held = undefined
   release()
   await clock.complete(Promise.all(waiting))
@@ -234,7 +229,7 @@ test('a follower with a stalled apply bounds its in-memory log and catches up la
   await group.close()
 })
 
-test('new proposals are rejected when a few large entries fill the apply backlog', async () => {
+test('new proposals wait while a few large entries fill the apply backlog', async () => {
   const proposalLimits = { count: 1000, bytes: 256 * 1024 }
   const { node, clock, machine } = await startLeader({ proposalLimits })
   let release = () => {}
@@ -244,7 +239,9 @@ test('new proposals are rejected when a few large entries fill the apply backlog
   const leave = () =>
     codeOf(clock, node.propose(envelopeOf(Buffer.alloc(100_000, 1)), undefined, { timeoutMs: 300 }))
   for (let count = 0; count < 3; count++) expect(await leave()).toBe('request-timed-out')
-  expect(await leave()).toBe('too-many-requests')
+  const { lastIndex } = node
+  expect(await leave()).toBe('request-timed-out')
+  expect(node.lastIndex).toBe(lastIndex)
   release()
 })
 
@@ -261,7 +258,9 @@ test('abandoned proposals count against the limit while the disk hangs', async (
   }
   for (let round = 0; round < 10; round++) expect(await leave()).toBe('request-timed-out')
   expect(node.pendingCount).toBe(0)
-  expect(await leave()).toBe('too-many-requests')
+  const { lastIndex } = node
+  expect(await leave()).toBe('request-timed-out')
+  expect(node.lastIndex).toBe(lastIndex)
   disk.hung = undefined
   const { commit } = node.status()
   release()

@@ -118,7 +118,7 @@ describe('a request', () => {
     })
   })
 
-  test('is rejected when too many are pending, or when it is too large', async () => {
+  test('waits while too many are pending, and is rejected when it is too large', async () => {
     await using a = await TestPeer.start({
       id: 1n,
       limits: { maxPendingRequests: 2, maxMessageBytes: 1000 },
@@ -135,14 +135,12 @@ describe('a request', () => {
       a.transport.sendRequest(2n, request, never),
       a.transport.sendRequest(2n, request, never),
     ]
-    await expect(a.transport.sendRequest(2n, request, never)).rejects.toMatchObject({
-      code: 'too-many-requests',
-    })
-    await waitFor('the peer has received both', () => releases.length === 2)
+    const third = a.transport.sendRequest(2n, request, never)
+    await waitFor('the peer has received two', () => releases.length === 2)
+    b.receiver.onRequest = async () => Buffer.from('later')
     for (const release of releases) release()
     expect(await Promise.all(answers)).toEqual([request, request])
-    b.receiver.onRequest = async (_from, asked) => asked
-    expect(await a.transport.sendRequest(2n, request, never)).toEqual(request)
+    expect(await third).toEqual(Buffer.from('later'))
   })
 
   test('is canceled when either side closes its transport', async () => {

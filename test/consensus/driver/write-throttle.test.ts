@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest'
+import { MetastoreError } from '../../../src/base/errors.js'
+import {
+  memberClient,
+  type ThrottledWrite,
+  WriteThrottle,
+} from '../../../src/consensus/driver/write-throttle.js'
+import { SimulatedClock } from '../../sim/simulated-clock.js'
+
+const mebibyte = 1024 * 1024
+
+function setUp(maxCount = 10_000) {
+  const storage = { congested: false, failure: undefined as MetastoreError | undefined }
+  const clock = new SimulatedClock()
+  const admitted: (ThrottledWrite & { name: string })[] = []
+  const errors: string[] = []
+  const run = (): void => throttle.admitWaiting(admitted)
+  const options = { clock, storage, maxCount, isOverloaded: () => false, onWork: run }
+  const throttle = new WriteThrottle<(typeof admitted)[0]>(options)
+  const write = (name: string, sizeBytes: number, client = name.slice(0, 1)) => {
+    const reject = ({ code }: MetastoreError) => void errors.push(code)
+    const write = { name, sizeBytes, place: undefined, reject }
+    if (throttle.enter(write, client)) admitted.push(write)
+    run()
+    return write
+  }
+  const finish = (write: (typeof admitted)[0]) => {
+    throttle.remove(write)
+    run()
+  }
+  return { storage, clock, errors, write, finish, names: () => admitted.map(({ name }) => name) }
+}
+
+test("a small write passes another client's large writes, but not its own client's", () => {
+  const { write, finish, names } = setUp()
+  const first = write('a1', mebibyte)
+  for (const name of ['a2', 'a3']) write(name, mebibyte)
+  write('a4', 10)
+  write('b1', 10)
+  expect(names()).toEqual(['a1', 'a2', 'b1'])
+  finish(first)
+  expect(names()).toEqual(['a1', 'a2', 'b1', 'a3', 'a4'])
+})
+
+test("the member's own writes go first, and a withdrawn write is skipped", () => {
+  const { write, finish, names } = setUp(1)
+  const first = write('a', 10)
+  const withdrawn = write('b', 10)
+  write('c', 10)
+  const own = write('own', 1000, memberClient)
+  for (const each of [withdrawn, first, own]) finish(each)
+  expect(names()).toEqual(['a', 'own', 'c'])
+})
+
+test('congested storage admits 4 MiB of small writes, and the rest once it catches up', async () => {
+  const { storage, clock, write, finish, names } = setUp()
+  storage.congested = true
+  for (let count = 0; count < 256; count++) finish(write('a', 16 * 1024))
+  write('b', 10)
+  write('c', mebibyte)
+  await clock.advance(100)
+  expect(names()).toHaveLength(256)
+  storage.congested = false
+  await clock.advance(5)
+  expect(names().slice(256)).toEqual(['b', 'c'])
+})
+
+test('writes that wait for failed storage are rejected', async () => {
+  const { storage, clock, write, errors } = setUp()
+  storage.congested = true
+  write('a', mebibyte)
+  storage.failure = new MetastoreError('no-space')
+  await clock.advance(5)
+  expect(errors).toEqual(['no-space'])
+})
