@@ -8,6 +8,7 @@ import { type CertificateCheck, problemOf, revoked } from './certificate-check.j
 import { guardPeerCertificate, peerCertificateOf, subjectText } from './certificate-fields.js'
 import type { Credentials, LoadedCredentials } from './credentials.js'
 import { certificateProblem, describeTlsFailure } from './failures.js'
+import { HandshakeQueue } from './handshake-queue.js'
 import { clientVerificationError } from './issuer-search.js'
 import { applyTrust } from './trust.js'
 
@@ -28,6 +29,9 @@ export interface TlsServerOptions {
   readonly alsoHttp1?: boolean
 }
 
+/** With more handshakes in progress, new ones are paced. */
+const maxUnpacedHandshakes = 4
+
 interface Rejection {
   readonly reason: string
   readonly alert: Alert
@@ -39,6 +43,7 @@ export class TlsServer {
   readonly #onSecure: (socket: TLSSocket) => void
   readonly #server: Server
   readonly #alerts: AlertSender
+  readonly #queue: HandshakeQueue
   /** Handshakes in progress, by client address or, without one, by socket. */
   readonly #pending = new Map<string | Socket, Socket>()
   #loaded: LoadedCredentials
@@ -60,6 +65,10 @@ export class TlsServer {
     })
     applyTrust(this.#server, this.#loaded.context)
     this.#alerts = new AlertSender(this.#server)
+    this.#queue = new HandshakeQueue(
+      (socket) => this.#guard(socket, () => this.#start(socket)),
+      handshakeTimeoutMs,
+    )
     this.#server.on('secureConnection', (socket) => {
       this.#guard(socket, () => this.#onHandshakeDone(socket))
     })
@@ -86,6 +95,11 @@ export class TlsServer {
         'the client disconnected during the handshake; it may not trust the server certificate',
       )
     })
+    if (this.#pending.size > maxUnpacedHandshakes) this.#queue.add(socket)
+    else this.#start(socket)
+  }
+
+  #start(socket: Socket): void {
     const loaded = this.#options.credentials.current
     if (loaded !== this.#loaded) {
       this.#loaded = loaded
@@ -104,7 +118,7 @@ export class TlsServer {
   }
 
   /** An exception in `handle` closes this connection only. */
-  #guard(socket: TLSSocket, handle: () => void): void {
+  #guard(socket: Socket, handle: () => void): void {
     const client = addressOf(socket)
     socket.on('error', () => {})
     try {

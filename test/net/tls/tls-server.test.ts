@@ -67,6 +67,15 @@ test('a client that does not trust the certificate is logged', async () => {
     ])
 })
 
+test('clients are served while many handshakes are in progress', async () => {
+  const silent = Array.from({ length: 8 }, () => connect(port, '127.0.0.1'))
+  await Promise.all(silent.map((socket) => once(socket, 'connect')))
+  const clients = Array.from({ length: 8 }, () => connectTls(port, { ca: identity.cert }))
+  expect(await Promise.all(clients)).toEqual(Array(8).fill('served'))
+  await Promise.all(silent.map((socket) => once(socket.resume().end(), 'close')))
+  expect(warnings()).toEqual([])
+})
+
 test('a TCP probe is not logged', async () => {
   const probe = connect(port, '127.0.0.1')
   await once(probe, 'connect')
