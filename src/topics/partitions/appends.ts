@@ -1,4 +1,6 @@
 import { MetastoreError } from '../../base/errors.js'
+import { maxWaitingRequests } from '../../base/fair-budget.js'
+import { FairQueue, type Ticket } from '../../base/fair-queue.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import type { AppendOrigin } from './record-batch.js'
 
@@ -15,10 +17,49 @@ export function invalidSequence({ producerId, sequence }: AppendOrigin): Error |
   return new MetastoreError('sequence-out-of-order', message)
 }
 
-/** Uncommitted appends in the leader's log. */
+/** Record bytes that may wait for room, or for their commit, in one partition. */
+const maxPendingBytes = 256 * 1024 * 1024
+
+interface WaitingAppend {
+  readonly append: PendingAppend
+  /** Proposes or rejects the append. Returns false if there is no room for it yet. */
+  readonly submit: () => boolean
+}
+
+/** A leader's uncommitted appends. While there is no room in its log, producers take turns. */
 export class PendingAppends extends PendingRequests<PendingAppend> {
+  readonly #waiting = new FairQueue<WaitingAppend>()
+  readonly #tickets = new Map<PendingAppend, Ticket<WaitingAppend>>()
+
   constructor() {
-    super({ count: 65_536, bytes: 64 * 1024 * 1024 })
+    super({ count: maxWaitingRequests, bytes: maxPendingBytes })
+  }
+
+  /** Appends without a producer ID share one turn, which keeps them in order. */
+  begin(append: PendingAppend, producerId: bigint, submit: WaitingAppend['submit']): void {
+    this.add(append)
+    if (this.#waiting.size === 0 && submit()) return
+    const ticket = this.#waiting.push(`producer ${producerId}`, append.sizeBytes, {
+      append,
+      submit,
+    })
+    this.#tickets.set(append, ticket)
+  }
+
+  /** Called when there may be room. */
+  submitWaiting(): void {
+    for (let next = this.#waiting.first; next?.item.submit(); next = this.#waiting.first) {
+      // A rejected append has already left the queue.
+      if (this.#tickets.delete(next.item.append)) this.#waiting.shift()
+    }
+  }
+
+  override delete(append: PendingAppend): void {
+    super.delete(append)
+    const ticket = this.#tickets.get(append)
+    if (ticket === undefined) return
+    this.#tickets.delete(append)
+    this.#waiting.remove(ticket)
   }
 
   /** `outcome` is the result of `Records.add`. */
@@ -27,8 +68,10 @@ export class PendingAppends extends PendingRequests<PendingAppend> {
     else append.reject(outcome)
   }
 
-  /** After a leader change, the outcome of pending appends is unknown. */
+  /** After a leader change, the outcome of proposed appends is unknown. */
   leaderChanged(): void {
-    for (const append of this) append.reject(new MetastoreError('leader-changed'))
+    for (const append of this) {
+      append.reject(new MetastoreError(this.#tickets.has(append) ? 'not-leader' : 'leader-changed'))
+    }
   }
 }

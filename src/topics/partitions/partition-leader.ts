@@ -1,6 +1,7 @@
 import { emptyBuffer } from '../../base/bytes.js'
 import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
+import { maxWaitingRequests } from '../../base/fair-budget.js'
 import type { WaitOptions } from '../../consensus/driver/index.js'
 import { LeaderConditions, transferLeadership } from '../../consensus/driver/leadership.js'
 import { changeRejections } from '../../consensus/driver/proposals.js'
@@ -33,6 +34,9 @@ export class PartitionLeader {
   readonly conditions: LeaderConditions
   readonly #options: PartitionLeaderOptions
   #lastRequestId = 0
+  /** Whether confirmations are waiting for the next ReadIndex, which they all share. */
+  #needsRound = false
+  #confirmingCount = 0
   /** The latest ReadIndex result, which also covers earlier requests. */
   #confirmed: ReadState = { requestId: 0, index: 0 }
 
@@ -49,13 +53,26 @@ export class PartitionLeader {
   /** See `PartitionGroups.confirmLeadership`. */
   async confirm(options: WaitOptions): Promise<void> {
     const { raft, onWork } = this.#options
-    const requestId = ++this.#lastRequestId
+    const requestId = this.#lastRequestId + 1
     if (raft.status().role !== 'leader') throw new MetastoreError('not-leader')
-    if (!raft.readIndex(requestId)) throw new MetastoreError('too-many-requests')
+    if (this.#confirmingCount >= maxWaitingRequests) throw new MetastoreError('too-many-requests')
+    this.#needsRound = true
     onWork()
     const isConfirmed = () =>
       this.#confirmed.requestId >= requestId && raft.logStatus.applied >= this.#confirmed.index
-    await this.#until(isConfirmed, this.#begin(options))
+    this.#confirmingCount++
+    try {
+      await this.#until(isConfirmed, this.#begin(options))
+    } finally {
+      if (--this.#confirmingCount === 0) this.#needsRound = false
+    }
+  }
+
+  /** Called before each Ready is taken. */
+  startRound(): void {
+    if (!this.#needsRound || !this.#options.raft.readIndex(this.#lastRequestId + 1)) return
+    this.#lastRequestId++
+    this.#needsRound = false
   }
 
   /** Called with ReadIndex results. */

@@ -17,7 +17,6 @@ export function proposalError(
   raft: Raft,
 ): MetastoreError | undefined {
   if (result.outcome === 'accepted') return undefined
-  if (result.outcome === 'too-much-uncommitted') return new MetastoreError('too-many-requests')
   const { leaderId } = raft.status()
   const group = toHexId(groupId)
   if (result.outcome === 'transferring') {

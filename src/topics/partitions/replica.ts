@@ -1,6 +1,7 @@
 import { asBuffer } from '../../base/bytes.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors.js'
+import { maxWaitingRequests } from '../../base/fair-budget.js'
 import type { PeerMessage, SnapshotRequest, WaitOptions } from '../../consensus/driver/index.js'
 import { PendingRequest, PendingRequests } from '../../consensus/driver/pending-requests.js'
 import { type ReadyHost, ReadyLoop } from '../../consensus/driver/ready-loop.js'
@@ -41,10 +42,9 @@ const heartbeatTicks = 5
 const electionTicks = 10
 /** Size limit that lets an append fit in one peer message. */
 const maxAppendBytes = 8 * mebibyte
-const maxWaitingReads = 10_000
 /** Unflushed record size that triggers a checkpoint. */
 const checkpointBytes = 8 * mebibyte
-/** Appends are rejected above this flush backlog. */
+/** Appends wait above this flush backlog. */
 const maxNewBytes = 8 * checkpointBytes
 
 const noOrigin: AppendOrigin = { producerId: 0n, sequence: 0 }
@@ -61,7 +61,7 @@ export class Replica implements ReadyHost {
   readonly #leadership: PartitionLeader
   readonly #appends = new PendingAppends()
   readonly #reads = new PendingRequests<PendingRequest<void>>({
-    count: maxWaitingReads,
+    count: maxWaitingRequests,
     bytes: Number.POSITIVE_INFINITY,
   })
   readonly #sender: RecordSender
@@ -184,6 +184,7 @@ export class Replica implements ReadyHost {
       })
       .finally(() => {
         this.#checkpointing = undefined
+        this.#loop.guard(() => this.#appends.submitWaiting())
       })
     return this.#checkpointing
   }
@@ -232,16 +233,20 @@ export class Replica implements ReadyHost {
       const { signal } = options
       const request = [this.#appends, sizeBytes, deadlineMs, signal, resolve, reject] as const
       const pending = new PendingAppend(...request)
-      const data = encodeRecords(records, origin, this.#ages.timestamp())
-      const result = this.#raft.propose([{ data, attachment: pending }])
-      const error = proposalError(result, this.#options.groupId, this.#raft)
-      if (error !== undefined) {
-        pending.reject(error)
-        return
-      }
-      this.#appends.add(pending)
-      this.#wake()
+      this.#appends.begin(pending, origin.producerId, () => this.#submit(pending, records, origin))
     })
+  }
+
+  /** Returns false if the append has to wait for a flush, or for earlier ones to commit. */
+  #submit(append: PendingAppend, records: readonly Uint8Array[], origin: AppendOrigin): boolean {
+    if (this.newBytes > maxNewBytes && this.#raft.status().role === 'leader') return false
+    const data = encodeRecords(records, origin, this.#ages.timestamp())
+    const result = this.#raft.propose([{ data, attachment: append }])
+    if (result.outcome === 'too-much-uncommitted') return false
+    const error = proposalError(result, this.#options.groupId, this.#raft)
+    if (error === undefined) this.#wake()
+    else append.reject(error)
+    return true
   }
 
   /** See `PartitionGroups.read`. */
@@ -295,11 +300,12 @@ export class Replica implements ReadyHost {
     this.#leadership.conditions.check()
     if (this.#retired !== undefined) return
     this.#loop.guard(() => {
+      if (this.#appends.count > 0) this.#appends.expire(nowMs)
+      this.#appends.submitWaiting()
       if (this.#idleness.isIdle) {
         this.#idleness.idleTick()
         return
       }
-      if (this.#appends.count > 0) this.#appends.expire(nowMs)
       this.#raft.tick()
       this.#campaigns.tick()
       this.#idleness.ticked()
@@ -368,6 +374,10 @@ export class Replica implements ReadyHost {
     return !hasEntries || this.newBytes <= maxNewBytes
   }
 
+  submitWaiting(): void {
+    this.#leadership.startRound()
+  }
+
   entriesLost(): void {
     this.#damaged(lostEntries)
   }
@@ -432,6 +442,7 @@ export class Replica implements ReadyHost {
     }
     this.#leadership.conditions.check()
     for (const read of this.#reads) read.respond(undefined)
+    this.#appends.submitWaiting()
     const largest = Math.max(records.newBytes, records.removedBytes)
     if (largest >= checkpointBytes) void this.makeCheckpoint()
   }
@@ -562,7 +573,6 @@ export class Replica implements ReadyHost {
     if (sizeBytes > maxAppendBytes) return new MetastoreError('request-too-large')
     if (signal?.aborted) return new MetastoreError('request-canceled')
     if (this.#retired !== undefined) return this.#retired
-    if (this.newBytes > maxNewBytes) return new MetastoreError('too-many-requests')
     return this.#appends.admissionError(sizeBytes)
   }
 }

@@ -53,6 +53,25 @@ describe('a partition', () => {
     expect(vain).toMatchObject({ records: [], nextOffset: 1, endOffset: 1 })
   })
 
+  test('makes a burst of appends wait in order, and lets another producer go first', async () => {
+    members = await PartitionMembers.start()
+    const leader = members.at(await members.create(topic, [1n]))
+    const large = [Buffer.alloc(7 * 1024 * 1024)]
+    const burst = Array.from({ length: 6 }, (_, sequence) =>
+      leader.append(topic, large, { origin: { producerId: 1n, sequence } }),
+    )
+    const appended = Promise.all([...burst, leader.append(topic, recordsOf('small'))])
+    const offsets = (await members.clock.complete(appended)).map(({ baseOffset }) => baseOffset)
+    expect(offsets).toEqual([0, 1, 2, 3, 5, 6, 4])
+  })
+
+  test('confirms its leadership for any number of readers with one round', async () => {
+    members = await PartitionMembers.start()
+    const leader = members.at(await members.create(topic))
+    const readers = Array.from({ length: 10_001 }, () => leader.confirmLeadership(topic))
+    await expect(members.clock.complete(Promise.all(readers))).resolves.toHaveLength(10_001)
+  })
+
   test('accepts appends only on the leader', async () => {
     members = await PartitionMembers.start()
     const leader = await members.create(topic)
