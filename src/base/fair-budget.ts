@@ -37,6 +37,10 @@ export class FairBudget {
     return this.#waiting.size
   }
 
+  isWaiting(client: ClientId): boolean {
+    return this.#waiting.has(client)
+  }
+
   /**
    * Takes `amount`, which the caller must {@link release}. Returns a promise only if it has to wait.
    * That rejects with the signal's error, or with `too-many-requests` if the queue is full.

@@ -135,8 +135,7 @@ export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'clu
   /**
    * Returns the CRC-32C of this member's history up to `revision` (0 for the current one). It
    * matches etcd's for the same history, on either engine.
-   * @throws MetastoreError `future-revision`, `compacted`, or `too-many-requests` if 8 hashes are
-   * already running
+   * @throws MetastoreError `future-revision`, `compacted`
    */
   hashKv(request: MessageInit<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse>
   /**

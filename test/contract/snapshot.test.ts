@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { EtcdSnapshot } from '../../src/store/backup/etcd-snapshot.js'
 import type { SnapshotResponse } from '../../src/wire/index.js'
 import { collect, memoryFile } from '../store/backup/memory-file.js'
-import { bytes, rejection } from '../support/requests.js'
+import { bytes } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
 
 describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
@@ -28,17 +28,16 @@ describe.each(storeKindsOfReads)('a snapshot of a store of kind %s', (kind) => {
     }
   })
 
-  test('holds an engine view while it is iterated, and is limited to four at once', async () => {
+  test('holds an engine view while it is iterated, and stalled readers hold up no other snapshot', async () => {
     const fixture = await StoreFixture.create(kind)
     try {
       const { store } = fixture
       const open = Array.from({ length: 4 }, () => store.snapshot()[Symbol.asyncIterator]())
       for (const snapshot of open) await snapshot.next()
       await fixture.hasOpenViews(4)
-      expect(await rejection(collect(store.snapshot()))).toBe('too-many-requests')
+      expect(await collect(store.snapshot())).not.toEqual([])
       for (const snapshot of open) await snapshot.return?.()
       await fixture.hasOpenViews(0)
-      expect(await collect(store.snapshot())).not.toEqual([])
     } finally {
       await fixture.dispose()
     }

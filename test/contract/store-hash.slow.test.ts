@@ -142,11 +142,10 @@ for (const kind of storeKindsOfReads) {
       expect(await stopped).toBe('server-stopped')
     }))
 
-  test(`at most eight hashes are computed at once: ${kind}`, () =>
+  test(`hashes wait for a slot: ${kind}`, () =>
     withStore(async ({ store }) => {
       await fill(store)
-      const hashes = Array.from({ length: 8 }, () => store.hashKv({}))
-      expect(await rejection(store.hashKv({}))).toBe('too-many-requests')
+      const hashes = Array.from({ length: 10 }, () => store.hashKv({}))
       const found = new Set((await Promise.all(hashes)).map(({ hash }) => hash))
       expect(found.size).toBe(1)
       await store.hashKv({})

@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { CancelSource } from '../../src/base/cancel-signal.js'
 import { type AuthOptions, type Client, connect } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
@@ -96,22 +97,21 @@ test('a client logs in again when its token is invalidated, and resumes its watc
   await changes.return?.()
 })
 
-test('rejects 10,000 wrong passwords with bounded work while other clients write', async () => {
+test('10,000 wrong passwords hold up neither writes nor other logins', async () => {
   await using server = await createMetastore({ auth })
   await using client = connect(server.endpoints, ann)
   await client.put('app/1', 'before')
   const { auth: ofStore } = server.replicatedStore
+  const flooder = new CancelSource()
+  const flood = { client: 'flooder', signal: flooder }
   const guesses = Array.from({ length: 10_000 }, (_, number) =>
-    rejection(ofStore.authenticate({ name: 'ann', password: `guess ${number}` })),
+    rejection(ofStore.authenticate({ name: 'ann', password: `guess ${number}` }, flood)),
   )
   for (let number = 0; number < 100; number++) await client.put('app/1', `${number}`)
-  const codes = await Promise.all(guesses)
-  const checked = codes.filter((code) => code === 'login-failed').length
-  expect(codes.filter((code) => code === 'too-many-requests')).toHaveLength(10_000 - checked)
-  expect(checked).toBeGreaterThan(0)
-  expect(checked).toBeLessThan(1000)
-  await using late = connect(server.endpoints, ann)
+  await using late = connect(server.endpoints, { user: 'root', password: rootsPassword })
   expect(await late.get('app/1')).toBe('99')
+  flooder.abort(undefined)
+  expect(new Set(await Promise.all(guesses))).toEqual(new Set(['login-failed', 'context-canceled']))
 })
 
 test('never logs a password, token or hash', async () => {

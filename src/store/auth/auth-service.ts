@@ -121,7 +121,7 @@ export class AuthService implements Auth, AuthListener {
   async change(init: Partial<ChangeAuth>, options?: CallOptions): Promise<ChangeAuthResponse> {
     // Authorize first, because hashing a password is expensive.
     this.require('root', options)
-    const changeAuth = await this.#withHashes(ChangeAuth.create(init))
+    const changeAuth = await this.#withHashes(ChangeAuth.create(init), options)
     return this.#parts.proposer.propose({ changeAuth }, options)
   }
 
@@ -133,7 +133,7 @@ export class AuthService implements Auth, AuthListener {
     await this.#parts.node.readIndex(options)
     for (;;) {
       const authRevision = this.#table.revision
-      await this.#checkPassword(name, password)
+      await this.#checkPassword(name, password, options)
       try {
         return await this.#makeToken(name, authRevision, options)
       } catch (error) {
@@ -159,7 +159,10 @@ export class AuthService implements Auth, AuthListener {
       header: CommandHeader.create({ allRights: true, authRevision }),
       grantToken: { user, tokenPrefix: randomTokenPrefix(random) },
     }
-    const granted = await proposer.propose<GrantTokenResponse>(command, { signal: options?.signal })
+    const granted = await proposer.propose<GrantTokenResponse>(command, {
+      signal: options?.signal,
+      client: options?.client,
+    })
     return AuthenticateResponse.create({ header: granted.header, token: granted.token })
   }
 
@@ -231,12 +234,16 @@ export class AuthService implements Auth, AuthListener {
     return this.#parts.headers.now()
   }
 
-  async #checkPassword(name: string, password: string): Promise<void> {
+  /** Waits in the turn of the caller's connection, certificate or token, never of the claimed name. */
+  async #checkPassword(name: string, password: string, options?: CallOptions): Promise<void> {
     if (!this.#table.isEnabled) throw new MetastoreError('auth-not-enabled')
     const user = this.#table.user(name)
     if (user?.options?.noPassword === true) throw new MetastoreError('no-password-user')
     const hash = user?.password.toString() ?? ''
-    const isMatch = await this.#parts.passwords.matches(password, hash || noPasswordHash)
+    const isMatch = await this.#parts.passwords.matches(password, hash || noPasswordHash, {
+      ...options,
+      requestBytes: name.length + password.length,
+    })
     if (!isMatch || hash === '') throw new MetastoreError('login-failed')
   }
 
@@ -244,21 +251,27 @@ export class AuthService implements Auth, AuthListener {
    * As in etcd, UserAdd always hashes on the server, while UserChangePassword also accepts a
    * precomputed hash.
    */
-  async #withHashes(request: ChangeAuth): Promise<ChangeAuth> {
+  async #withHashes(request: ChangeAuth, options?: CallOptions): Promise<ChangeAuth> {
     const { userAdd, userChangePassword } = request
     if (userAdd !== undefined && userAdd.options?.noPassword !== true) {
-      return { ...request, userAdd: { ...userAdd, ...(await this.#hashed(userAdd.password)) } }
+      return {
+        ...request,
+        userAdd: { ...userAdd, ...(await this.#hashed(userAdd.password, options)) },
+      }
     }
     if (userChangePassword !== undefined && userChangePassword.password !== '') {
-      const hashed = await this.#hashed(userChangePassword.password)
+      const hashed = await this.#hashed(userChangePassword.password, options)
       return { ...request, userChangePassword: { ...userChangePassword, ...hashed } }
     }
     return request
   }
 
   /** Only the hash is written to the log, never the password. */
-  async #hashed(password: string): Promise<{ password: string; hashedPassword: string }> {
-    const hash = await this.#parts.passwords.hash(password)
+  async #hashed(
+    password: string,
+    options?: CallOptions,
+  ): Promise<{ password: string; hashedPassword: string }> {
+    const hash = await this.#parts.passwords.hash(password, options)
     return { password: '', hashedPassword: Buffer.from(hash).toString('base64') }
   }
 }

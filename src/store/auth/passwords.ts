@@ -2,24 +2,33 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
 import { MetastoreError } from '../../base/errors.js'
+import { type Claimant, FairBudget } from '../../base/fair-budget.js'
+import { programClient } from '../../base/fair-queue.js'
 
-/** Hashes and verifies passwords with bcrypt. */
+interface PasswordOptions extends Claimant {
+  /** The size of the request that stays in memory while it waits. */
+  readonly requestBytes?: number
+}
+
+/** Hashes and verifies passwords with bcrypt. Clients take turns. */
 export interface Passwords {
   /** @throws MetastoreError `password-too-long`, `too-many-requests` */
-  hash(password: string): Promise<string>
+  hash(password: string, options?: PasswordOptions): Promise<string>
   /**
    * Takes the same time whether or not the password matches.
    * @throws MetastoreError `too-many-requests`
    */
-  matches(password: string, hash: string): Promise<boolean>
+  matches(password: string, hash: string, options?: PasswordOptions): Promise<boolean>
   /** Idempotent. */
   close(): Promise<void>
 }
 
 /** bcrypt ignores input beyond this length. */
 const maxPasswordBytes = 72
-/** Each hash takes 50 to 100 ms, so a longer queue would mean waits of several seconds. */
-const maxWaiting = 64
+/** Beyond this, only clients that are not waiting yet may join the queue. */
+const maxWaitingBytes = 32 * 1024 * 1024
+/** Charged for each waiting request on top of its size. */
+const requestOverheadBytes = 2048
 /** Size of the cache of successful logins. */
 const maxCacheEntries = 10_000
 
@@ -41,7 +50,7 @@ const spareWorkers: Worker[] | undefined = process.versions.bun === undefined ? 
 
 type Task = { readonly password: string } & ({ readonly hash: string } | { readonly cost: number })
 
-interface Waiting {
+interface Running {
   readonly resolve: (result: string | boolean) => void
   readonly reject: (error: unknown) => void
 }
@@ -52,7 +61,9 @@ interface Waiting {
  */
 export class BcryptPasswords implements Passwords {
   readonly #cost: number
-  readonly #waiting: Waiting[] = []
+  readonly #turns = new FairBudget(1)
+  #waitingBytes = 0
+  #running: Running | undefined
   /**
    * Maps a hash to the keyed digest of the password that matched it, so that repeated logins skip
    * bcrypt.
@@ -66,32 +77,42 @@ export class BcryptPasswords implements Passwords {
     this.#cost = cost
   }
 
-  async hash(password: string): Promise<string> {
+  async hash(password: string, options: PasswordOptions = {}): Promise<string> {
     if (Buffer.byteLength(password) > maxPasswordBytes) {
       throw new MetastoreError('password-too-long')
     }
-    return (await this.#run({ password, cost: this.#cost })) as string
+    return (await this.#inTurn(options, () => this.#run({ password, cost: this.#cost }))) as string
   }
 
-  async matches(password: string, hash: string): Promise<boolean> {
+  async matches(password: string, hash: string, options: PasswordOptions = {}): Promise<boolean> {
     const digest = createHmac('sha256', this.#digestKey).update(password).digest()
-    const cache = this.#cache.get(hash)
-    if (cache !== undefined && timingSafeEqual(cache, digest)) return true
-    const isMatch = (await this.#run({ password, hash })) as boolean
-    if (isMatch) this.#remember(hash, digest)
-    return isMatch
+    if (this.#isCached(hash, digest)) return true
+    return this.#inTurn(options, async () => {
+      // After a restart, many clients of one user log in at once. Only the first needs bcrypt.
+      if (this.#isCached(hash, digest)) return true
+      const isMatch = (await this.#run({ password, hash })) as boolean
+      if (isMatch) this.#remember(hash, digest)
+      return isMatch
+    })
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     const worker = this.#worker
-    const isIdle = this.#waiting.length === 0
+    const isIdle = this.#running === undefined
     this.#worker = undefined
-    this.#fail(new MetastoreError('server-stopped'))
+    const error = new MetastoreError('server-stopped')
+    this.#turns.rejectWaiting(error)
+    this.#running?.reject(error)
     if (worker === undefined) return
     if (spareWorkers === undefined) await worker.terminate()
     // A busy worker would deliver its pending results to the next instance.
     else if (isIdle) spareWorkers.push(worker.removeAllListeners())
+  }
+
+  #isCached(hash: string, digest: Buffer): boolean {
+    const cached = this.#cache.get(hash)
+    return cached !== undefined && timingSafeEqual(cached, digest)
   }
 
   #remember(hash: string, digest: Buffer): void {
@@ -101,14 +122,31 @@ export class BcryptPasswords implements Passwords {
     if (oldest !== undefined) this.#cache.delete(oldest)
   }
 
+  async #inTurn<Result>(options: PasswordOptions, work: () => Promise<Result>): Promise<Result> {
+    const { client = programClient, requestBytes = 0 } = options
+    if (this.#waitingBytes >= maxWaitingBytes && this.#turns.isWaiting(client)) {
+      throw new MetastoreError('too-many-requests')
+    }
+    const bytes = requestBytes + requestOverheadBytes
+    this.#waitingBytes += bytes
+    try {
+      await this.#turns.acquire(1, options)
+    } finally {
+      this.#waitingBytes -= bytes
+    }
+    try {
+      return await work()
+    } finally {
+      this.#running = undefined
+      this.#turns.release(1)
+    }
+  }
+
   #run(task: Task): Promise<string | boolean> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
-    if (this.#waiting.length >= maxWaiting) {
-      return Promise.reject(new MetastoreError('too-many-requests'))
-    }
     this.#worker ??= this.#start()
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject })
+      this.#running = { resolve, reject }
       this.#worker?.postMessage(task)
     })
   }
@@ -118,15 +156,11 @@ export class BcryptPasswords implements Passwords {
     const worker =
       spareWorkers?.pop() ?? new Worker(workerCode, { eval: true, workerData: { bcrypt } })
     worker.unref()
-    worker.on('message', (result) => this.#waiting.shift()?.resolve(result))
+    worker.on('message', (result) => this.#running?.resolve(result))
     worker.on('error', (error) => {
       this.#worker = undefined
-      this.#fail(error)
+      this.#running?.reject(error)
     })
     return worker
-  }
-
-  #fail(error: unknown): void {
-    for (const { reject } of this.#waiting.splice(0)) reject(error)
   }
 }

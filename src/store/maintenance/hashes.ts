@@ -1,5 +1,6 @@
 import { abortable } from '../../base/cancel-signal.js'
 import { MetastoreError } from '../../base/errors.js'
+import { FairBudget } from '../../base/fair-budget.js'
 import { HashKVRequest, HashKVResponse, HashResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { Compaction, Pause, StateHash } from '../mvcc/index.js'
@@ -10,7 +11,7 @@ export interface HashOptions extends CallOptions {
   readonly bypassCache?: boolean
 }
 
-/** Maximum concurrent hash requests. Each holds an engine view and some memory. */
+/** Maximum concurrent hash requests; others wait. Each holds an engine view and some memory. */
 const maxInFlight = 8
 /** Number of compaction hashes to retain, as in etcd. */
 const maxCompactions = 10
@@ -20,6 +21,7 @@ const maxBytesAtCompaction = 2 * 1024 ** 3
 /** Hashes this member's state incrementally, so that requests are not blocked. */
 export class Hashes {
   readonly #parts: StoreContext
+  readonly #slots = new FairBudget(maxInFlight)
   readonly #inFlight = new Set<Promise<StateHash>>()
   /**
    * Hashes of recent compactions by ascending revision, computed before the compacted rows were
@@ -91,25 +93,30 @@ export class Hashes {
   /** Aborts running hashes with `server-stopped` and waits for them. */
   async close(): Promise<void> {
     this.#closed = true
+    this.#slots.rejectWaiting(new MetastoreError('server-stopped'))
     await Promise.allSettled([...this.#inFlight, ...this.#compactions.values()])
     this.#compactions.clear()
   }
 
   async #run(
-    { signal }: CallOptions = {},
+    { signal, client }: CallOptions = {},
     start: (pause: Pause) => Promise<StateHash>,
   ): Promise<StateHash> {
-    if (this.#inFlight.size >= maxInFlight) throw new MetastoreError('too-many-requests')
-    const running = start(async () => {
-      await this.#parts.nextTurn()
-      if (signal?.aborted) throw signal.reason
-      if (this.#closed) throw new MetastoreError('server-stopped')
-    })
-    this.#inFlight.add(running)
+    const turn = this.#slots.acquire(1, { signal, client })
+    if (turn !== undefined) await turn
+    let running: Promise<StateHash> | undefined
     try {
+      if (this.#closed) throw new MetastoreError('server-stopped')
+      running = start(async () => {
+        await this.#parts.nextTurn()
+        if (signal?.aborted) throw signal.reason
+        if (this.#closed) throw new MetastoreError('server-stopped')
+      })
+      this.#inFlight.add(running)
       return await running
     } finally {
-      this.#inFlight.delete(running)
+      if (running !== undefined) this.#inFlight.delete(running)
+      this.#slots.release(1)
     }
   }
 

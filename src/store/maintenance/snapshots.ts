@@ -1,28 +1,82 @@
 import { createHash } from 'node:crypto'
+import type { Timer } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
+import { FairBudget } from '../../base/fair-budget.js'
 import { etcdStorageVersion } from '../../base/version.js'
 import { SnapshotResponse } from '../../wire/index.js'
 import { encodeSnapshot } from '../backup/index.js'
 import type { StoreContext } from '../context.js'
 import type { CallOptions } from '../store.js'
 
-/** Maximum concurrent snapshots. Each holds an engine view. */
-const maxSnapshots = 4
+/** Snapshots that hold an engine view and buffers. Others wait. */
+const maxOpen = 16
+/** Open snapshots that encode at once. One that waits for its reader does not count. */
+const maxEncoding = 4
+/** How long a reader may take no response while other snapshots wait to open. */
+const maxStallMs = 5000
 const maxBlobBytes = 1024 * 1024
 
 /** Creates backups in etcd's snapshot format. */
 export class Snapshots {
   readonly #parts: StoreContext
-  #openCount = 0
+  readonly #open = new FairBudget(maxOpen)
+  readonly #encoding = new FairBudget(maxEncoding)
 
   constructor(parts: StoreContext) {
     this.#parts = parts
   }
 
   /** See {@link Store.snapshot}. */
-  async *read({ signal }: CallOptions = {}): AsyncGenerator<SnapshotResponse, void> {
-    if (this.#openCount >= maxSnapshots) throw new MetastoreError('too-many-requests')
-    this.#openCount++
+  async *read(options: CallOptions = {}): AsyncGenerator<SnapshotResponse, void> {
+    const turn = this.#open.acquire(1, options)
+    if (turn !== undefined) await turn
+    const source = this.#encode(options)
+    let closing: Promise<unknown> | undefined
+    const close = () => (closing ??= source.return().finally(() => this.#open.release(1)))
+    let stall: Timer | undefined
+    const watchReader = (): void => {
+      stall = this.#parts.clock.schedule(maxStallMs, () => {
+        // A failure to close is thrown when the reader returns.
+        if (this.#open.waitingCount > 0) close().catch(() => {})
+        else watchReader()
+      })
+    }
+    try {
+      for (;;) {
+        const next = await this.#next(source, options)
+        if (next.done) return
+        watchReader()
+        yield next.value
+        stall?.cancel()
+        if (closing !== undefined) throw stalledError()
+      }
+    } finally {
+      stall?.cancel()
+      await close()
+    }
+  }
+
+  /** Rejects the snapshots that are waiting. */
+  close(): void {
+    const error = new MetastoreError('server-stopped')
+    this.#open.rejectWaiting(error)
+    this.#encoding.rejectWaiting(error)
+  }
+
+  async #next(
+    source: AsyncGenerator<SnapshotResponse, void>,
+    options: CallOptions,
+  ): Promise<IteratorResult<SnapshotResponse, void>> {
+    const turn = this.#encoding.acquire(1, options)
+    if (turn !== undefined) await turn
+    try {
+      return await source.next()
+    } finally {
+      this.#encoding.release(1)
+    }
+  }
+
+  async *#encode({ signal }: CallOptions): AsyncGenerator<SnapshotResponse, void> {
     const { state, members, nextTurn } = this.#parts
     const contents = state.keyValues.capture(async () => {
       await nextTurn()
@@ -38,9 +92,13 @@ export class Snapshots {
       yield* responses(sizeBytes, pieces)
     } finally {
       contents.close()
-      this.#openCount--
     }
   }
+}
+
+function stalledError(): MetastoreError {
+  const message = `snapshot canceled: its reader stalled for ${maxStallMs / 1000} s while other snapshots were waiting`
+  return new MetastoreError('too-many-requests', message)
 }
 
 async function* responses(

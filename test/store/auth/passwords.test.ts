@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { CancelSource } from '../../../src/base/cancel-signal.js'
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { rejection } from '../../support/requests.js'
 
@@ -19,18 +20,32 @@ test('hashes are compatible with etcd, and passwords that bcrypt would truncate 
   }
 })
 
-test('limits pending passwords and accepts none after close', async () => {
+test('clients take turns, a canceled login leaves the queue, and only a flooder is rejected', async () => {
   const passwords = new BcryptPasswords(4)
-  const codes = await Promise.all(
-    Array.from({ length: 100 }, () =>
-      passwords.hash('x').then(
-        () => 'done',
-        (error: { code: string }) => error.code,
-      ),
+  const hash = await passwords.hash('x')
+  const order: string[] = []
+  const flooder = new CancelSource()
+  const flood = { client: 'flooder', signal: flooder, requestBytes: 1024 * 1024 }
+  const guesses = Array.from({ length: 40 }, () =>
+    passwords.matches('guess', hash, flood).then(
+      () => order.push('flooder'),
+      (error) => error.code,
     ),
   )
-  expect(codes.filter((code) => code === 'done')).toHaveLength(64)
-  expect(codes.filter((code) => code === 'too-many-requests')).toHaveLength(36)
+  expect(await passwords.matches('x', hash, { client: 'quiet' })).toBe(true)
+  expect(order.length).toBeLessThanOrEqual(2)
+  flooder.abort(undefined)
+  const codes = await Promise.all(guesses)
+  expect(order.length).toBeLessThanOrEqual(3)
+  expect([codes[20], codes[39]]).toEqual(['context-canceled', 'too-many-requests'])
+  await passwords.close()
+})
+
+test('a rush of logins waits, and none is accepted after close', async () => {
+  const passwords = new BcryptPasswords(4)
+  const hash = await passwords.hash('x')
+  const logins = Array.from({ length: 1000 }, () => passwords.matches('x', hash))
+  expect(await Promise.all(logins)).not.toContain(false)
   const waiting = rejection(passwords.hash('x'))
   await passwords.close()
   expect(await waiting).toBe('server-stopped')
