@@ -83,7 +83,8 @@ type CheckedMethod =
  * it can be modified afterwards. An invalid argument rejects with a TypeError and writes nothing.
  * All other errors are MetastoreErrors.
  */
-export interface EmbeddedStore extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased'> {
+export interface EmbeddedStore
+  extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased' | 'prefixSizes'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last

@@ -18,6 +18,8 @@ import {
   type DowngradeRequest,
   type DowngradeResponse,
   EncodedRangeResponse,
+  type GetPrefixSizesRequest,
+  type GetPrefixSizesResponse,
   type HashKVRequest,
   type HashKVResponse,
   type HashResponse,
@@ -62,6 +64,7 @@ import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
+import { PrefixSizes } from './maintenance/prefix-sizes.js'
 import { Snapshots } from './maintenance/snapshots.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
@@ -115,6 +118,7 @@ export class ReplicatedStore implements Store {
   readonly #rangeStreams: RangeStreams
   readonly #changes: Changes
   readonly #hashes: Hashes
+  readonly #prefixSizes: PrefixSizes
   readonly #snapshots: Snapshots
 
   constructor(parts: ReplicatedStoreParts) {
@@ -127,6 +131,7 @@ export class ReplicatedStore implements Store {
     this.#rangeStreams = new RangeStreams(parts)
     this.#changes = new Changes(parts)
     this.#hashes = new Hashes(parts)
+    this.#prefixSizes = new PrefixSizes(parts)
     this.#snapshots = new Snapshots(parts)
   }
 
@@ -229,6 +234,13 @@ export class ReplicatedStore implements Store {
 
   hash(options?: CallOptions): Promise<HashResponse> {
     return this.#hashes.hash(options)
+  }
+
+  prefixSizes(
+    init: Partial<GetPrefixSizesRequest>,
+    options?: CallOptions,
+  ): Promise<GetPrefixSizesResponse> {
+    return this.#prefixSizes.read(init, options)
   }
 
   snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse> {
@@ -403,7 +415,12 @@ export class ReplicatedStore implements Store {
     this.#rangeStreams.close()
     this.budget.rejectWaiting(new MetastoreError('server-stopped'))
     await this.#parts.indexSaver?.close()
-    await Promise.all([this.auth.close(), this.#hashes.close(), this.#parts.compactions.close()])
+    await Promise.all([
+      this.auth.close(),
+      this.#hashes.close(),
+      this.#prefixSizes.close(),
+      this.#parts.compactions.close(),
+    ])
     await this.#parts.node.close()
     await this.#parts.engine.close()
   }

@@ -26,6 +26,8 @@ import type {
   DiffResponse,
   DowngradeRequest,
   DowngradeResponse,
+  GetPrefixSizesRequest,
+  GetPrefixSizesResponse,
   HashKVRequest,
   HashKVResponse,
   HashResponse,
@@ -335,6 +337,14 @@ export interface Store {
    * @throws MetastoreError `too-many-requests` if 8 hashes are already running
    */
   hash(options?: CallOptions): Promise<HashResponse>
+  /**
+   * Returns the largest children of a prefix in this member's state, at the header's revision. A
+   * result that took long is reused for up to 30 s. Checks no permissions.
+   */
+  prefixSizes(
+    request: Partial<GetPrefixSizesRequest>,
+    options?: CallOptions,
+  ): Promise<GetPrefixSizesResponse>
   /**
    * Streams an etcd-compatible backup of this member: the file's chunks, then its SHA-256. The
    * state is captured at the first iteration and pinned until iteration ends. Writes are not

@@ -32,6 +32,9 @@ export function adminRoutes(options: AdminOptions): Route[] {
   return [
     unary(AdminService.getRaftStatus, () => options.store.getRaftStatus()),
     storeRoute(AdminService.getClusterStatus, (_request, call) => clusterStatus(options, call)),
+    storeRoute(AdminService.getPrefixSizes, (request, call) =>
+      options.store.prefixSizes(request, call),
+    ),
   ]
 }
 

@@ -16,6 +16,8 @@ export { isRemovedMember, recordedMember } from './member-record.js'
 export type { PrefixOwner } from './prefix-reservation.js'
 export { readDiff } from './reads/differences.js'
 export { deletionEvent } from './reads/history.js'
+export type { Children } from './reads/prefix-children.js'
+export { measurePrefix } from './reads/prefix-sizes.js'
 export type { RangePiece, RangePieces, RangeResult } from './reads/range.js'
 export { Rejection } from './rejection.js'
 export {

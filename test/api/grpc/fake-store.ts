@@ -15,6 +15,8 @@ import {
   DeleteRangeResponse,
   DiffResponse,
   DowngradeResponse,
+  type GetPrefixSizesRequest,
+  GetPrefixSizesResponse,
   HashKVResponse,
   HashResponse,
   KeyInfoResponse,
@@ -218,6 +220,10 @@ export class FakeStore implements Store {
   hashKv(request: object, options?: CallOptions): Promise<HashKVResponse> {
     const response = HashKVResponse.create({ header, hash: 1, compactRevision: 2, hashRevision: 9 })
     return this.#answer('hashKv', request, options, response)
+  }
+
+  prefixSizes(request: Partial<GetPrefixSizesRequest>, options?: CallOptions) {
+    return this.#answer('prefixSizes', request, options, GetPrefixSizesResponse.create({ header }))
   }
 
   hash(options?: CallOptions): Promise<HashResponse> {
