@@ -163,13 +163,14 @@ class MessageParser {
 
   #skipString(): void {
     const text = this.#text
-    let at = this.#at + 1
-    while (at < text.length) {
-      const code = text.charCodeAt(at++)
-      if (code === quote) break
-      if (code === backslash) at++
+    for (let at = this.#at; ; ) {
+      at = text.indexOf('"', at + 1)
+      let backslashes = 0
+      while (text.charCodeAt(at - backslashes - 1) === backslash) backslashes++
+      if (backslashes % 2 === 1) continue
+      this.#at = at === -1 ? text.length : at + 1
+      return
     }
-    this.#at = at
   }
 
   #enter(): void {

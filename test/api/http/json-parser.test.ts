@@ -96,3 +96,29 @@ test.each([
 ])('parsing of %s stops at the limit, before the end of the text', (_what, text, error) => {
   expect(() => roundTrip('KV/Txn', text)).toThrow(error)
 })
+
+const long = Buffer.alloc(2000, Buffer.from([0xfb, 0xff, 0x01])).toString('base64')
+const txnOf = (value: string) => ({
+  success: [{}, { request_txn: { compare: [{ value }], failure: [{ request_put: { value } }] } }],
+})
+
+test.each([
+  ['standard', long],
+  ['URL-safe', Buffer.from(long, 'base64').toString('base64url')],
+  ['wrapped', long.replace(/.{76}/g, '$&\n')],
+])('long %s base64 is decoded at any depth', (_, value) => {
+  expect(roundTrip('KV/Txn', JSON.stringify(txnOf(value)))).toEqual(txnOf(long))
+})
+
+test('long base64 with an invalid character is rejected', () => {
+  expect(() => roundTrip('KV/Put', `{"value":"!${long}"}`)).toThrow('invalid base64')
+})
+
+test('long text keeps its quotes and backslashes', () => {
+  const type = inputOf('KV/Txn')
+  const text = 'é"\\"\\\\'.repeat(300)
+  const base64 = Buffer.from(text).toString('base64')
+  expect(messages.encode(type, JSON.stringify(txnOf(text)), 'text', limit)).toEqual(
+    messages.encode(type, JSON.stringify(txnOf(base64)), 'base64', limit),
+  )
+})
