@@ -1,5 +1,6 @@
 import type { BackgroundTask } from '../../base/background-task.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
+import { pause } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import {
@@ -41,6 +42,10 @@ export interface LocalBrokerOptions extends BrokerContext {
   readonly brokerTimeoutSeconds: number
 }
 
+/** Leaves a tenth of the transport's request slots for short polls. */
+const maxLongPolls = 900
+const shortPollMs = 500
+
 /** A member's topic runtime. Non-brokers also watch the metadata, to locate partition leaders. */
 export class LocalBroker {
   readonly memberId: bigint
@@ -52,6 +57,8 @@ export class LocalBroker {
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
   readonly #waitingReads: BrokerCalls
+  /** The number of long polls in flight, by member. */
+  readonly #longPolls = new Map<bigint, number>()
   readonly #heartbeat: Heartbeat
   readonly #cleaner: BackgroundTask
 
@@ -86,9 +93,33 @@ export class LocalBroker {
   /** Sends a request to a broker, possibly this member. See {@link BrokerCalls.ask}. */
   ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
     if (memberId === this.memberId) return this.#handle(request, signal)
-    const calls =
-      ((request.read ?? request.wait)?.waitMs ?? 0) > 0 ? this.#waitingReads : this.#calls
-    return calls.ask(memberId, request, signal)
+    const waitMs = (request.read ?? request.wait)?.waitMs ?? 0
+    return waitMs > 0
+      ? this.#askLongPoll(memberId, request, waitMs, signal)
+      : this.#calls.ask(memberId, request, signal)
+  }
+
+  /** Waiting for a slot could take as long as another reader's poll, so the excess polls briefly. */
+  async #askLongPoll(
+    memberId: bigint,
+    request: Partial<BrokerRequest>,
+    waitMs: number,
+    signal: CancelSignal,
+  ): Promise<Buffer> {
+    const polls = this.#longPolls
+    const count = polls.get(memberId) ?? 0
+    if (count >= maxLongPolls) {
+      await pause(this.#context.clock, Math.min(waitMs, shortPollMs), signal)
+      const read = request.read && { ...request.read, waitMs: 1 }
+      const wait = request.wait && { ...request.wait, waitMs: 1 }
+      return this.#waitingReads.ask(memberId, { ...request, read, wait }, signal)
+    }
+    polls.set(memberId, count + 1)
+    try {
+      return await this.#waitingReads.ask(memberId, request, signal)
+    } finally {
+      polls.set(memberId, (polls.get(memberId) ?? 1) - 1)
+    }
   }
 
   /** Goes offline and stops all partitions, keeping their data. Idempotent. */

@@ -14,9 +14,9 @@ test('waiting readers do not starve leases, appends or other reads', async () =>
   const { id } = await leader.store.leaseGrant({ ttl: 600 })
   const request = ReadRequest.create({ topic: 'orders', partition, waitMs: 30_000 })
   const reads = Array.from({ length: 1001 }, () =>
-    client.failure(client.raw.call(TopicsService.read, request, 60_000)),
+    client.raw.call(TopicsService.read, request, 60_000),
   )
-  expect(await Promise.race(reads)).toContain('too many requests')
+  expect((await Promise.race(reads)).records).toEqual([])
   expect((await cluster.members.member(other).store.leaseKeepAlive({ id })).ttl).toBe(600)
   expect(await client.read('orders', partition)).toEqual([])
   expect(await client.append('orders', partition, 'one')).toBe(0)
