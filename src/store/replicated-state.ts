@@ -27,6 +27,7 @@ import {
   snapshotMetadataRow,
   thisRelease,
 } from './mvcc/index.js'
+import { mayWait } from './mvcc/writes/commands.js'
 import type { OperationCounts } from './operation-counts.js'
 
 /** Data attached to a local proposal. */
@@ -121,6 +122,11 @@ export class ReplicatedState implements StateMachine {
     })
   }
 
+  /** Identifies the entry that is partially applied, if any. */
+  get partialEntry(): object | undefined {
+    return this.#pausedEntry
+  }
+
   /** Reports all subsequently applied commands to `counts`. */
   countIn(counts: OperationCounts): void {
     this.#counts = counts
@@ -206,9 +212,16 @@ export class ReplicatedState implements StateMachine {
   apply(entries: readonly AppliedEntry[]): void | Promise<void> {
     const applied: Applied[] = []
     let done = 0
+    let hasGrant = false
     this.#counts?.applying()
     for (const entry of entries) {
       const command = commandOf(entry)
+      // A lease's time is running, so the response to its grant must not wait for a long entry.
+      if (hasGrant && command !== undefined && mayWait(command)) {
+        this.#finish(applied.splice(0))
+        hasGrant = false
+      }
+      hasGrant ||= command?.leaseGrant !== undefined
       const isAwaited = entry.attachment !== undefined
       const outcome = this.#state.apply(entry.index, entry.term, command, isAwaited)
       done++

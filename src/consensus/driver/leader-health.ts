@@ -66,8 +66,8 @@ interface LeaderHealthOptions extends NodeContext {
 }
 
 /**
- * Tracks whether this member, as the leader, can serve linearizable requests. Such a request needs
- * a running event loop, a heartbeat response from a quorum, and all committed entries applied.
+ * Tracks whether this member, as the leader, can serve requests. That needs a running event loop, a
+ * heartbeat response from a quorum, and a disk that keeps up. A long apply does not count as a stall.
  */
 export class LeaderHealth {
   /** On non-leaders, this clock stops only while the process is paused. */
@@ -92,9 +92,10 @@ export class LeaderHealth {
   }
 
   tick(): void {
-    const { role, commit, applied } = this.#options.raft.status()
+    const { role, commit } = this.#options.raft.status()
+    const { stable } = this.#options.raft.logStatus
     const leads = role === 'leader'
-    if (!leads || (applied >= this.#awaitedIndex && this.#quorumResponded())) {
+    if (!leads || (stable >= this.#awaitedIndex && this.#quorumResponded())) {
       this.clock.served()
       this.#responded.clear()
       this.#awaitedIndex = commit

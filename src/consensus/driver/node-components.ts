@@ -32,6 +32,8 @@ import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.j
 export class NodeComponents implements ReadyHost {
   readonly proposals: Proposals
   readonly reads: LinearizableReads
+  /** Rounds that are complete once their index is committed here, before it is applied. */
+  readonly commitReads: LinearizableReads
   readonly roles = new RoleListeners()
   readonly conditions: LeaderConditions
   readonly elections: Elections
@@ -54,6 +56,7 @@ export class NodeComponents implements ReadyHost {
     this.#context = context
     this.proposals = new Proposals({ ...context, encoder: new ProposalEncoder(memberId, run) })
     this.reads = new LinearizableReads(context)
+    this.commitReads = new LinearizableReads(context)
     this.conditions = new LeaderConditions(raft, clock)
     this.snapshotSender = new SnapshotSender({
       ...context,
@@ -117,7 +120,8 @@ export class NodeComponents implements ReadyHost {
     if (this.#context.raft.status().leaderId !== peer) return
     this.proposals.resend(peer)
     this.reads.resend()
-    if (this.reads.hasWaiting) this.loop.schedule()
+    this.commitReads.resend()
+    if (this.reads.hasWaiting || this.commitReads.hasWaiting) this.loop.schedule()
   }
 
   admits(message: Message): boolean {
@@ -133,6 +137,7 @@ export class NodeComponents implements ReadyHost {
   submitWaiting(): void {
     if (this.proposals.hasWaiting) this.proposals.submit(this.#context.raft)
     if (this.reads.hasWaiting) this.reads.startRound(this.#context.raft)
+    if (this.commitReads.hasWaiting) this.commitReads.startRound(this.#context.raft)
   }
 
   submitSnapshot(): boolean {
@@ -147,6 +152,7 @@ export class NodeComponents implements ReadyHost {
     if (wasLeader) this.#forwardedReads.leadershipLost()
     if (wasLeader && role !== 'leader') this.snapshotSender.leadershipLost()
     this.reads.leaderChanged()
+    this.commitReads.leaderChanged()
     this.roles.change(role, this.#context.raft.term)
     this.conditions.check()
   }
@@ -185,8 +191,9 @@ export class NodeComponents implements ReadyHost {
 
   confirmReads(states: readonly ReadState[]): void {
     for (const state of states) {
-      if (!this.#forwardedReads.confirm(state))
-        this.reads.confirm(state, this.applier.applied.index)
+      if (this.#forwardedReads.confirm(state)) continue
+      this.reads.confirm(state, this.applier.applied.index)
+      this.commitReads.confirm(state, this.#context.raft.logStatus.commit)
     }
   }
 
@@ -199,6 +206,7 @@ export class NodeComponents implements ReadyHost {
   }
 
   readyProcessed({ entries }: Ready): void {
+    this.commitReads.appliedTo(this.#context.raft.logStatus.commit)
     this.snapshotReceiver.readyProcessed()
     this.commitUpdates.readyProcessed(entries.length > 0)
   }
@@ -239,6 +247,7 @@ export class NodeComponents implements ReadyHost {
         return undefined
       case 'read-index-response':
         this.reads.handleResponse(message, raft.status().applied)
+        this.commitReads.handleResponse(message, raft.logStatus.commit)
         return undefined
       case 'process-heartbeat':
         return 'process heartbeat sent to a Raft group'

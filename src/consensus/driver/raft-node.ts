@@ -25,7 +25,13 @@ import {
   settingsOf,
   type WaitOptions,
 } from './options.js'
-import { type Envelope, proposalIdBytes, proposalIdOf } from './proposals.js'
+import {
+  type Envelope,
+  payloadOf,
+  proposalDataOf,
+  proposalIdBytes,
+  proposalIdOf,
+} from './proposals.js'
 
 /**
  * One member of a Raft group. Connects the Raft core to the WAL, the state machine and the peers.
@@ -112,6 +118,32 @@ export class RaftNode {
   }
 
   /**
+   * Like {@link readIndex}, but resolves once those writes are committed here, even if a long entry
+   * keeps them from being applied.
+   */
+  confirmCommit(options: ReadIndexOptions = {}): Promise<void> {
+    if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
+    const result = this.#components.commitReads.add(options)
+    this.#components.loop.schedule()
+    return result
+  }
+
+  /** The committed entries after `appliedIndex`, which must be at least the applied index. */
+  committedAfter(appliedIndex: number): { readonly index: number; readonly payload: Buffer }[] {
+    const { commit } = this.#raft.logStatus
+    return this.#raft
+      .entriesAfter(appliedIndex)
+      .filter(({ index }) => index <= commit)
+      .map((entry) => ({ index: entry.index, payload: payloadOf(proposalDataOf(entry)) }))
+  }
+
+  /** The last index that is both committed and durable on this member. */
+  get durableCommit(): number {
+    const { commit, stable } = this.#raft.logStatus
+    return Math.min(commit, stable)
+  }
+
+  /**
    * Transfers leadership to another voter and resolves once it is the leader. Proposals wait during
    * the transfer.
    *
@@ -157,7 +189,7 @@ export class RaftNode {
     return this.#stopped ? 0 : this.#raft.term
   }
 
-  /** A clock that stops while this member is the leader but cannot serve linearizable requests. */
+  /** A clock that stops while this member is the leader but has no quorum or a stalled disk. */
   get servingClock(): Clock {
     return this.#components.health.clock
   }
@@ -219,7 +251,8 @@ export class RaftNode {
 
   /** Number of pending proposals and reads. */
   get pendingCount(): number {
-    return this.#components.proposals.count + this.#components.reads.count
+    const { proposals, reads, commitReads } = this.#components
+    return proposals.count + reads.count + commitReads.count
   }
 
   /**
@@ -263,6 +296,7 @@ export class RaftNode {
     const nowMs = this.#options.clock.nowMs()
     this.#components.proposals.expire(nowMs)
     this.#components.reads.expire(nowMs)
+    this.#components.commitReads.expire(nowMs)
     this.#raft.tick()
     this.#components.elections.tick()
     this.#components.health.tick()
@@ -327,6 +361,7 @@ export class RaftNode {
     const error = new MetastoreError('server-stopped')
     this.#components.proposals.rejectAll(error)
     this.#components.reads.rejectAll(error)
+    this.#components.commitReads.rejectAll(error)
     this.#components.conditions.rejectAll(error)
     this.#components.leaderRequests.close()
   }

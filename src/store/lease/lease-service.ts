@@ -38,6 +38,7 @@ import type { Pace } from './due-batches.js'
 import { expireLeases } from './expire-leases.js'
 import type { LeaseRemainder } from './lease-checkpoints.js'
 import { Lessor } from './lessor.js'
+import { UnappliedLeases } from './unapplied-leases.js'
 
 /** Maximum lease TTL, as in etcd. */
 const maxTtlSeconds = 9_000_000_000
@@ -271,10 +272,15 @@ async function proposeCheckpoints(
 }
 
 export interface LeaderLeasesParts {
-  readonly node: Pick<RaftNode, 'status' | 'readIndex' | 'onRoleChange'>
+  readonly node: Pick<
+    RaftNode,
+    'status' | 'readIndex' | 'confirmCommit' | 'committedAfter' | 'onRoleChange'
+  >
   readonly state: ReplicatedState
   readonly lessor: Lessor
 }
+
+type Confirmation = 'readIndex' | 'confirmCommit'
 
 /**
  * Handles local and forwarded lease requests that need deadlines, which only the leader tracks.
@@ -286,11 +292,13 @@ class LeaderLeases {
   readonly #release: () => void
   /** Aborted when this member's role changes. */
   #leadership = new CancelSource()
-  /** The ReadIndex shared by all requests in this event loop turn. */
-  #round: Promise<void> | undefined
+  /** The rounds shared by all requests in this event loop turn. */
+  readonly #rounds = new Map<Confirmation, Promise<void>>()
+  readonly #unapplied: UnappliedLeases
 
   constructor(parts: LeaderLeasesParts) {
     this.#parts = parts
+    this.#unapplied = new UnappliedLeases(parts.node)
     this.#release = parts.node.onRoleChange(() => {
       this.#endLeadership()
       this.#leadership = new CancelSource()
@@ -328,7 +336,7 @@ class LeaderLeases {
     const { lessor } = this.#parts
     const settled = lessor.renewalArrived(id)
     try {
-      await this.#confirm(options)
+      await this.#confirmLease(id, options)
       const ttl = (await lessor.renew(id, options)) ?? 0
       return LeaseKeepAliveResponse.create({ id, ttl })
     } finally {
@@ -341,6 +349,10 @@ class LeaderLeases {
     request: LeaseTimeToLiveRequest,
     options?: CallOptions,
   ): Promise<LeaseTimeToLiveResponse> {
+    if (!request.keys) {
+      await this.#confirmLease(request.id, options)
+      return this.#timeToLive(request)
+    }
     await this.#confirm(options)
     const reading = this.#parts.state.betweenEntries(() => this.#timeToLive(request))
     return abortable(reading, this.#leadership)
@@ -373,6 +385,16 @@ class LeaderLeases {
     this.#leadership.abort(new MetastoreError('not-leader'))
   }
 
+  /** Confirms leadership, and waits for entries to be applied only if one changes this lease. */
+  async #confirmLease(id: bigint, options: CallOptions | undefined): Promise<void> {
+    const { lessor } = this.#parts
+    if (lessor.leads) {
+      await this.#joinRound('confirmCommit', options)
+      if (lessor.leads && !this.#unapplied.has(id)) return
+    }
+    await this.#confirm(options)
+  }
+
   /**
    * Confirms leadership. Right after an election, the first ReadIndex may complete before the
    * lessor is promoted; the second cannot.
@@ -380,21 +402,24 @@ class LeaderLeases {
   async #confirm(options: CallOptions | undefined): Promise<void> {
     const { lessor } = this.#parts
     for (let round = 1; round <= 2; round++) {
-      this.#round ??= this.#beginRound()
-      await abortable(this.#round, options?.signal, writeCanceledError)
+      await this.#joinRound('readIndex', options)
       if (lessor.leads) return
     }
     throw new MetastoreError('not-leader')
   }
 
-  async #beginRound(): Promise<void> {
+  #joinRound(kind: Confirmation, options: CallOptions | undefined): Promise<void> {
+    const round = this.#rounds.get(kind) ?? this.#beginRound(kind)
+    this.#rounds.set(kind, round)
+    return abortable(round, options?.signal, writeCanceledError)
+  }
+
+  async #beginRound(kind: Confirmation): Promise<void> {
     const { node } = this.#parts
     const leadership = this.#leadership
-    queueMicrotask(() => {
-      this.#round = undefined
-    })
+    queueMicrotask(() => this.#rounds.delete(kind))
     if (node.status().state !== 'leader') throw new MetastoreError('not-leader')
-    await node.readIndex({ signal: leadership })
+    await node[kind]({ signal: leadership })
     // If leadership changed, the new leader may have served this ReadIndex and already revoked
     // leases.
     if (leadership.aborted || node.status().state !== 'leader')

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { PutRequest, RequestOp } from '../../../src/wire/index.js'
-import { bytes } from '../../support/requests.js'
-import { StoreCluster } from '../store-cluster.js'
+import { bytes, rejection } from '../../support/requests.js'
+import { idOf, StoreCluster } from '../store-cluster.js'
 
 /** Deleting this many keys takes two event loop turns. */
 const keyCount = 1100
@@ -36,15 +36,58 @@ test('the key list of a lease never reflects a partial deletion', async () => {
   expect([0, keyCount]).toContain(leases[0]?.count)
 })
 
-test('a lease does not expire while its renewal waits for a long deletion', async () => {
+/** Starts a deletion that the leader applies only after `finish`, while the followers are fast. */
+async function startLongDeletion() {
   let turn = Promise.resolve()
-  await using cluster = await StoreCluster.start({ nextTurn: () => turn })
-  const store = await fill(cluster)
-  await cluster.wait(store.leaseGrant({ id: 2n, ttl: 5 }))
-  await cluster.clock.advance(4000)
-  turn = new Promise((resolve) => cluster.clock.schedule(1500, resolve))
-  const deleting = store.deleteRange(allKeys)
-  await cluster.clock.advance(500)
-  expect((await cluster.wait(store.leaseKeepAlive({ id: 2n }))).ttl).toBe(5)
-  await cluster.wait(deleting)
+  let slowId = 0n
+  const cluster = await StoreCluster.start((id) => ({
+    nextTurn: () => (id === slowId ? turn : Promise.resolve()),
+  }))
+  const leader = await fill(cluster)
+  const follower = await cluster.follower()
+  slowId = idOf(leader)
+  let resume = () => {}
+  turn = new Promise((resolve) => {
+    resume = resolve
+  })
+  const granting = leader.leaseGrant({ id: 2n, ttl: 2 })
+  const deleting = Promise.allSettled([leader.deleteRange(allKeys)])
+  await cluster.wait(granting, 100)
+  const finish = () => {
+    resume()
+    return cluster.wait(deleting)
+  }
+  return { cluster, leader, follower, finish }
+}
+
+test('renewals, health checks and the lease clock do not wait for a long deletion', async () => {
+  const { leader, follower, finish, ...started } = await startLongDeletion()
+  await using cluster = started.cluster
+  for (const store of [leader, follower]) {
+    expect((await cluster.wait(store.leaseKeepAlive({ id: 1n }), 50)).ttl).toBe(100)
+    expect((await cluster.wait(store.leaseTimeToLive({ id: 1n }), 50)).grantedTtl).toBe(100)
+  }
+  await cluster.clock.advance(2500)
+  await finish()
+  expect((await cluster.wait(follower.leaseTimeToLive({ id: 2n }))).ttl).toBe(-1)
+})
+
+test('a renewal sees the grant and the revocation that a faster member acknowledged', async () => {
+  const { follower, finish, ...started } = await startLongDeletion()
+  await using cluster = started.cluster
+  await cluster.wait(follower.leaseRevoke({ id: 1n }))
+  await cluster.wait(follower.leaseGrant({ id: 3n, ttl: 30 }))
+  const renewals = Promise.all([1n, 3n].map((id) => follower.leaseKeepAlive({ id })))
+  await cluster.clock.advance(100)
+  await finish()
+  expect((await cluster.wait(renewals)).map(({ ttl }) => ttl)).toEqual([0, 30])
+})
+
+test('a long deletion hides neither a lost quorum nor an entry that never finishes', async () => {
+  const { leader, finish, ...started } = await startLongDeletion()
+  await using cluster = started.cluster
+  await cluster.clock.advance(7000)
+  cluster.network.isolate(idOf(leader))
+  expect(await cluster.wait(rejection(leader.leaseKeepAlive({ id: 1n })))).toBe('no-leader')
+  await finish()
 })
