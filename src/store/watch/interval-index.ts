@@ -82,17 +82,21 @@ export class IntervalIndex<Member extends { readonly interval: KeyInterval }> {
     if (this.#count === 0) return touched
     const found: Group<Member>[] = []
     for (const event of events) {
-      const key = event.kv.byteKey
-      const exact = this.#keys.get(key)
-      if (exact !== undefined) found.push(exact)
-      if (this.#ranges.size > 0) this.#tree.collect(key, found)
-      for (const group of found) {
+      for (const group of this.groupsOf(event.kv.byteKey, found)) {
         if (group.events.length === 0) touched.push(group)
         group.events.push(event)
       }
       found.length = 0
     }
     return touched.map(takeEvents)
+  }
+
+  /** Returns the groups whose interval contains the key. */
+  groupsOf(key: ByteString, found: Group<Member>[] = []): readonly Group<Member>[] {
+    const exact = this.#keys.get(key)
+    if (exact !== undefined) found.push(exact)
+    if (this.#ranges.size > 0) this.#tree.collect(key, found)
+    return found
   }
 
   #addToKey(key: ByteString, member: Member): void {
@@ -118,7 +122,7 @@ function newGroup<Member>(start: ByteString, end: ByteString, member: Member): G
   return { start, end, members: new Set([member]), events: [] }
 }
 
-function rangeName(start: ByteString, end: ByteString): string {
+export function rangeName(start: ByteString, end: ByteString): string {
   return `${start.length}:${start}${end}`
 }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
+import { programClient } from '../../base/fair-queue.js'
 import type { ResponseHeader } from '../../wire/index.js'
 import type { KeySet } from '../mvcc/key-set.js'
 import type { History, RevisionEvents } from '../mvcc/reads/history.js'
@@ -176,9 +177,9 @@ export class WatchHub {
    * by default.
    * @throws MetastoreError `server-stopped` if the hub is closed
    */
-  open(sink: WatchSink, access: WatchAccess = () => {}): WatchStream {
+  open(sink: WatchSink, access: WatchAccess = () => {}, client = programClient): WatchStream {
     if (this.#closed) throw new MetastoreError('server-stopped')
-    const stream = new HubStream(this.#host, sink, access)
+    const stream = new HubStream(this.#host, sink, access, client)
     this.#streams.add(stream)
     return stream
   }

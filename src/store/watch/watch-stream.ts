@@ -2,6 +2,7 @@ import { emptyBuffer, toByteString } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { errorCatalogue } from '../../base/error-catalogue.js'
 import { MetastoreError } from '../../base/errors.js'
+import type { ClientId } from '../../base/fair-queue.js'
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import { afterAllKeys, type KeyInterval } from './interval-index.js'
 import { eventFilter, Watcher, type WatcherStream, type WatchKeys } from './watcher.js'
@@ -75,7 +76,12 @@ export class HubStream implements WatchStream, WatcherStream {
   readonly #sink: WatchSink
   readonly #access: WatchAccess
 
-  constructor(host: StreamHost, sink: WatchSink, access: WatchAccess) {
+  constructor(
+    host: StreamHost,
+    sink: WatchSink,
+    access: WatchAccess,
+    readonly client: ClientId,
+  ) {
     this.#host = host
     this.#sink = sink
     this.#access = access

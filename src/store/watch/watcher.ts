@@ -1,3 +1,4 @@
+import type { ClientId } from '../../base/fair-queue.js'
 import {
   type Event,
   EventType,
@@ -10,6 +11,8 @@ import type { KeyInterval } from './interval-index.js'
 
 /** The stream that a watcher's responses are sent on. */
 export interface WatcherStream {
+  /** Whose turn its watchers take to catch up. */
+  readonly client: ClientId
   /** Whether delivery is paused because the client is slow. */
   readonly paused: boolean
   /** Does nothing once the stream is closed. */
@@ -39,7 +42,7 @@ export class Watcher {
   state: WatcherState = 'unsynced'
   /**
    * The first unsent revision. To avoid per-event work, it is not updated while the watcher is
-   * synced.
+   * synced, or while it advances with its cohort.
    */
   nextRevision: number
   /** No events were sent since the last periodic progress notification was due. */

@@ -1,0 +1,160 @@
+import { LinkedSet } from '../../base/collections.js'
+import { FairQueue, type Ticket } from '../../base/fair-queue.js'
+import { type HeapItem, MinHeap } from '../../base/min-heap.js'
+import { type KeyRange, KeySet } from '../mvcc/key-set.js'
+import { Cohort, Cohorts } from './cohort.js'
+import { rangeOf, type Watcher, type WatcherStream, wantsPrevKv } from './watcher.js'
+
+/** With more `prevKv` watchers, reading it for all keys is faster than merging their ranges. */
+const maxPrevKvRanges = 200
+const allKeys: KeyRange = { start: '', end: undefined }
+/** The assumed cost of a stream's first step: one read. */
+const firstStepCost = 512
+
+/** A stream's unsynced watchers. Its rank is the lowest revision that they need. */
+class Backlog implements HeapItem {
+  rank = 0
+  place = -1
+  ticket: Ticket<Backlog> | undefined
+  /** A step's cost is known only afterwards, so it delays the next one. */
+  lastCost = firstStepCost
+  readonly byRevision = new Map<number, Cohort>()
+  readonly lowestFirst = new MinHeap<Cohort>()
+  readonly longestWaitingFirst = new LinkedSet<Cohort>()
+
+  constructor(readonly stream: WatcherStream) {}
+
+  cohortAt(revision: number): Cohort {
+    return this.byRevision.get(revision) ?? this.insert(new Cohort(), revision)
+  }
+
+  insert(cohort: Cohort, revision: number): Cohort {
+    this.byRevision.set(revision, cohort)
+    this.lowestFirst.add(cohort, revision)
+    this.longestWaitingFirst.add(cohort)
+    return cohort
+  }
+
+  remove(cohort: Cohort): void {
+    this.byRevision.delete(cohort.rank)
+    this.lowestFirst.remove(cohort)
+    this.longestWaitingFirst.delete(cohort)
+  }
+}
+
+/** The cohort to serve next. */
+export interface Step {
+  readonly backlog: Backlog
+  readonly cohort: Cohort
+  /** Whether it was chosen for needing the lowest revision, rather than in its client's turn. */
+  readonly isLowest: boolean
+}
+
+/**
+ * Unsynced watchers in service order. Half of the work goes to the lowest needed revision, so that
+ * watchers converge and share reads. The other half goes to clients in turn, so that a replay
+ * cannot starve a watcher that is nearly caught up. Paused streams are left out.
+ */
+export class UnsyncedQueue {
+  readonly cohorts = new Cohorts()
+  readonly #backlogs = new Map<WatcherStream, Backlog>()
+  readonly #withPrevKv = new Set<Watcher>()
+  readonly #turns = new FairQueue<Backlog>()
+  readonly #lowestFirst = new MinHeap<Backlog>()
+  /** The cost of steps for the lowest revision, less that of steps in turn. */
+  #balance = 0
+
+  get size(): number {
+    return this.cohorts.size
+  }
+
+  /** The keys for which a watcher wants `prevKv`. */
+  get previousOf(): KeySet {
+    const watchers = this.#withPrevKv
+    return new KeySet(watchers.size > maxPrevKvRanges ? [allKeys] : [...watchers].map(rangeOf))
+  }
+
+  add(watcher: Watcher): void {
+    const { stream } = watcher
+    watcher.state = 'unsynced'
+    if (wantsPrevKv(watcher.filter)) this.#withPrevKv.add(watcher)
+    const backlog = this.#backlogs.get(stream) ?? new Backlog(stream)
+    this.#backlogs.set(stream, backlog)
+    this.cohorts.add(watcher, backlog.cohortAt(watcher.nextRevision))
+    this.#schedule(backlog)
+  }
+
+  delete(watcher: Watcher): void {
+    const backlog = this.#backlogs.get(watcher.stream)
+    const cohort = this.cohorts.delete(watcher)
+    if (backlog === undefined || cohort === undefined) return
+    if (cohort.members.size === 0) backlog.remove(cohort)
+    this.#withPrevKv.delete(watcher)
+    if (backlog.byRevision.size > 0) return
+    this.#backlogs.delete(watcher.stream)
+    this.#unschedule(backlog)
+  }
+
+  /** Call after a visit has set the watcher's `nextRevision`. */
+  move({ backlog, cohort }: Step, watcher: Watcher): void {
+    this.cohorts.move(watcher, backlog.cohortAt(watcher.nextRevision))
+    if (cohort.members.size === 0) backlog.remove(cohort)
+  }
+
+  /** Moves the remaining members of the step's cohort to `revision`. */
+  advance({ backlog, cohort }: Step, revision: number): void {
+    if (cohort.members.size === 0) return
+    backlog.remove(cohort)
+    const other = backlog.byRevision.get(revision)
+    if (other !== undefined) backlog.remove(other)
+    const isOtherLarger = other !== undefined && other.members.size > cohort.members.size
+    const [larger, smaller] = isOtherLarger ? [other, cohort] : [cohort, other]
+    backlog.insert(larger, revision)
+    for (const watcher of smaller?.members ?? []) this.cohorts.move(watcher, larger)
+  }
+
+  /** Call when the stream is writable again. */
+  resume(stream: WatcherStream): void {
+    const backlog = this.#backlogs.get(stream)
+    if (backlog !== undefined) this.#schedule(backlog)
+  }
+
+  /** Returns undefined if no stream can be served. Call {@link finish} after the step. */
+  next(): Step | undefined {
+    const isLowest = this.#balance <= 0
+    for (;;) {
+      const backlog = isLowest ? this.#lowestFirst.first() : this.#turns.shift()
+      if (backlog === undefined) {
+        this.#balance = 0
+        return undefined
+      }
+      const cohort = isLowest ? backlog.lowestFirst.first() : backlog.longestWaitingFirst.first
+      if (cohort !== undefined && !backlog.stream.paused) return { backlog, cohort, isLowest }
+      this.#unschedule(backlog)
+    }
+  }
+
+  /** `cost` counts the events read and the watchers visited. */
+  finish({ backlog, cohort, isLowest }: Step, cost: number): void {
+    this.#balance += isLowest ? cost : -cost
+    backlog.lastCost = cost
+    if (backlog.longestWaitingFirst.delete(cohort)) backlog.longestWaitingFirst.add(cohort)
+    // A stream keeps its turn if other cohorts are waiting for it.
+    if (!isLowest || backlog.byRevision.size === 1) this.#unschedule(backlog)
+    this.#schedule(backlog)
+  }
+
+  #schedule(backlog: Backlog): void {
+    const lowest = backlog.lowestFirst.first()
+    if (lowest === undefined || backlog.stream.paused) return
+    backlog.ticket ??= this.#turns.push(backlog.stream.client, backlog.lastCost, backlog)
+    this.#lowestFirst.remove(backlog)
+    this.#lowestFirst.add(backlog, lowest.rank)
+  }
+
+  #unschedule(backlog: Backlog): void {
+    if (backlog.ticket !== undefined) this.#turns.remove(backlog.ticket)
+    backlog.ticket = undefined
+    this.#lowestFirst.remove(backlog)
+  }
+}
