@@ -116,6 +116,21 @@ describe('the load generator', () => {
     expect(latency?.p50Ms).toBeGreaterThan(0)
   })
 
+  test('a flood of watch replays starts over once it has caught up', async () => {
+    await generator.measure(port(), fillOf({ kind: 'ascending puts', first: 0 }, 10))
+    const flood = { kind: 'replays', keys: 10, watchers: 5 } as const
+    const job = { kind: 'flood', flood, inFlight: 1 } as const
+    const { load } = await generator.during(port(), job, () =>
+      waitFor('a second replay', async () => {
+        const metrics = await (await fetch(`http://${server.endpoint}/metrics`)).text()
+        return (
+          Number(/^grpc_server_started_total\{grpc_method="Watch".* (\d+)$/m.exec(metrics)?.[1]) > 3
+        )
+      }),
+    )
+    expect(load.figure).toBeGreaterThan(0)
+  })
+
   test('a failed request is not counted as a success', async () => {
     const measured = generator.measure(port(), {
       kind: 'keep alive',
@@ -178,6 +193,16 @@ describe('the benchmark', () => {
       const cells = figures(markdown)
       expect(cells).toHaveLength(2)
       for (const cell of cells) expect(cell).toMatch(/^[\d,.]+/)
+    },
+    longTestMs,
+  )
+
+  test(
+    'fills the rows beside a noisy neighbour',
+    async () => {
+      const { markdown, failures } = await smallBench('memory', 'beside 50 TLS handshakes', 0)
+      expect(failures).toEqual([])
+      expect(figures(markdown)).toEqual(Array(4).fill(expect.stringMatching(/^[\d,.]+/)))
     },
     longTestMs,
   )

@@ -14,6 +14,7 @@ import { clusterSteps } from './rows/cluster-rows.js'
 import { dataSteps, halfwaySteps } from './rows/data-rows.js'
 import { DataSet } from './rows/data-set.js'
 import { goClientSteps } from './rows/go-client-rows.js'
+import { neighbourSteps } from './rows/neighbour-rows.js'
 import { cpuTimeMs } from './rows/process-usage.js'
 import { ThreeMembers } from './rows/three-members.js'
 import { topicSteps } from './rows/topic-rows.js'
@@ -54,6 +55,7 @@ const startRows: readonly BenchRow[] = [
 const emptyServerSteps = [...callSteps, ...clientSteps]
 const callSection = 'empty server'
 const accessSection = 'TLS and users'
+const neighbourSection = 'noisy neighbour'
 const clusterSection = 'three members'
 const goClientSection = 'Go clients'
 const topicSection = 'topics'
@@ -105,9 +107,13 @@ class Bench {
     }
   }
 
-  /** Each row starts its own servers, with TLS or authentication. */
+  /** Each row starts its own servers, with TLS, authentication or a noisy neighbour. */
   async access(): Promise<void> {
-    for (const step of this.#select(accessSection, accessSteps)) {
+    const steps = [
+      ...this.#select(accessSection, accessSteps),
+      ...this.#select(neighbourSection, neighbourSteps),
+    ]
+    for (const step of steps) {
       await this.#inTurn(step.rows, (subject) =>
         step.measure({ subject, generator: this.#generator }, this.#options.time),
       )
@@ -151,6 +157,7 @@ class Bench {
     const sections = [
       { section: callSection, rows: [...startRows, ...rowsOf(emptyServerSteps)] },
       { section: accessSection, rows: rowsOf(accessSteps) },
+      { section: neighbourSection, rows: rowsOf(neighbourSteps) },
       {
         section: this.#dataSection,
         rows: keys === 0 ? [] : rowsOf([...halfwaySteps(keys), ...dataSteps(keys)]),

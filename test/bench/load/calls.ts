@@ -1,9 +1,10 @@
-import { LeaseGrantRequest, RangeRequest } from '../../../src/wire/index.js'
+import { LeaseGrantRequest, LeaseKeepAliveRequest, RangeRequest } from '../../../src/wire/index.js'
 import { distinctKey, putMessage } from './messages.js'
 
 const putPath = '/etcdserverpb.KV/Put'
 const rangePath = '/etcdserverpb.KV/Range'
 const leaseGrantPath = '/etcdserverpb.Lease/LeaseGrant'
+const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 /** A prime, so its multiples visit every key before repeating, unless it divides `keys`. */
 const stride = 7_368_787
 
@@ -22,9 +23,12 @@ export type Calls =
     }
   /** Grants of leases with IDs 1, 2 and so on. */
   | { readonly kind: 'lease grants' }
+  /** Renewals of lease 1, each on a stream of its own. */
+  | { readonly kind: 'renewals' }
 
 export function pathOf(calls: Calls): string {
   if (calls.kind === 'ranges') return rangePath
+  if (calls.kind === 'renewals') return keepAlivePath
   return calls.kind === 'lease grants' ? leaseGrantPath : putPath
 }
 
@@ -37,6 +41,8 @@ export function messageAt(calls: Calls, index: number): Buffer {
       return putMessage(scattered(index, calls.keys))
     case 'ranges':
       return rangeOf(scattered(index, calls.keys - calls.size + 1), calls.size, calls.countOnly)
+    case 'renewals':
+      return LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id: 1n }))
     case 'lease grants':
       return LeaseGrantRequest.encode(
         LeaseGrantRequest.create({ id: BigInt(index + 1), ttl: 3600 }),

@@ -1,9 +1,9 @@
 import { type Calls, messageAt, pathOf } from './calls.js'
-import { FrameConnection } from './frame-connection.js'
+import { type CallAccess, FrameConnection } from './frame-connection.js'
 import type { LoadResult, Part, Shape } from './job.js'
 import { Latencies } from './latencies.js'
 
-export interface FillOptions extends Shape, Part {
+export interface FillOptions extends Shape, Part, CallAccess {
   readonly port: number
   readonly calls: Calls
   /** The total across all workers. */
@@ -77,15 +77,19 @@ async function openConnection(
 ): Promise<{ connection: FrameConnection; start(): void }> {
   const path = pathOf(options.calls)
   const inFlight = new Map<number, { index: number; startedAt: number }>()
-  const connection = await FrameConnection.open(options.port, {
-    ended: (streamId, answered) => {
-      const call = inFlight.get(streamId)
-      if (call === undefined) return
-      inFlight.delete(streamId)
-      work.ended(call.index, performance.now() - call.startedAt, answered)
-      next()
+  const connection = await FrameConnection.open(
+    options.port,
+    {
+      ended: (streamId, answered) => {
+        const call = inFlight.get(streamId)
+        if (call === undefined) return
+        inFlight.delete(streamId)
+        work.ended(call.index, performance.now() - call.startedAt, answered)
+        next()
+      },
     },
-  })
+    options,
+  )
   const next = (): void => {
     const index = work.take()
     if (index === undefined) return

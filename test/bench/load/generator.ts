@@ -35,17 +35,17 @@ export class LoadGenerator {
   }
 
   /**
-   * Runs `work` under an open-loop load, starting after the warm-up.
+   * Runs `work` under an open-loop load or a flood, starting after any warm-up.
    * @throws Error if requests failed
    */
   async during<Result>(
     port: number,
-    job: LoadJob & { readonly kind: 'open loop' },
+    job: LoadJob & { readonly kind: 'open loop' | 'flood' },
     work: () => Promise<Result>,
   ): Promise<{ readonly result: Result; readonly load: Measurement }> {
     const running = await LoadProcess.start(port, job)
     try {
-      const warm = pause(job.warmUpMs).then(work)
+      const warm = pause(job.kind === 'flood' ? 0 : job.warmUpMs).then(work)
       const result = await Promise.race([warm, endedEarly(running)])
       return { result, load: this.#together(job, [await running.stop()]) }
     } finally {

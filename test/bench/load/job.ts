@@ -1,4 +1,5 @@
 import type { Calls } from './calls.js'
+import type { CallAccess } from './frame-connection.js'
 import type { RecordedLatencies } from './latencies.js'
 
 /** The warm-up and measurement times of a row. */
@@ -18,17 +19,20 @@ export type LoadJob =
   /** Keeps a fixed number of requests in flight: each response triggers the next request. */
   | ({ readonly kind: 'closed loop'; readonly calls: Calls } & Shape & Duration & Part)
   /** Sends `count` requests, retrying failures, without a warm-up. */
-  | ({ readonly kind: 'fill'; readonly calls: Calls; readonly count: number } & Shape & Part)
+  | ({ readonly kind: 'fill'; readonly calls: Calls; readonly count: number } & Shape &
+      Part &
+      CallAccess)
   /** Sends requests at a fixed rate, regardless of responses, until stopped. */
   | ({
       readonly kind: 'open loop'
       readonly calls: Calls
       readonly connections: number
       readonly warmUpMs: number
-      /** An auth token. */
-      readonly token?: string
     } & Rate &
+      CallAccess &
       Part)
+  /** Keeps a fixed number of operations in flight until stopped. */
+  | { readonly kind: 'flood'; readonly flood: Flood; readonly inFlight: number }
   /** Opens many watches on one key, writes it and counts the events. */
   | ({
       readonly kind: 'fan out'
@@ -43,6 +47,13 @@ export type LoadJob =
       readonly connections: number
     } & Duration &
       Partial<Rate>)
+
+/** What a noisy neighbour repeats. */
+export type Flood =
+  | { readonly kind: 'requests'; readonly path: string; readonly message: Uint8Array }
+  /** Watches the keys from 0 to `keys` until each has had an event. `watchers` must divide `keys`. */
+  | { readonly kind: 'replays'; readonly keys: number; readonly watchers: number }
+  | { readonly kind: 'handshakes' }
 
 interface Rate {
   readonly callsPerSecond: number

@@ -1,5 +1,5 @@
 import { type Calls, messageAt, pathOf } from './calls.js'
-import { FrameConnection, type FrameListener } from './frame-connection.js'
+import { type CallAccess, FrameConnection, type FrameListener } from './frame-connection.js'
 import type { LoadResult, Part } from './job.js'
 import { Latencies } from './latencies.js'
 
@@ -7,14 +7,13 @@ const tickMs = 1
 const maxInFlight = 100_000
 const lastAnswerTimeoutMs = 60_000
 
-export interface OpenLoopOptions extends Part {
+export interface OpenLoopOptions extends Part, CallAccess {
   readonly port: number
   readonly calls: Calls
   readonly connections: number
   readonly callsPerSecond: number
   /** Requests sent during the warm-up are not counted. */
   readonly warmUpMs: number
-  readonly token?: string
 }
 
 /**
@@ -81,7 +80,7 @@ class OpenLoop {
 
   /** Opens a connection and returns a function that sends one request on it. */
   async #open(): Promise<() => void> {
-    const { port, calls, index, of, token } = this.#options
+    const { port, calls, index, of } = this.#options
     const path = pathOf(calls)
     const startedAt = new Map<number, number>()
     const listener: FrameListener = {
@@ -94,8 +93,7 @@ class OpenLoop {
         if (this.#inFlight === 0) this.#whenAllAnswered()
       },
     }
-    const access = token === undefined ? {} : { token }
-    const connection = await FrameConnection.open(port, listener, access)
+    const connection = await FrameConnection.open(port, listener, this.#options)
     this.#connections.push(connection)
     return () => {
       if (this.#inFlight >= maxInFlight)

@@ -1,5 +1,6 @@
 import { closedLoop } from './closed-loop.js'
 import { fill } from './fill.js'
+import { flood } from './flood.js'
 import type { LoadJob, LoadResult } from './job.js'
 import { keepAlives } from './keep-alives.js'
 import { openLoop } from './open-loop.js'
@@ -36,6 +37,8 @@ function run(port: number, job: LoadJob): Promise<LoadResult> {
       return fill({ ...job, port })
     case 'open loop':
       return openLoop({ ...job, port }, stopped)
+    case 'flood':
+      return flood({ ...job, port }, stopped)
     case 'fan out':
       return watchFanOut({ ...job, port })
     case 'keep alive':

@@ -40,7 +40,7 @@ const range = {
   message: rangeMessage(false),
 }
 const root = { name: 'root', password: 'roots' }
-const ann = { name: 'ann', password: 'anns' }
+export const ann = { name: 'ann', password: 'anns' }
 const putsPerSecond = 500
 const logInsPerSecond = 100
 /** At the default cost of 10, 100 logins per second need more CPUs than a typical machine has. */
@@ -161,7 +161,7 @@ export const accessSteps: readonly Step<AccessBench>[] = [
   ...watchSteps,
 ]
 
-async function onServer<Result>(
+export async function onServer<Result>(
   subject: BenchSubject,
   { tls = false, flags = [] }: { readonly tls?: boolean; readonly flags?: readonly string[] },
   measure: (server: RunningServer) => Promise<Result>,
@@ -177,7 +177,7 @@ async function onServer<Result>(
 }
 
 /** Enables authentication and returns the token of a user who can write every key. */
-async function turnOnAuth({ endpoint }: RunningServer): Promise<string> {
+export async function turnOnAuth({ endpoint }: RunningServer): Promise<string> {
   const client = new RawClient(endpoint)
   try {
     for (const user of [root, ann]) {
