@@ -2,7 +2,7 @@ import { fromByteString } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
 import { hasCode } from '../../base/errors.js'
 import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
-import { type EventBatch, memoryBytesOf } from './event-batch.js'
+import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
 import { type Step, UnsyncedQueue } from './unsynced-queue.js'
 import { compactedResponse } from './watch-stream.js'
@@ -193,7 +193,7 @@ export class UnsyncedWatchers {
         return visits
       }
       let batch = chunk.batchFor(watcher)
-      if (batch instanceof Promise) batch = await batch
+      if (batch !== undefined && !(batch instanceof EventBatch)) batch = await batch
       if (batch === undefined) budget.spend(0)
       if (watcher.state === 'unsynced') this.#sendTo(step, watcher, batch, chunk.lastRevision)
       if (backlog.stream.paused) return visits
