@@ -102,6 +102,26 @@ const status: CommandDefinition = {
   flags: [flag('--json', 'Print the status as JSON'), ...clientFlags],
 }
 
+const top: CommandDefinition = {
+  name: 'top',
+  load: async () => (await import('./top-command.js')).runTop,
+  summary: 'Show the largest prefixes and the busiest clients',
+  details:
+    'Covers the whole cluster, and its clients over the last minute. Refreshes in a terminal until ' +
+    'interrupted, and otherwise prints once. Authentication requires the root role.',
+  operands: [['[prefix]', 'Show only keys and activity under this prefix, such as /registry/']],
+  flags: [
+    flag(
+      '--sort <column>',
+      'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes or watches ' +
+        '(default: bytes with history, and time)',
+    ),
+    flag('--limit <number>', 'Maximum number of prefixes and of clients (default: 20)'),
+    flag('--json', 'Print once, as JSON'),
+    ...clientFlags,
+  ],
+}
+
 /** `command.ts` loads its handler, which parses the member's command line and so imports this file. */
 const healthcheck: CommandDefinition = {
   name: 'healthcheck',
@@ -133,6 +153,7 @@ export const subcommands: readonly CommandDefinition[] = [
   ...historyCommands,
   ...transferCommands,
   status,
+  top,
   healthcheck,
   snapshot,
   topic,

@@ -1,10 +1,12 @@
-import type { MemberStatuses } from '../api/grpc/index.js'
+import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import { type CancelSignal, withLinkedSource } from '../base/cancel-signal.js'
 import { type Clock, pause } from '../base/clock.js'
 import { MetastoreError } from '../base/errors.js'
 import type { PeerReceiver, Transport } from '../consensus/driver/index.js'
 import type { HashOptions } from '../store/index.js'
 import {
+  type GetClientActivityRequest,
+  GetClientActivityResponse,
   HashKVResponse,
   type Introduction,
   MemberStatus,
@@ -45,6 +47,8 @@ export interface MemberHistory {
   comparableHash(revision: number, options: HashOptions): Promise<HashKVResponse>
 }
 
+type OwnReports = Pick<MemberStatuses & MemberActivities, 'own' | 'activity'>
+
 interface AskedPeer {
   readonly id: bigint
   readonly peerUrls: readonly string[]
@@ -72,7 +76,7 @@ export interface BootstrapConflict {
 export class BootstrapCheck implements PeerReceiver {
   readonly #options: BootstrapCheckOptions
   #history: MemberHistory | undefined
-  #statuses: Pick<MemberStatuses, 'own'> | undefined
+  #statuses: OwnReports | undefined
 
   /** Starts serving peer requests. */
   constructor(options: BootstrapCheckOptions) {
@@ -83,7 +87,7 @@ export class BootstrapCheck implements PeerReceiver {
   /**
    * Called once the store is open. If the member started with data, peer requests wait until then.
    */
-  serveFrom(history: MemberHistory, statuses?: Pick<MemberStatuses, 'own'>): void {
+  serveFrom(history: MemberHistory, statuses?: OwnReports): void {
     this.#history = history
     this.#statuses = statuses
   }
@@ -146,6 +150,17 @@ export class BootstrapCheck implements PeerReceiver {
     return MemberStatus.decode(response)
   }
 
+  /** Fetches the activity of another member's clients. */
+  async activityOf(
+    id: bigint,
+    clientActivity: GetClientActivityRequest,
+    signal: CancelSignal,
+  ): Promise<GetClientActivityResponse> {
+    const request = ProcessRequest.encode(ProcessRequest.create({ clientActivity }))
+    const { transport } = this.#options
+    return GetClientActivityResponse.decode(await transport.sendRequest(id, request, signal))
+  }
+
   /** Reads another member's wall clock. */
   async dateOf(id: bigint, signal: CancelSignal): Promise<number> {
     const request = ProcessRequest.create({ wallClock: {} })
@@ -160,7 +175,8 @@ export class BootstrapCheck implements PeerReceiver {
   }
 
   async handleRequest(from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const { takenPart, hashKv, hashAnew, memberStatus, wallClock } = ProcessRequest.decode(request)
+    const { takenPart, hashKv, hashAnew, memberStatus, wallClock, clientActivity } =
+      ProcessRequest.decode(request)
     const { admission, hasData, clock } = this.#options
     if (wallClock !== undefined) {
       return WallClockResponse.encode({ timeMs: Math.floor(this.#options.dateMs()) })
@@ -173,6 +189,11 @@ export class BootstrapCheck implements PeerReceiver {
     }
     if (memberStatus !== undefined && this.#statuses !== undefined) {
       return MemberStatus.encode(this.#statuses.own())
+    }
+    if (clientActivity !== undefined) {
+      // A member that is still starting has no clients.
+      const report = this.#statuses?.activity.report(clientActivity)
+      return GetClientActivityResponse.encode(report ?? GetClientActivityResponse.create())
     }
     if (takenPart === undefined) throw new MetastoreError('unimplemented')
     if (takenPart.introduction !== undefined) {

@@ -2,7 +2,10 @@ import { alarmText } from '../api/grpc/index.js'
 import { toHexId } from '../base/ids.js'
 import type { LogFields, Logger } from '../base/logger.js'
 import type { MemberInfo } from '../store/index.js'
-import type { AlarmMember } from '../wire/index.js'
+import { type AlarmMember, AlarmType } from '../wire/index.js'
+
+/** The `hint` field of the log lines about a lack of space. */
+export const spaceHint = 'run "metastore top" to see which prefixes take the space'
 
 /** Logs alarm and membership changes. */
 export class ClusterLog {
@@ -14,7 +17,8 @@ export class ClusterLog {
   }
 
   alarms(alarms: readonly AlarmMember[], forbidWrites: boolean): void {
-    const fields = { alarms: alarms.map(alarmText) }
+    const lacksSpace = alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE)
+    const fields = { alarms: alarms.map(alarmText), ...(lacksSpace && { hint: spaceHint }) }
     if (alarms.length === 0) this.#logger.info('all alarms cleared')
     else if (forbidWrites) this.#logger.warn('alarms are active; writes are rejected', fields)
     else this.#logger.warn('corrupt members are stopped; writes are still accepted', fields)

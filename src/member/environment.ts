@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { AuditLog, MemberStatuses } from '../api/grpc/index.js'
+import type { AuditLog, MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Clock } from '../base/clock.js'
 import type { FileSystem } from '../base/file-system.js'
@@ -181,7 +181,7 @@ export interface PeerConnections
 export interface ClientListenerOptions extends ListenerOptions {
   readonly store: ReplicatedStore
   readonly topics: Topics
-  readonly statuses: MemberStatuses
+  readonly statuses: MemberStatuses & MemberActivities
   readonly audit?: AuditLog | undefined
 }
 

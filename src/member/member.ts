@@ -1,6 +1,7 @@
 import { auditedStore, clusterStatus } from '../api/grpc/index.js'
 import type { ReplicatedStore } from '../store/index.js'
 import type { Topics } from '../topics/controller/index.js'
+import { spaceHint } from './cluster-log.js'
 import { ClusterWait } from './cluster-wait.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import { CorruptionCheck } from './corruption-check.js'
@@ -161,7 +162,7 @@ async function serveClients(data: OpenedData): Promise<{ host: ClientListener; t
   }
   const { quotaBytes, quotaUsedBytes } = store.storageStatus()
   if (quotaBytes > 0 && quotaUsedBytes >= quotaBytes) {
-    const fields = { quotaBytes, quotaUsedBytes }
+    const fields = { quotaBytes, quotaUsedBytes, hint: spaceHint }
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
   return { host, topics }

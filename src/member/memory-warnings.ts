@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.js'
 import type { MemoryStatus, MemoryWarning } from '../store/index.js'
+import { spaceHint } from './cluster-log.js'
 
 const remedy =
   'compact the history (set --auto-compaction-retention), delete keys and compact, or give this member more memory'
@@ -13,5 +14,11 @@ const messages: Readonly<Record<MemoryWarning, string>> = {
 
 export function logMemoryWarning(logger: Logger, kind: MemoryWarning, status: MemoryStatus): void {
   const { usedBytes, historyBytes, budgetBytes, availableBytes } = status
-  logger.warn(messages[kind], { usedBytes, historyBytes, budgetBytes, availableBytes })
+  logger.warn(messages[kind], {
+    usedBytes,
+    historyBytes,
+    budgetBytes,
+    availableBytes,
+    hint: spaceHint,
+  })
 }

@@ -1,3 +1,4 @@
+import { ActivityLog } from '../api/grpc/index.js'
 import { WorkCounts } from '../api/http/index.js'
 import { toHexId } from '../base/ids.js'
 import type { Logger } from '../base/logger.js'
@@ -77,7 +78,10 @@ export async function openData(given: Startup, discardsData: boolean): Promise<O
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()
   const backups = configuration.backups && work
+  const activity = new ActivityLog(clock)
+  cleanup.defer(async () => activity.close())
   const statuses = new ProcessStatuses({
+    activity,
     store,
     tls,
     backups,

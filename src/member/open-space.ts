@@ -1,4 +1,5 @@
 import { DiskGuard, type SpaceGuard, unguarded } from '../base/disk-guard.js'
+import { spaceHint as hint } from './cluster-log.js'
 import type { Startup } from './startup.js'
 
 const mebibyte = 1024 * 1024
@@ -50,7 +51,7 @@ function openGuard({ environment }: Startup, directory: string): Promise<DiskGua
     clock,
     onChange: (rejected) => {
       if (rejected === 'nothing') logger.info('disk has space again; writes resume', { directory })
-      else logger.warn('disk is almost full; rejecting new data', { directory, rejected })
+      else logger.warn('disk is almost full; rejecting new data', { directory, rejected, hint })
     },
   })
 }

@@ -1,5 +1,5 @@
 import type { ConnectionOptions } from 'node:tls'
-import type { MemberStatuses } from '../api/grpc/index.js'
+import type { MemberActivities, MemberStatuses } from '../api/grpc/index.js'
 import type { Logger } from '../base/logger.js'
 import { randomPositiveId } from '../base/random.js'
 import type { Transport } from '../consensus/driver/index.js'
@@ -161,7 +161,7 @@ export class PeerHost {
    */
   serveFrom(
     history: ReplicatedStore,
-    statuses: MemberStatuses,
+    statuses: MemberStatuses & MemberActivities,
     folder: IdentitiesFolder | undefined,
   ): void {
     this.#members.history = history

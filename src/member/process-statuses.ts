@@ -1,8 +1,19 @@
-import { type MemberStatuses, statusOf } from '../api/grpc/index.js'
+import {
+  type ActivityLog,
+  type MemberActivities,
+  type MemberStatuses,
+  statusOf,
+} from '../api/grpc/index.js'
 import type { CancelSignal } from '../base/cancel-signal.js'
 import { etcdApiVersion, etcdStorageVersion } from '../base/version.js'
 import type { ReplicatedStore } from '../store/index.js'
-import { type BackupStatus, CertificateStatus, MemberStatus } from '../wire/index.js'
+import {
+  type BackupStatus,
+  CertificateStatus,
+  type GetClientActivityRequest,
+  type GetClientActivityResponse,
+  MemberStatus,
+} from '../wire/index.js'
 import type { BootstrapCheck } from './bootstrap-check.js'
 import type { MemberTls } from './environment.js'
 import type { BackupCounts } from './scheduled-backups.js'
@@ -13,20 +24,23 @@ export interface ProcessStatusesOptions {
   readonly store: ReplicatedStore
   readonly tls: MemberTls
   readonly dateMs: () => number
-  readonly peers: Pick<BootstrapCheck, 'statusOf'>
+  readonly peers: Pick<BootstrapCheck, 'statusOf' | 'activityOf'>
+  readonly activity: ActivityLog
   /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupCounts | undefined
 }
 
 /**
- * Reports the status of this member, its certificates and its backups, and fetches the status of
- * peers.
+ * Reports the status of this member, its certificates, its backups and its clients' activity, and
+ * fetches those of peers.
  */
-export class ProcessStatuses implements MemberStatuses {
+export class ProcessStatuses implements MemberStatuses, MemberActivities {
+  readonly activity: ActivityLog
   readonly #options: ProcessStatusesOptions
 
   constructor(options: ProcessStatusesOptions) {
     this.#options = options
+    this.activity = options.activity
   }
 
   own(): MemberStatus {
@@ -47,6 +61,14 @@ export class ProcessStatuses implements MemberStatuses {
 
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus> {
     return this.#options.peers.statusOf(memberId, signal)
+  }
+
+  askActivity(
+    memberId: bigint,
+    request: GetClientActivityRequest,
+    signal: CancelSignal,
+  ): Promise<GetClientActivityResponse> {
+    return this.#options.peers.activityOf(memberId, request, signal)
   }
 }
 

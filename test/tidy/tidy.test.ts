@@ -34,7 +34,15 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   'topics/backup': ['topics/controller', 'store/backup', 'store/mvcc', 'wire'],
-  'api/grpc': ['topics/controller', 'store', 'client/concurrency', 'net/rpc', 'wire'],
+  'api/activity': ['wire'],
+  'api/grpc': [
+    'api/activity',
+    'topics/controller',
+    'store',
+    'client/concurrency',
+    'net/rpc',
+    'wire',
+  ],
   'api/http': ['api/grpc', 'topics/controller', 'store', 'net/rpc', 'net/http2', 'wire'],
   'member/migrations': [
     'store/mvcc',

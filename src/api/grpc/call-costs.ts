@@ -30,7 +30,7 @@ export function callCosts(options: CallCostsOptions): Interceptor {
   const logger = options.logger.with({ caller: 'api/grpc/call-costs.ts' })
   return ({ path, kind }) => {
     if (kind !== 'unary') return undefined
-    const mayBeSlow = !/^\/(?:v3(?:lock|election)pb|metastore\.v1\.Topics)\b/.test(path)
+    const mayBeSlow = !blocksByDesign(path)
     if (!mayBeSlow && tracing === undefined) return undefined
     const warnings = new RateLimitedLogger(logger, clock)
     return {
@@ -55,6 +55,11 @@ export function callCosts(options: CallCostsOptions): Interceptor {
       },
     }
   }
+}
+
+/** Whether the method's duration says nothing about its cost. */
+export function blocksByDesign(path: string): boolean {
+  return /^\/(?:v3(?:lock|election)pb|metastore\.v1\.Topics)\b/.test(path)
 }
 
 function stagesOf(timing: RequestTiming, endedMs: number): Stage[] {
@@ -89,6 +94,7 @@ function fieldsOf({ path, context, status, startedMs, endedMs, stages, keys }: C
     keys,
     requestBytes: context.receivedBytes,
     responseBytes: context.sentBytes,
+    hint: 'run "metastore top" to see which clients cause the load',
   }
 }
 

@@ -1,9 +1,11 @@
 import type { HostOptions } from '../../net/rpc/host.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { Topics } from '../../topics/controller/index.js'
+import { clientAccounting } from './activity.js'
 import { adminRoutes, type MemberStatuses } from './admin.js'
 import { authRoutes } from './auth.js'
 import { clusterRoutes } from './cluster.js'
+import { activityRoute, type MemberActivities } from './cluster-activity.js'
 import { healthRoutes } from './health.js'
 import { historyRoutes } from './history.js'
 import { type MemberInterceptorsOptions, memberInterceptors } from './interceptors.js'
@@ -17,11 +19,13 @@ import { type RequestLimitOptions, withRequestLimits } from './request-limits.js
 import { topicsRoutes } from './topics.js'
 import { watchRoutes } from './watch.js'
 
+export { ActivityLog } from '../activity/index.js'
 export { clusterStatus, type MemberStatuses } from './admin.js'
 export { withAudit } from './audit-calls.js'
 export { AuditLog } from './audit-log.js'
 export { auditedStore } from './audit-store.js'
 export { callCosts } from './call-costs.js'
+export type { MemberActivities } from './cluster-activity.js'
 export { errorMapping, statusNumbers } from './error-mapping.js'
 export { TopicsService } from './generated/services.js'
 export { lacksLeader } from './interceptors.js'
@@ -30,8 +34,8 @@ export { loadTracing } from './tracing.js'
 
 export interface MemberServicesOptions extends MemberInterceptorsOptions, RequestLimitOptions {
   readonly versions: Versions
-  /** Required for Admin.GetClusterStatus. */
-  readonly statuses?: MemberStatuses | undefined
+  /** Required for Admin.GetClusterStatus and GetClientActivity. */
+  readonly statuses?: (MemberStatuses & MemberActivities) | undefined
   /** If undefined, the Topics service is not served. */
   readonly topics?: Topics | undefined
 }
@@ -41,11 +45,13 @@ export function memberServices(
   options: MemberServicesOptions,
 ): Pick<HostOptions, 'routes' | 'interceptors'> {
   const routes = withRequestLimits(memberRoutes(options), options)
-  return { routes, interceptors: memberInterceptors(options) }
+  const { statuses, clock } = options
+  const accounting = statuses === undefined ? [] : [clientAccounting(statuses.activity, clock)]
+  return { routes, interceptors: [...memberInterceptors(options), ...accounting] }
 }
 
 function memberRoutes(options: MemberServicesOptions): Route[] {
-  const { store, versions, clock, topics } = options
+  const { store, versions, clock, topics, statuses } = options
   const routes = [
     ...kvRoutes(store),
     ...keysRoutes(store),
@@ -58,6 +64,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
     ...authRoutes(store),
     ...healthRoutes(store, clock),
     ...adminRoutes(options),
+    ...(statuses === undefined ? [] : [activityRoute(store, clock, statuses)]),
     ...(topics === undefined ? [] : topicsRoutes(topics)),
   ]
   return [...routes, ...reflectionRoutes(serviceNames(routes))]

@@ -19,7 +19,8 @@ export function withOrigin(caller: Caller, sender: Sender): Caller {
   return { ...caller, certificateName, address, reason }
 }
 
-function connectionCaller(peer: Peer): Caller {
+/** Returns the anonymous caller with the connection's certificate name and IP address. */
+export function connectionCaller(peer: Peer): Caller {
   const known = connectionCallers.get(peer)
   if (known !== undefined) return known
   const name = peer.certificate?.subject?.CN

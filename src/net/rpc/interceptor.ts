@@ -30,7 +30,18 @@ export interface MethodInterceptor {
    * Runs when a unary call that reached {@link onCall} completes, with the response if there is
    * one. Cheaper than a per-call listener. Must not throw.
    */
-  onEnd?(context: CallContext, status: CallStatus, response: unknown): void
+  onEnd?(context: CallContext, status: CallStatus, response: unknown, request: unknown): void
+  /**
+   * Runs before the handler of a stream that all interceptors have admitted. At most one
+   * interceptor of a method may have it.
+   */
+  observeStream?(context: CallContext): StreamObserver
+}
+
+/** Sees each message of one stream, with its size. Must not throw. */
+export interface StreamObserver {
+  received(request: unknown, bytes: number): void
+  sent(response: unknown, bytes: number): void
 }
 
 /** Per-method state in addition to the handler. */

@@ -16,7 +16,7 @@ import {
   statusCodes,
 } from './call-context.js'
 import type { CallCounts } from './call-counts.js'
-import type { Intercepted, MethodInterceptor } from './interceptor.js'
+import type { Intercepted, MethodInterceptor, StreamObserver } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
 import type { RequestLimits } from './request-limits.js'
 
@@ -224,6 +224,7 @@ const success: CallStatus = { code: statusCodes.ok, message: '' }
 export class UnaryCall extends ServerCall {
   readonly #route: UnaryRoute & Intercepted
   #handlerStarted = false
+  #request: unknown
 
   constructor(transport: CallTransport, registry: CallRegistry, route: UnaryRoute & Intercepted) {
     super(transport, registry, route.counts)
@@ -264,6 +265,7 @@ export class UnaryCall extends ServerCall {
   /** `waitedFor` is the index of the interceptor whose `onCall` has just resolved. */
   #runHandler(request: unknown, waitedFor = -1): void {
     this.#handlerStarted = true
+    this.#request = request
     try {
       if (waitedFor >= 0 && this.aborted) throw this.reason
       const { interceptors, unary } = this.#route
@@ -329,7 +331,11 @@ export class UnaryCall extends ServerCall {
     this.sendStatus(status)
     this.registry.remove(this)
     if (!this.#handlerStarted) return
-    for (const interceptor of this.#route.interceptors) interceptor.onEnd?.(this, status, response)
+    for (const interceptor of this.#route.interceptors) {
+      interceptor.onEnd?.(this, status, response, this.#request)
+    }
+    // The call lives until its response is sent, which a stalled client can delay.
+    this.#request = undefined
   }
 }
 
@@ -344,6 +350,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   readonly #requests: RequestStream<unknown>
   #unsentBytes = 0
   #needsDrain = false
+  #observer: StreamObserver | undefined
   #drainListener: () => void = () => {}
 
   constructor(transport: CallTransport, registry: CallRegistry, route: StreamRoute & Intercepted) {
@@ -378,6 +385,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
       this.#fail(thrown)
       return
     }
+    this.#observer?.received(request, bytes.length)
     this.#requests.push(request)
   }
 
@@ -389,6 +397,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
     if (this.statusSent || this.aborted) return true
     const bytes = this.#encode(response)
     if (bytes === undefined) return true
+    this.#observer?.sent(response, bytes.length)
     // Keep this a separate statement: `onSent` may run synchronously and change `#unsentBytes`.
     const unsentBytes = this.transport.sendMessage(bytes)
     this.sent(unsentBytes)
@@ -422,6 +431,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
         await waiting
         if (this.aborted) throw this.reason
       }
+      for (const each of interceptors) this.#observer ??= each.observeStream?.(this)
       await stream(this.#requests, this, this)
       this.sendStatus(this.aborted ? this.registry.errorToStatus(this.reason) : success)
     } catch (thrown) {

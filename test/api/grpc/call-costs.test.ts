@@ -86,7 +86,12 @@ describe('slow request logging', () => {
     await client.call(KvService.txn, TxnRequest.create({ success }))
     await client.call(KvService.range, RangeRequest.create(ab))
     await client.call(KvService.deleteRange, DeleteRangeRequest.create(ab))
-    const common = { durationMs: expect.any(Number), code: 0, client: expect.any(String) }
+    const common = {
+      durationMs: expect.any(Number),
+      code: 0,
+      client: expect.any(String),
+      hint: expect.stringContaining('metastore top'),
+    }
     const write = { logMs: expect.any(Number), applyMs: expect.any(Number) }
     const read = { leaderMs: expect.any(Number), readMs: expect.any(Number) }
     expect(lines.map(({ fields }) => fields)).toMatchObject([
