@@ -1,11 +1,12 @@
 import { EventEmitter } from 'node:events'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { runCommand } from '../../src/cli/command.js'
 import { connect } from '../../src/client/index.js'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { serveStore } from '../api/grpc/served-store.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { testHost } from '../support/hosts.js'
+import { waitFor } from '../support/wait-for.js'
 
 /** On a terminal, interrupts the command after its first screen. */
 async function run(endpoint: string | undefined, words: string, isTTY = false) {
@@ -45,15 +46,13 @@ test('top covers the gRPC and JSON clients of all members, and names a missing o
   expect(all.clients[0]).toMatchObject({ kind: 'connection', watches: 0 })
   expect(all.clients[0].prefixes[0]).toMatchObject({ prefix: 'jobs/large/', requests: 10 })
   expect(all.clients[0].timeMs).toBeGreaterThan(0)
-  await vi.waitFor(async () => {
-    const [watcher] = (await top('top jobs/ --sort watches')).clients
-    expect(watcher.prefixes).toMatchObject([{ prefix: 'jobs/', watches: 1 }])
-    expect(watcher.sentBytes).toBeGreaterThan(10_000)
-  })
+  const watcher = async () => (await top('top jobs/ --sort watches')).clients[0]
+  await waitFor('the events', async () => (await watcher()).sentBytes > 10_000)
+  expect((await watcher()).prefixes).toMatchObject([{ prefix: 'jobs/', watches: 1 }])
   expect((await top('top config/')).total).toMatchObject({ keys: 1, requests: 1, watches: 0 })
   expect(events.ok).toBe(true)
   watching.abort()
-  await vi.waitFor(async () => expect((await top()).total.watches).toBe(0))
+  await waitFor('the watch to close', async () => (await top()).total.watches === 0)
 
   const name = cluster.members[2]?.name ?? ''
   await cluster.kill(name)

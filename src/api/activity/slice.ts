@@ -45,7 +45,7 @@ export class Folder {
   constructor(readonly prefix: ByteString) {}
 }
 
-export class ClientEntry {
+class ClientEntry {
   readonly root = new Folder('')
   readonly folders = [this.root]
 
