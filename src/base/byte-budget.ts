@@ -1,49 +1,28 @@
 import { MetastoreError } from './errors.js'
 
-/** Limits the combined memory use of many consumers. */
-export class ByteBudget {
+/** Counts the memory of a read, which learns its size as it goes. */
+export interface ByteShare {
+  /** Call before allocating. @throws MetastoreError `too-many-requests` if there is no room */
+  take(bytes: number): void
+  /** Set after a failed {@link take} if it helps to know how much more the read would have taken. */
+  readonly expect?: ((bytes: number) => void) | undefined
+}
+
+/** A share with a fixed limit. */
+export class ByteLimit implements ByteShare {
   readonly #limitBytes: number
-  #usedBytes = 0
+  #sizeBytes = 0
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes
-  }
-
-  get usedBytes(): number {
-    return this.#usedBytes
-  }
-
-  /** Creates an empty share. The owner must release it, even on error. */
-  share(): ByteShare {
-    return new ByteShare((bytes) => {
-      this.#usedBytes += bytes
-      return this.#usedBytes <= this.#limitBytes
-    })
-  }
-}
-
-/** The bytes that one consumer has reserved from a {@link ByteBudget}. */
-export class ByteShare {
-  readonly #draw: (bytes: number) => boolean
-  #sizeBytes = 0
-
-  constructor(draw: (bytes: number) => boolean) {
-    this.#draw = draw
   }
 
   get sizeBytes(): number {
     return this.#sizeBytes
   }
 
-  /** @throws MetastoreError `too-many-requests` if the budget is exhausted */
   take(bytes: number): void {
     this.#sizeBytes += bytes
-    if (!this.#draw(bytes)) throw new MetastoreError('too-many-requests')
-  }
-
-  /** Returns all bytes to the budget. Idempotent. */
-  release(): void {
-    this.#draw(-this.#sizeBytes)
-    this.#sizeBytes = 0
+    if (this.#sizeBytes > this.#limitBytes) throw new MetastoreError('too-many-requests')
   }
 }

@@ -17,6 +17,8 @@ const pauseMs = 500
 const slowStallMs = 30_000
 /** An admitted stream skips the queue for this long, so that it is not held to one response. */
 const turnMs = 1_000
+/** Approximate memory of a call that stays open for its unsent responses. */
+const callBytes = 2048
 
 export interface ResponseMemoryLimits {
   readonly capacity: number
@@ -32,6 +34,8 @@ export class ResponseMemory {
   readonly maxResponseBytes: number
   readonly small: ResponsePool
   readonly large: ResponsePool
+  #unsentBytes = 0
+  #largest: Backlog | undefined
 
   constructor(clock: Clock, { capacity, maxResponseBytes }: ResponseMemoryLimits) {
     this.clock = clock
@@ -60,6 +64,24 @@ export class ResponseMemory {
   rejectWaiting(error: unknown): void {
     this.small.rejectWaiting(error)
     this.large.rejectWaiting(error)
+  }
+
+  /**
+   * Records that a backlog has changed by `bytes`. Some responses cannot wait, such as those of
+   * writes. If they overdraw the budget by half, apart from the largest, the slowest readers are reset.
+   */
+  countUnsent(backlog: Backlog, bytes: number): void {
+    this.#unsentBytes += bytes
+    if (bytes < 0) return
+    if (backlog.bytes >= (this.#largest?.bytes ?? 0)) this.#largest = backlog
+    const capacity = this.small.capacity + this.large.capacity
+    const exceeds = (limit: number) => this.#unsentBytes - (this.#largest?.bytes ?? 0) > limit
+    if (!exceeds(1.5 * capacity)) return
+    const backlogs = [...this.small.backlogs, ...this.large.backlogs]
+    const ranked = backlogs.map((each) => ({ each, overdueMs: each.overdueMs }))
+    for (const { each } of ranked.sort((left, right) => right.overdueMs - left.overdueMs)) {
+      if (exceeds(1.25 * capacity)) each.discard()
+    }
   }
 }
 
@@ -98,7 +120,7 @@ export class Reservation {
    * Replaces the reservation. It holds nothing while it waits, which rules out deadlock. Returns a
    * promise only if it has to wait, or fails: with the signal's error or `too-many-requests`.
    */
-  reserve(bytes: number, signal = this.#claimant.signal): Promise<void> | undefined {
+  reserve(bytes: number): Promise<void> | undefined {
     const memory = this.#memory
     this.release()
     if (bytes > memory.maxResponseBytes) return Promise.reject(tooLargeError(memory))
@@ -109,7 +131,7 @@ export class Reservation {
       this.resize(bytes)
       return undefined
     }
-    return pool.wait(bytes, { client: this.#client, signal }).then(() => {
+    return pool.wait(bytes, this.#claimant).then(() => {
       this.#bytes = bytes
       this.#turnEndsMs = memory.clock.nowMs() + turnMs
     })
@@ -146,14 +168,15 @@ export class UnsentResponses implements Backlog {
   readonly client: ClientId
   readonly #memory: ResponseMemory
   readonly #reset: () => void
-  #pool: ResponsePool | undefined
+  readonly #pool: ResponsePool
   #bytes = 0
   #progressMs = 0
   #bytesSinceProgress = 0
   #patienceMs = stallMs
 
-  /** `reset` must drop the call's responses. */
-  constructor(memory: ResponseMemory, client: ClientId, reset: () => void) {
+  /** `totalBytes` is the size of the response, or Infinity for a stream. `reset` must drop it. */
+  constructor(memory: ResponseMemory, client: ClientId, totalBytes: number, reset: () => void) {
+    this.#pool = memory.poolFor(totalBytes)
     this.#memory = memory
     this.client = client
     this.#reset = reset
@@ -168,22 +191,17 @@ export class UnsentResponses implements Backlog {
   }
 
   /** Records how many bytes are unsent now. */
-  set(bytes: number): void {
+  set(unsentBytes: number): void {
+    const bytes = unsentBytes > 0 ? unsentBytes + callBytes : 0
     const before = this.#bytes
     if (bytes === before) return
     this.#bytes = bytes
     if (before === 0) this.#progressMs = this.#memory.clock.nowMs()
     else if (bytes < before) this.#onSent(before - bytes)
-    const from = this.#pool
-    // The rest of a large response must not crowd out small ones.
-    const to = from === this.#memory.large ? from : this.#memory.poolFor(bytes)
-    this.#pool = bytes === 0 ? undefined : to
-    if (from !== this.#pool) {
-      from?.backlogs.delete(this)
-      this.#pool?.backlogs.add(this)
-    }
-    if (from !== to) from?.charge(this.client, -before)
-    to.charge(this.client, from === to ? bytes - before : bytes)
+    if (before === 0) this.#pool.backlogs.add(this)
+    else if (bytes === 0) this.#pool.backlogs.delete(this)
+    this.#pool.charge(this.client, bytes - before)
+    this.#memory.countUnsent(this, bytes - before)
   }
 
   discard(): void {

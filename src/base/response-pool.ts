@@ -6,7 +6,7 @@ import { type ClientId, FairQueue, programClient, type Ticket } from './fair-que
 
 const stallCheckMs = 250
 /** A client may be about to read its own streams, and harms nobody else meanwhile. */
-const ownStallMs = 30_000
+const ownStallMs = 10_000
 
 /** Responses that a client has not read yet. */
 export interface Backlog {
@@ -175,7 +175,7 @@ export class ResponsePool {
       this.#queue.shift()
       firstWaiter(next.item)?.admit()
     }
-    if (this.#waitingCount > 0 || this.#used > this.capacity) {
+    if (this.#waitingCount > 0) {
       this.#stallCheck ??= this.#clock.schedule(stallCheckMs, () => this.#resetStalled())
     } else if (this.#stallCheck !== undefined) {
       this.#stallCheck.cancel()

@@ -55,11 +55,6 @@ export interface StoreLimits {
   readonly quotaBytes?: number
   /** Whether a quota alarm clears automatically when space is freed. Defaults to true. */
   readonly quotaAlarmClears?: boolean
-  /**
-   * Memory limit for all concurrent ranges; beyond it they fail with `too-many-requests`. Defaults
-   * to 256 MiB.
-   */
-  readonly maxReadBytes?: number
   /** Cache size for recently used keys and values. 0 disables the cache. Defaults to 64 MiB. */
   readonly rowCacheBytes?: number
   /** Number of keys that a request processes before yielding. Defaults to 1,024. */
@@ -266,7 +261,7 @@ function connect(
     publisher,
     memoryGuard,
     maxTxnOperations: limits.maxTxnOperations,
-    reads: new ReadBudget(clock, nextTurn, limits.maxReadBytes),
+    reads: new ReadBudget(context.budget.responses, nextTurn),
   })
 }
 

@@ -140,15 +140,22 @@ export class ReplicatedStore implements Store {
     checkRange(request)
     this.operations.ranges++
     if (!request.serializable) await this.#parts.node.readIndex(options)
-    const { reads, state, clock } = this.#parts
+    const { reads, clock } = this.#parts
     if (options?.timing !== undefined) options.timing.readableMs = clock.nowMs()
     const isPoint = request.rangeEnd.length === 0
-    const turn = isPoint ? undefined : reads.turn()
+    const turn = isPoint ? undefined : reads.turn(options)
     if (turn !== undefined) await turn
+    const response = reads.run((share) => this.#readRange(request, share, options), options)
+    return isPromise(response) ? await response : response
+  }
+
+  #readRange(request: RangeRequest, share: ByteShare, options: CallOptions | undefined) {
+    const { state } = this.#parts
     const { revision } = state
-    const view = state.readsOf(options?.caller)
-    const result = isPoint ? view.range(request) : reads.run((share) => view.range(request, share))
-    return this.#rangeResponse(isPromise(result) ? await result : result, revision)
+    const result = state.readsOf(options?.caller).range(request, share)
+    return isPromise(result)
+      ? result.then((read) => this.#rangeResponse(read, revision))
+      : this.#rangeResponse(result, revision)
   }
 
   #rangeResponse(result: RangeResult, revision: number): RangeResponse {
@@ -433,7 +440,7 @@ export class ReplicatedStore implements Store {
     const { state, reads, headers, clock } = this.#parts
     if (options?.timing !== undefined) options.timing.readableMs = clock.nowMs()
     const read = (share: ByteShare) => state.readsOf(options?.caller).readTxn(txn, share)
-    const response = await reads.run(read)
+    const response = await reads.run(read, options)
     this.operations.transactionDone(response)
     return headers.complete(response)
   }

@@ -272,11 +272,11 @@ export interface MembersOptions extends CallOptions {
 export interface Store {
   range(request: Partial<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
-   * Streams a range in chunks of about 1 MiB, all at the same revision. The last chunk carries the
-   * header, `more` and `count`. Chunks are read on demand, and the revision is pinned until
-   * iteration ends. A range that is not in key order is fully buffered in memory. The first
-   * iteration throws the errors of {@link range}, `unimplemented` for revision filters, and
-   * `too-many-requests` if too many streams are open.
+   * Streams a range in chunks of up to 1 MiB, all at the same revision. The last chunk carries the
+   * header, `more` and `count`. Chunks are read on demand. A range that is not in key order is
+   * fully buffered in memory. The first iteration throws the errors of {@link range}, and
+   * `unimplemented` for revision filters. A later one throws `compacted` if the stream was idle for
+   * 5 s and its revision has been compacted.
    */
   rangeStream(request: Partial<RangeRequest>, options?: CallOptions): AsyncIterable<RangeResponse>
   /**

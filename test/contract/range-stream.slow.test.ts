@@ -220,7 +220,7 @@ for (const kind of storeKindsOfReads) {
         }
       }))
 
-    test('is rejected if 100 streams are already open', () =>
+    test('is served while 100 streams are open', () =>
       withStore(async (fixture) => {
         const { store } = fixture
         await putMany(store, keyCount)
@@ -230,8 +230,6 @@ for (const kind of storeKindsOfReads) {
         )
         await Promise.all(streams.map((stream) => stream.next()))
         await fixture.hasOpenViews(100)
-        expect(await rejection(collect(store.rangeStream(everything)))).toBe('too-many-requests')
-        await streams.pop()?.return?.()
         expect(keysOf(await collect(store.rangeStream(everything)))).toHaveLength(keyCount)
         await Promise.all(streams.map((stream) => stream.return?.()))
         await quiet(fixture)

@@ -1,5 +1,7 @@
-import { describe, expect, test } from 'vitest'
-import type { Store } from '../../src/store/index.js'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { systemClock } from '../../src/base/clock.js'
+import { MemoryBudget } from '../../src/base/memory-budget.js'
+import type { CallOptions, Store } from '../../src/store/index.js'
 import { RangeRequest, RequestOp, SortOrder, SortTarget } from '../../src/wire/index.js'
 import { bytes, putOp, rejection } from '../support/requests.js'
 import { StoreFixture, storeKindsOfReads } from '../support/store-fixture.js'
@@ -17,15 +19,17 @@ async function fill(store: Store): Promise<void> {
 }
 
 for (const kind of storeKindsOfReads) {
-  describe(`the shared read memory limit: ${kind}`, () => {
+  describe(`the memory budget of reads: ${kind}`, () => {
     async function withBudget(
-      maxReadBytes: number,
-      work: (store: Store) => Promise<void>,
+      maxResponseBytes: number,
+      work: (store: Store, fixture: StoreFixture) => Promise<void>,
     ): Promise<void> {
-      const fixture = await StoreFixture.create(kind, { maxReadBytes })
+      const budget = new MemoryBudget(systemClock, 2.5 * maxResponseBytes)
+      const fixture = await StoreFixture.create(kind, { budget })
       try {
         await fill(fixture.store)
-        await work(fixture.store)
+        await work(fixture.store, fixture)
+        await expect.poll(() => budget.used, { interval: 1 }).toBe(0)
         expect(fixture.backgroundErrors).toEqual([])
       } finally {
         await fixture.dispose()
@@ -44,24 +48,56 @@ for (const kind of storeKindsOfReads) {
         }
       }))
 
-    test('counts a sorted stream until it finishes', () =>
-      withBudget(6_000_000, async (store) => {
-        const backwards = { ...everything, sortOrder: SortOrder.DESCEND }
-        for (let round = 0; round < 2; round++) {
-          const stream = store.rangeStream(backwards)[Symbol.asyncIterator]()
-          expect((await stream.next()).value?.kvs).toHaveLength(10)
-          const another = store.rangeStream(backwards)[Symbol.asyncIterator]()
-          await expect(another.next()).rejects.toMatchObject({
-            code: 'too-many-requests',
-            message: expect.stringContaining('not enough memory to buffer this sorted range'),
-          })
-          await stream.return?.()
+    test('serves many reads that each exceed the budget', () =>
+      withBudget(4_500_000, async (store) => {
+        const streamed = async (init: Partial<RangeRequest>, options: CallOptions) => {
+          const keys: string[] = []
+          for await (const { kvs } of store.rangeStream({ ...everything, ...init }, options)) {
+            keys.push(...kvs.map(({ key }) => key.toString()))
+          }
+          return new Set(keys).size === keys.length ? keys : []
         }
-        expect((await store.range(everything)).kvs).toHaveLength(40)
+        const reads = Array.from({ length: 4 }, (_, at) => {
+          const options = { client: `client ${at % 3}` }
+          const txn = { success: [allKeys({ limit: 1 }), allKeys()] }
+          return [
+            store.range(everything, options).then(({ kvs }) => kvs),
+            store.txn(txn, options).then(({ responses }) => responses[1]?.responseRange?.kvs),
+            store.changes({ ...everything, keysOnly: true }, options).then(({ events }) => events),
+            streamed({}, options),
+            streamed({ sortOrder: SortOrder.DESCEND }, options),
+          ]
+        })
+        for (const found of await Promise.all(reads.flat())) expect(found).toHaveLength(40)
       }))
 
-    test('does not apply to counts, keys-only reads, single keys or key-ordered streams', () =>
-      withBudget(50_000, async (store) => {
+    test('lets an idle stream give up its view and memory, and continue at its revision', () =>
+      withBudget(10_000_000, async (store, fixture) => {
+        const schedule = vi.spyOn(systemClock, 'schedule')
+        onTestFinished(() => schedule.mockRestore())
+        const idle = async (sortOrder: number) => {
+          const stream = store.rangeStream({ ...everything, sortOrder })[Symbol.asyncIterator]()
+          const first = await stream.next()
+          expect(fixture.openViews).toBe(1)
+          schedule.mock.calls.findLast(([delayMs]) => delayMs === 5_000)?.[1]()
+          expect(fixture.openViews).toBe(0)
+          return { stream, keys: [...first.value.kvs] }
+        }
+        for (const sortOrder of [SortOrder.ASCEND, SortOrder.DESCEND]) {
+          const whole = await store.range({ ...everything, sortOrder })
+          const { stream, keys } = await idle(sortOrder)
+          await store.deleteRange({ key: bytes(`key-2${sortOrder}`) })
+          for await (const { kvs } of { [Symbol.asyncIterator]: () => stream }) keys.push(...kvs)
+          expect(keys.map(({ key }) => `${key}`)).toEqual(whole.kvs.map(({ key }) => `${key}`))
+        }
+        const { stream } = await idle(SortOrder.NONE)
+        const { header } = await store.put({ key: bytes('new') })
+        await store.compact({ revision: header?.revision ?? 0, physical: true })
+        expect(await rejection(stream.next())).toBe('compacted')
+      }))
+
+    test('has room for counts, keys-only reads, single keys and key-ordered streams', () =>
+      withBudget(150_000, async (store) => {
         expect((await store.range({ ...everything, countOnly: true })).count).toBe(40)
         for (const sortTarget of [SortTarget.KEY, SortTarget.MOD]) {
           for (const revision of [0, 40]) {

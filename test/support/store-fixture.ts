@@ -1,7 +1,12 @@
 import { join } from 'node:path'
 import { systemFileSystem } from '../../src/base/file-system.js'
 import { type Engine, MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
-import type { ReplicatedStore, Store, StoreLimits } from '../../src/store/index.js'
+import type {
+  OpenStoreOptions,
+  ReplicatedStore,
+  Store,
+  StoreLimits,
+} from '../../src/store/index.js'
 import type { WatchStream } from '../../src/store/watch/index.js'
 import { EventType, type WatchResponse } from '../../src/wire/index.js'
 import { openMemberStore, testLimits } from './member-store.js'
@@ -13,9 +18,11 @@ export const storeKinds: readonly StoreKind[] = ['volatile memory', 'memory', 'l
 /** One kind per engine. That is enough for reads, which do not depend on the WAL. */
 export const storeKindsOfReads: readonly StoreKind[] = ['memory', 'level']
 
+type FixtureLimits = Partial<StoreLimits> & Pick<OpenStoreOptions, 'budget'>
+
 /** A restartable store, on disk or in memory. */
 export class StoreFixture {
-  static async create(kind: StoreKind, limits: Partial<StoreLimits> = {}): Promise<StoreFixture> {
+  static async create(kind: StoreKind, limits: FixtureLimits = {}): Promise<StoreFixture> {
     const fixture = new StoreFixture(kind, await temporaryFolder('store'), limits)
     await fixture.open()
     return fixture
@@ -30,7 +37,7 @@ export class StoreFixture {
   private constructor(
     private readonly kind: StoreKind,
     private readonly folder: Awaited<ReturnType<typeof temporaryFolder>>,
-    private limits: Partial<StoreLimits>,
+    private limits: FixtureLimits,
   ) {}
 
   get store(): Store {
@@ -49,6 +56,7 @@ export class StoreFixture {
       {
         engine,
         limits: { ...testLimits, ...this.limits },
+        budget: this.limits.budget,
         onBackgroundError: (_what, error) => this.backgroundErrors.push(error),
       },
       {

@@ -29,17 +29,20 @@ export function storeRoute<Request, Response>(
 
 /**
  * A server-streaming route. Applies backpressure: each response is produced only after the previous
- * one is consumed.
+ * one is consumed. `forget` empties a response once it is encoded, because the suspended generators
+ * still refer to it and the memory budget counts only its encoding.
  */
 export function streamingRoute<Request, Response>(
   method: MethodDescriptor<Request, Response>,
   handler: (request: Request, options: CallOptions) => AsyncIterable<Response>,
+  forget?: (response: Response) => void,
 ): Route {
   return stream(method, async (requests, sink, context) => {
     const paced = new PacedSink(sink, context.signal)
     for await (const request of requests) {
       for await (const response of handler(request, callOptions(context))) {
         paced.send(response)
+        forget?.(response)
         await paced.ready()
       }
       return

@@ -10,11 +10,17 @@ export function kvRoutes(store: Store): Route[] {
     storeRoute({ ...KvService.range, response: EncodingRangeResponse }, (request, options) =>
       store.range(request, options),
     ),
-    streamingRoute(KvService.rangeStream, async function* (request, options) {
-      for await (const rangeResponse of store.rangeStream(request, options)) {
-        yield RangeStreamResponse.create({ rangeResponse })
-      }
-    }),
+    streamingRoute(
+      KvService.rangeStream,
+      async function* (request, options) {
+        for await (const rangeResponse of store.rangeStream(request, options)) {
+          yield RangeStreamResponse.create({ rangeResponse })
+        }
+      },
+      ({ rangeResponse }) => {
+        if (rangeResponse !== undefined) rangeResponse.kvs = []
+      },
+    ),
     storeRoute(KvService.put, (request, options) => store.put(request, options)),
     storeRoute(KvService.deleteRange, (request, options) => store.deleteRange(request, options)),
     storeRoute(KvService.txn, (request, options) => store.txn(request, options)),

@@ -15,6 +15,7 @@ export interface MetricsSources {
     | 'getRaftStatus'
     | 'storageStatus'
     | 'memoryStatus'
+    | 'budget'
     | 'watchStatus'
     | 'header'
     | 'clusterVersion'
@@ -209,6 +210,18 @@ export class MetricsEndpoint {
       'metastore_memory_available_bytes',
       'Memory available to the process.',
       () => memory().availableBytes,
+    )
+    const budget = () => this.#sources.store.budget
+    gauge(
+      'metastore_memory_budget_bytes',
+      'Memory for requests in flight.',
+      () => budget().capacity,
+    )
+    gauge('metastore_memory_budget_used_bytes', 'The part of it in use.', () => budget().used)
+    gauge(
+      'metastore_memory_budget_waiting_requests',
+      'Requests that wait for memory.',
+      () => budget().waitingCount,
     )
     gauge(
       'metastore_memory_data_bytes',

@@ -8,10 +8,10 @@ import {
   EventType,
   RangeRequest,
 } from '../../wire/index.js'
-import type { StoreContext } from '../context.js'
 import { deletionEvent, keysOf, permissionsForRange } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
 import { checkKey } from './request-checks.js'
+import type { RollbackParts } from './rollbacks.js'
 
 const defaultChanges = 100
 export const maxChanges = 1000
@@ -31,9 +31,9 @@ const maxPartBytes = 8 * 1024 * 1024
 
 /** Reads the history backwards. */
 export class Changes {
-  readonly #parts: StoreContext
+  readonly #parts: RollbackParts
 
-  constructor(parts: StoreContext) {
+  constructor(parts: RollbackParts) {
     this.#parts = parts
   }
 
@@ -41,8 +41,12 @@ export class Changes {
   async read(init: Partial<ChangesRequest>, options: CallOptions = {}): Promise<ChangesResponse> {
     const request = ChangesRequest.create(init)
     checkKey(request.key)
-    const { state, node, headers, nextTurn } = this.#parts
-    await node.readIndex(options)
+    await this.#parts.node.readIndex(options)
+    return this.#parts.reads.page(() => this.#readPage(request, options), options)
+  }
+
+  async #readPage(request: ChangesRequest, options: CallOptions): Promise<ChangesResponse> {
+    const { state, headers, nextTurn } = this.#parts
     state.keyValues.auth.require(options.caller ?? program, ...permissionsForRange(request))
     const { revision } = state
     const isKey = request.rangeEnd.length === 0

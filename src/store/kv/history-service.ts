@@ -40,10 +40,15 @@ export class HistoryService implements StoreHistory {
     const request = ListHistoryRequest.create(init)
     checkKey(request.key)
     checkBounds(request)
-    const { state, node, headers, proposer } = this.#parts
-    const { caller = program } = options
+    const { node, proposer, reads } = this.#parts
     await node.readIndex(options)
     if (request.sinceTimeMs > 0 || request.untilTimeMs > 0) await proposer.times.ready()
+    return reads.page(() => this.#readPage(request, options), options)
+  }
+
+  async #readPage(request: ListHistoryRequest, options: CallOptions): Promise<ListHistoryResponse> {
+    const { state, headers } = this.#parts
+    const { caller = program } = options
     state.keyValues.auth.require(caller, ...permissionsForRange(request))
     const header = headers.at(state.revision)
     const infoOf = (revision: number, key: Buffer) => this.#infoOf(revision, key, caller)

@@ -1,17 +1,20 @@
-import { type CancelSignal, readCanceledError } from '../../base/cancel-signal.js'
-import { hasCode, MetastoreError } from '../../base/errors.js'
+import { readCanceledError } from '../../base/cancel-signal.js'
+import type { Timer } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
 import { type RangeRequest, RangeResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { RangePiece, RangePieces } from '../mvcc/index.js'
 import type { CallOptions } from '../store.js'
-import type { ReadBudget } from './read-budget.js'
+import type { ReadBudget, ReadShare } from './read-budget.js'
 import { checkRangeStream } from './request-checks.js'
 
 /** Limits for one response, small enough to keep each event loop turn short. */
-const pieceSize = { maxKeys: 1000, maxBytes: 1024 * 1024 }
-
-/** Each open stream holds one response and an engine view until it is fully consumed. */
-const maxOpenStreams = 100
+const maxKeys = 1000
+const maxPieceBytes = 1024 * 1024
+/** Responses shrink to this when many streams are open, because each may hold one unread. */
+const minPieceBytes = 128 * 1024
+/** A stream that is idle for this long stops holding up compaction and defragmentation. */
+const maxIdleMs = 5_000
 
 interface RangeStreamsParts extends StoreContext {
   readonly reads: ReadBudget
@@ -38,49 +41,98 @@ export class RangeStreams {
     options: CallOptions = {},
   ): AsyncGenerator<RangeResponse, void> {
     checkRangeStream(request)
-    if (this.#openCount >= maxOpenStreams) throw new MetastoreError('too-many-requests')
+    const stream = new OpenStream(this.#parts, request, options)
     this.#openCount++
-    const share = this.#parts.reads.share()
     try {
       if (!request.serializable) await this.#parts.node.readIndex(options)
-      const view = this.#parts.state.readsOf(options.caller)
-      const pieces = view.rangePieces(request, pieceSize, share)
-      try {
-        yield* this.#respond(pieces, options.signal)
-      } finally {
-        pieces.close()
-      }
+      // No variable holds the response, which would keep it in memory while the client is slow.
+      while (!stream.isDone) yield await this.#next(stream, options)
     } finally {
-      share.release()
+      stream.close()
       this.#openCount--
     }
   }
 
-  async *#respond(
-    pieces: RangePieces,
-    signal: CancelSignal | undefined,
-  ): AsyncGenerator<RangeResponse, void> {
+  async #next(stream: OpenStream, { signal }: CallOptions): Promise<RangeResponse> {
+    await stream.settled
     for (;;) {
       if (signal?.aborted) throw readCanceledError(signal.reason)
       if (this.#closed) throw new MetastoreError('server-stopped')
-      const piece = await pieces.next().catch(explainLackOfMemory)
-      if (piece === undefined) return
-      yield this.#responseOf(piece, pieces.revision)
-      if (piece.end === undefined) await this.#parts.nextTurn()
+      const fairBytes = this.#parts.budget.responses.large.capacity / 4 / this.#openCount
+      const response = await stream.tryRead(
+        Math.max(minPieceBytes, Math.min(fairBytes, maxPieceBytes)),
+      )
+      if (response !== undefined) return response
     }
-  }
-
-  #responseOf({ keyValues: kvs, end }: RangePiece, revision: number): RangeResponse {
-    if (end === undefined) return RangeResponse.create({ kvs })
-    const { more, count } = end
-    return RangeResponse.create({ header: this.#parts.headers.at(revision), kvs, more, count })
   }
 }
 
-/** Only sorted ranges are fully buffered, so only they can exhaust the memory budget. */
-function explainLackOfMemory(error: unknown): never {
-  if (!hasCode(error, 'too-many-requests')) throw error
-  const message =
-    'not enough memory to buffer this sorted range: ' + 'request fewer keys or sort by key'
-  throw new MetastoreError('too-many-requests', message)
+/** One stream's position, engine view and memory. */
+class OpenStream {
+  isDone = false
+  /** Resolves in the event loop turn after a response, when the host has encoded it. */
+  settled: Promise<void> | undefined
+  readonly #parts: RangeStreamsParts
+  readonly #request: RangeRequest
+  readonly #options: CallOptions
+  readonly #share: ReadShare
+  #pieces: RangePieces | undefined
+  #idleTimer: Timer | undefined
+
+  constructor(parts: RangeStreamsParts, request: RangeRequest, options: CallOptions) {
+    this.#parts = parts
+    this.#request = request
+    this.#options = options
+    this.#share = parts.reads.share(options)
+  }
+
+  /** Returns undefined if it had to wait for memory instead. */
+  async tryRead(maxBytes: number): Promise<RangeResponse | undefined> {
+    this.#idleTimer?.cancel()
+    const pieces = this.#open()
+    let piece: RangePiece | undefined
+    try {
+      piece = await pieces.next({ maxKeys, maxBytes })
+    } catch (error) {
+      if (!this.#share.isShort) throw error
+    }
+    this.#idleTimer = this.#parts.clock.schedule(maxIdleMs, () => this.#suspend(pieces))
+    if (piece !== undefined) return this.#respond(piece, pieces)
+    await this.#share.waitForRoom()
+    return undefined
+  }
+
+  close(): void {
+    this.#idleTimer?.cancel()
+    this.#pieces?.close()
+    this.#share.release()
+  }
+
+  #open(): RangePieces {
+    const previous = this.#pieces
+    if (previous !== undefined && !previous.isClosed) return previous
+    const reads = this.#parts.state.readsOf(this.#options.caller)
+    this.#pieces = reads.rangePieces(this.#request, this.#share, previous?.position)
+    return this.#pieces
+  }
+
+  /** The stream continues at the same revision, unless that is compacted meanwhile. */
+  #suspend(pieces: RangePieces): void {
+    if (pieces.isBuffered) this.#share.release()
+    pieces.close()
+  }
+
+  #respond({ keyValues: kvs, end }: RangePiece, pieces: RangePieces): RangeResponse {
+    if (end === undefined) {
+      this.settled = this.#parts.nextTurn().then(() => {
+        if (!pieces.isBuffered) this.#share.release()
+      })
+      return RangeResponse.create({ kvs })
+    }
+    this.isDone = true
+    this.#idleTimer?.cancel()
+    pieces.close()
+    void this.#parts.nextTurn().then(() => this.#share.release())
+    return RangeResponse.create({ ...end, header: this.#parts.headers.at(pieces.revision), kvs })
+  }
 }

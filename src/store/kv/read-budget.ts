@@ -1,79 +1,198 @@
-import { ByteBudget, type ByteShare } from '../../base/byte-budget.js'
+import type { ByteShare } from '../../base/byte-budget.js'
+import { readCanceledError } from '../../base/cancel-signal.js'
 import type { Clock } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import type { Claimant } from '../../base/fair-budget.js'
+import { FairQueue, programClient } from '../../base/fair-queue.js'
 import { isPromise } from '../../base/realm.js'
+import { Reservation, type ResponseMemory } from '../../base/response-memory.js'
 
-const defaultMaxReadBytes = 256 * 1024 * 1024
-/** Smaller responses do not count against the budget during encoding. */
-const smallResponseBytes = 64 * 1024
+/** A read up to this size costs no more than its request, and reserves nothing. */
+const freeReadBytes = 4 * 1024
+/** Covers a page of history and the part of the history that is being filtered for it. */
+const pageBytes = 8 * 1024 * 1024
 
 /** After a response of this size is served from memory, reads pause to let other requests run. */
 const largeResponseBytes = 1024 * 1024
 /** Approximate throughput of reading, encoding and sending. */
 const bytesPerMs = 1024 * 1024
 
-/** The pause after a large read equals the estimated time to read and send it. */
-function restMsAfter(bytes: number): number {
-  return bytes / bytesPerMs
+type Read<T> = (share: ByteShare) => T | Promise<T>
+
+/**
+ * The memory of one read. A read that finds no room is abandoned, waits while it holds nothing, and
+ * starts again with the size that it has learned. Reads therefore never wait for each other's parts.
+ */
+export class ReadShare implements ByteShare {
+  expect: ((bytes: number) => void) | undefined
+  readonly #memory: ResponseMemory
+  readonly #claimant: Claimant | undefined
+  /** Most reads are too small to need one. */
+  #room: Reservation | undefined
+  #sizeBytes = 0
+
+  constructor(memory: ResponseMemory, claimant: Claimant | undefined) {
+    this.#memory = memory
+    this.#claimant = claimant
+  }
+
+  get #reservation(): Reservation {
+    this.#room ??= new Reservation(this.#memory, this.#claimant)
+    return this.#room
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
+  get isShort(): boolean {
+    return this.expect !== undefined
+  }
+
+  get isHeld(): boolean {
+    return this.#room !== undefined
+  }
+
+  take(bytes: number): void {
+    this.#sizeBytes += bytes
+    if (this.#sizeBytes <= freeReadBytes || this.#reservation.tryGrow(this.#sizeBytes)) return
+    this.expect = (more) => {
+      this.#sizeBytes += more
+    }
+    throw new MetastoreError('too-many-requests')
+  }
+
+  /** Waits until the read can start again. Doubling bounds the work lost on repeated attempts. */
+  async waitForRoom(): Promise<void> {
+    const doubledBytes = Math.min(2 * this.#reservation.bytes, this.#memory.maxResponseBytes)
+    const bytes = Math.max(this.#sizeBytes, doubledBytes)
+    this.release()
+    await this.#reservation.reserve(bytes)
+  }
+
+  /** Idempotent. The share can be used again. */
+  release(): void {
+    this.expect = undefined
+    this.#sizeBytes = 0
+    this.#room?.release()
+  }
 }
 
 /**
- * Limits the total memory of concurrent reads, and pauses reads after a large one so that other
+ * Runs reads within the member's memory budget, and pauses reads after a large one so that other
  * requests are not starved.
  */
 export class ReadBudget {
-  readonly #budget: ByteBudget
+  readonly #memory: ResponseMemory
   readonly #clock: Clock
   readonly #nextTurn: () => Promise<void>
   /** Whether reads are paused after a large response. */
   #rests = false
-  /** Paused reads, in arrival order. */
-  #waiting: (() => void)[] = []
+  /** Paused reads. Their cost is in bytes. */
+  readonly #waiting = new FairQueue<() => void>()
+  /** The shares of responses that the host encodes in this event loop turn. */
+  #encoding: ReadShare[] = []
 
   /** `nextTurn` yields to the event loop. */
-  constructor(clock: Clock, nextTurn: () => Promise<void>, maxReadBytes = defaultMaxReadBytes) {
-    this.#budget = new ByteBudget(maxReadBytes)
-    this.#clock = clock
+  constructor(memory: ResponseMemory, nextTurn: () => Promise<void>) {
+    this.#memory = memory
+    this.#clock = memory.clock
     this.#nextTurn = nextTurn
   }
 
   /** Await this before a multi-key read. Returns undefined if the read can start immediately. */
-  turn(): Promise<void> | undefined {
-    if (!this.#rests && this.#waiting.length === 0) return undefined
-    return new Promise((resolve) => this.#waiting.push(resolve))
+  turn(claimant?: Claimant): Promise<void> | undefined {
+    if (!this.#rests && this.#waiting.size === 0) return undefined
+    const { client = programClient, signal } = claimant ?? {}
+    if (signal?.aborted) return Promise.reject(readCanceledError(signal.reason))
+    return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        this.#waiting.remove(ticket)
+        reject(readCanceledError(signal?.reason))
+      }
+      const ticket = this.#waiting.push(client, freeReadBytes, () => {
+        signal?.removeEventListener('abort', leave)
+        resolve()
+      })
+      signal?.addEventListener('abort', leave)
+    })
+  }
+
+  /** Returns a share for a read that spans several responses. The caller must release it. */
+  share(claimant: Claimant | undefined): ReadShare {
+    return new ReadShare(this.#memory, claimant)
   }
 
   /**
-   * Returns a share for a read that spans several responses. The caller must release it, even on
-   * error.
+   * Runs a read with its own share, again if it had to wait for memory. Returns a promise only if
+   * the read does, or waits.
+   * @throws MetastoreError `too-many-requests` if the response can never fit; the errors of `read`
    */
-  share(): ByteShare {
-    return this.#budget.share()
+  run<T>(read: Read<T>, claimant?: Claimant): T | Promise<T> {
+    return this.#attempt(read, this.share(claimant), claimant)
   }
 
-  /**
-   * Runs a read with its own share of the budget.
-   * @throws MetastoreError `too-many-requests`, and the errors of `read`
-   */
-  async run<T>(read: (share: ByteShare) => T | Promise<T>): Promise<T> {
-    const share = this.#budget.share()
+  /** Runs a read whose response has a bounded size. */
+  async page<T>(read: () => Promise<T>, claimant: Claimant | undefined): Promise<T> {
+    const reservation = new Reservation(this.#memory, claimant)
+    await reservation.reserve(Math.min(pageBytes, this.#memory.maxResponseBytes))
     try {
-      const result = read(share)
-      if (isPromise(result)) return await result
-      if (share.sizeBytes >= largeResponseBytes) this.#restAfter(share.sizeBytes)
-      return result
-    } catch (error) {
-      share.release()
-      throw error
+      return await read()
     } finally {
-      if (share.sizeBytes <= smallResponseBytes) share.release()
-      else void this.#releaseEncoded(share)
+      void this.#nextTurn().then(() => reservation.release())
     }
   }
 
-  #restAfter(bytes: number): void {
+  #attempt<T>(read: Read<T>, share: ReadShare, claimant: Claimant | undefined): T | Promise<T> {
+    let result: T | Promise<T>
+    try {
+      result = read(share)
+    } catch (error) {
+      return this.#retry(error, read, share, claimant)
+    }
+    if (isPromise(result)) {
+      return result.then(
+        (value) => this.#finish(value, share),
+        (error) => this.#retry(error, read, share, claimant),
+      )
+    }
+    if (share.sizeBytes >= largeResponseBytes) this.#restAfter(share.sizeBytes, claimant)
+    return this.#finish(result, share)
+  }
+
+  async #retry<T>(
+    error: unknown,
+    read: Read<T>,
+    share: ReadShare,
+    claimant: Claimant | undefined,
+  ): Promise<T> {
+    if (!share.isShort) {
+      share.release()
+      throw error
+    }
+    await share.waitForRoom()
+    return this.#attempt(read, share, claimant)
+  }
+
+  /** By the next turn, the host has encoded the response and counts it until it is sent. */
+  #finish<T>(result: T, share: ReadShare): T {
+    if (share.isHeld && this.#encoding.push(share) === 1) void this.#releaseEncoded()
+    return result
+  }
+
+  async #releaseEncoded(): Promise<void> {
+    await this.#nextTurn()
+    const shares = this.#encoding
+    this.#encoding = []
+    for (const share of shares) share.release()
+  }
+
+  /** The pause after a large read equals the estimated time to read and send it. */
+  #restAfter(bytes: number, claimant: Claimant | undefined): void {
+    this.#waiting.charge(claimant?.client ?? programClient, bytes)
     if (this.#rests) return
     this.#rests = true
-    this.#clock.schedule(restMsAfter(bytes), () => {
+    this.#clock.schedule(bytes / bytesPerMs, () => {
       this.#rests = false
       void this.#admit()
     })
@@ -87,11 +206,5 @@ export class ReadBudget {
       begin()
       await this.#nextTurn()
     }
-  }
-
-  /** The caller encodes the response in this event loop turn, so its memory is free by the next. */
-  async #releaseEncoded(share: ByteShare): Promise<void> {
-    await this.#nextTurn()
-    share.release()
   }
 }

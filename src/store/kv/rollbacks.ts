@@ -20,11 +20,13 @@ export async function diff(
   checkRevision('from_revision', request.fromRevision, 1)
   checkRevision('to_revision', request.toRevision, 0)
   await node.readIndex(options)
-  await reads.turn()
-  const { keyValues, revision } = state
-  keyValues.auth.require(options.caller ?? program, ...permissionsForRange(request))
-  const page = await reads.run((share) => keyValues.compare(readDiff, request, share))
-  return DiffResponse.create({ ...page, header: headers.at(revision) })
+  await reads.turn(options)
+  return reads.run(async (share) => {
+    const { keyValues, revision } = state
+    keyValues.auth.require(options.caller ?? program, ...permissionsForRange(request))
+    const page = await keyValues.compare(readDiff, request, share)
+    return DiffResponse.create({ ...page, header: headers.at(revision) })
+  }, options)
 }
 
 /**
@@ -43,14 +45,14 @@ export async function rollback(
   const { caller = program } = options
   const keys = keysOf(request.key, request.rangeEnd)
   await node.readIndex(options)
-  const { keyValues } = state
-  keyValues.auth.require(caller, { access: 'write', keys })
+  state.keyValues.auth.require(caller, { access: 'write', keys })
   const growthBytes = await reads.run(
-    async (share) => (await keyValues.compare(planRollback, request, share)).cost,
+    async (share) => (await state.keyValues.compare(planRollback, request, share)).cost,
+    options,
   )
   const sized = { ...options, growthBytes }
   const response = await proposer.propose<RollbackResponse>({ rollback: request }, sized)
-  if (keyValues.auth.mayRead(caller, keys)) return response
+  if (state.keyValues.auth.mayRead(caller, keys)) return response
   return RollbackResponse.create({ ...response, skippedKeys: [] })
 }
 

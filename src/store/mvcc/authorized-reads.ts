@@ -7,7 +7,7 @@ import {
   type RequiredPermission,
 } from './auth/required-permissions.js'
 import type { KeyValueState } from './key-value-state.js'
-import type { PieceSize } from './reads/range.js'
+import type { RangePosition } from './reads/range.js'
 
 /** The methods of the state whose responses contain keys. */
 export type ReadMethod = 'range' | 'rangePieces' | 'readTxn' | 'attachedKeys'
@@ -33,11 +33,11 @@ export class AuthorizedReads implements Pick<KeyValueState, ReadMethod> {
 
   rangePieces(
     request: RangeRequest,
-    size: PieceSize,
     share: ByteShare,
+    from?: RangePosition,
   ): ReturnType<KeyValueState['rangePieces']> {
     this.#require(permissionsForRange(request))
-    return this.#state.rangePieces(request, size, share)
+    return this.#state.rangePieces(request, share, from)
   }
 
   readTxn(request: TxnRequest, share?: ByteShare): ReturnType<KeyValueState['readTxn']> {

@@ -32,9 +32,8 @@ import { OpenReads } from './reads/open-reads.js'
 import {
   checkedRevision,
   executeRange,
-  isInKeyOrder,
-  type PieceSize,
   RangePieces,
+  type RangePosition,
   type RangeResult,
   rangeOfKey,
 } from './reads/range.js'
@@ -311,14 +310,12 @@ export class KeyValueState implements History, SweepTarget {
   }
 
   /**
-   * Streams a range from the current committed state. Sorting is charged to `share`. The caller
+   * Streams a range from the current committed state. Memory use is charged to `share`. The caller
    * must close the result.
    * @throws see {@link RangePieces}
    */
-  rangePieces(request: RangeRequest, size: PieceSize, share: ByteShare): RangePieces {
-    // In key order, only one chunk is in memory at a time.
-    const reader = this.#reader(isInKeyOrder(request) ? undefined : share)
-    return new RangePieces(reader, this.#committed, request, size)
+  rangePieces(request: RangeRequest, share: ByteShare, from?: RangePosition): RangePieces {
+    return new RangePieces(this.#reader(share), this.#committed, request, from)
   }
 
   /** Runs a read-only transaction. Memory use is charged to `share`. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ResponseMemory } from '../../../src/base/response-memory.js'
 import { ReadBudget } from '../../../src/store/kv/read-budget.js'
 import { FakeClock } from '../../support/fake-clock.js'
 
@@ -16,53 +17,36 @@ class Turns {
   }
 }
 
-async function codeOf(call: Promise<unknown>): Promise<unknown> {
-  return call.then(
-    () => 'answered',
-    (error: { code: string }) => error.code,
-  )
+function setUp(capacity: number, nextTurn: () => Promise<void>) {
+  const clock = new FakeClock()
+  const memory = new ResponseMemory(clock, { capacity, maxResponseBytes: capacity })
+  return { clock, memory, budget: new ReadBudget(memory, nextTurn) }
 }
-
-test('concurrent reads share one budget', async () => {
-  const budget = new ReadBudget(new FakeClock(), () => Promise.resolve(), 10 * mebibyte)
-  let finish = (): void => {}
-  const first = budget.run(async (share) => {
-    share.take(6 * mebibyte)
-    await new Promise<void>((resolve) => {
-      finish = resolve
-    })
-  })
-  const second = budget.run((share) => share.take(6 * mebibyte))
-  expect(await codeOf(second)).toBe('too-many-requests')
-  expect(await codeOf(budget.run((share) => share.take(4 * mebibyte)))).toBe('answered')
-  finish()
-  expect(await codeOf(first)).toBe('answered')
-})
 
 test('a response is charged until the end of the event loop turn that delivers it', async () => {
   const turns = new Turns()
-  const budget = new ReadBudget(new FakeClock(), turns.next, 10 * mebibyte)
-  const read = () => codeOf(budget.run((share) => share.take(6 * mebibyte)))
-  expect(await read()).toBe('answered')
-  expect(await read()).toBe('too-many-requests')
+  const { memory, budget } = setUp(10 * mebibyte, turns.next)
+  budget.run((share) => share.take(6 * mebibyte))
+  const second = budget.run((share) => share.take(6 * mebibyte))
+  expect(memory.waitingCount).toBe(1)
   await turns.end()
-  expect(await read()).toBe('answered')
+  await second
+  await turns.end()
+  expect(memory.used).toBe(0)
 })
 
 test('a failed read releases its budget immediately', async () => {
-  const budget = new ReadBudget(new FakeClock(), new Turns().next, 10 * mebibyte)
-  for (let round = 0; round < 5; round++) {
-    const failing = budget.run((share) => {
-      share.take(9 * mebibyte)
-      throw Object.assign(new Error('gone'), { code: 'compacted' })
-    })
-    expect(await codeOf(failing)).toBe('compacted')
-  }
+  const { memory, budget } = setUp(10 * mebibyte, new Turns().next)
+  const failing = budget.run((share) => {
+    share.take(9 * mebibyte)
+    throw new Error('gone')
+  })
+  expect(memory.used).toBe(0)
+  await expect(failing).rejects.toThrow('gone')
 })
 
 test('after a large synchronous response, other work gets equal time before the next read', async () => {
-  const clock = new FakeClock()
-  const budget = new ReadBudget(clock, () => new Promise(setImmediate), 100 * mebibyte)
+  const { clock, budget } = setUp(100 * mebibyte, () => new Promise(setImmediate))
   await budget.run((share) => share.take(mebibyte / 2))
   expect(budget.turn()).toBe(undefined)
   await budget.run((share) => share.take(4 * mebibyte))

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { ByteBudget } from '../../../src/base/byte-budget.js'
+import { ByteLimit } from '../../../src/base/byte-budget.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeySet, KeyValueState } from '../../../src/store/mvcc/index.js'
 import {
@@ -31,7 +31,7 @@ async function withLargeValues(count: number) {
 describe('a range', () => {
   test('reads no rows beyond its memory budget', async () => {
     const { state, view } = await withLargeValues(3)
-    const share = new ByteBudget(mebibyte).share()
+    const share = new ByteLimit(mebibyte)
     expect(() => state.range(RangeRequest.create(everything), share)).toThrow('too many requests')
     expect(view).not.toHaveBeenCalled()
   })
@@ -39,8 +39,7 @@ describe('a range', () => {
   test('at an old revision is charged for the old value sizes', async () => {
     const { state } = await withLargeValues(1)
     const request = RangeRequest.create({ ...everything, revision: 2 })
-    const budget = new ByteBudget(4 * mebibyte)
-    const [then, now] = [budget.share(), budget.share()]
+    const [then, now] = [new ByteLimit(2 * mebibyte), new ByteLimit(2 * mebibyte)]
     await state.range(request, then)
     await applyAll(state, operation.deleteRange('k0', ''))
     await state.range(request, now)
@@ -58,9 +57,9 @@ describe('a range', () => {
     await applyAll(state, ...[...'abc'].map((each) => operation.put(each.repeat(400), '', 0n)))
     const request = RangeRequest.create({ ...everything, keysOnly: true })
     const size = { maxKeys: 10, maxBytes: 1000 }
-    const pieces = state.rangePieces(request, size, new ByteBudget(0).share())
-    expect((await pieces.next())?.keyValues).toHaveLength(2)
-    expect((await pieces.next())?.end).toEqual({ more: false, count: 3 })
+    const pieces = state.rangePieces(request, new ByteLimit(mebibyte))
+    expect((await pieces.next(size))?.keyValues).toHaveLength(2)
+    expect((await pieces.next(size))?.end).toEqual({ more: false, count: 3 })
   })
 })
 
@@ -122,8 +121,7 @@ describe('a transaction', () => {
     const value = Buffer.alloc(mebibyte, 'v')
     const compare = [Compare.create({ ...everything, target: CompareTarget.VALUE, value })]
     const holds = async (maxBytes: number) =>
-      (await state.readTxn(TxnRequest.create({ compare }), new ByteBudget(maxBytes).share()))
-        .succeeded
+      (await state.readTxn(TxnRequest.create({ compare }), new ByteLimit(maxBytes))).succeeded
     expect(await holds(10 * mebibyte)).toBe(true)
     await applyAll(state, operation.put('k8', 'other', 0n))
     expect(await holds(10 * mebibyte)).toBe(false)

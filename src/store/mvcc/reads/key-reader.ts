@@ -157,14 +157,33 @@ export function* readKeys(
       count++
       return true
     })
-    if (found.size > 0) fields.push(yield* found.read())
+    if (next !== undefined) {
+      rest = reverse ? { start: span.start, end: next } : { start: next, end: span.end }
+    }
+    try {
+      if (found.size > 0) fields.push(yield* found.read())
+    } catch (error) {
+      const hasMore = next !== undefined && !isFull && (limit === 0 || count < limit)
+      if (hasMore && maxBytes === Number.POSITIVE_INFINITY) {
+        yield* announceSize(reader, rest, { revision, reverse, limit: Math.max(limit - count, 0) })
+      }
+      throw error
+    }
     if (next === undefined) {
       return { keyValues: new EncodedKeyValues(fields, count), rest: undefined }
     }
-    rest = reverse ? { start: span.start, end: next } : { start: next, end: span.end }
     if (isFull) return { keyValues: new EncodedKeyValues(fields, count), rest }
     yield* otherWork(reader)
   }
+}
+
+/** Tells a share that has run out of room what the rest of the read needs, from the index alone. */
+function* announceSize(reader: KeyReader, span: KeySpan, take: Take): Steps<void> {
+  const expect = reader.share?.expect
+  if (expect === undefined) return
+  yield* walkKeys(reader, span, take, (record, version) =>
+    expect(versionBytes(reader.index, record, version) + fieldOverheadBytes),
+  )
 }
 
 export function* otherWork(reader: KeyReader): Steps<void> {

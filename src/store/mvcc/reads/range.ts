@@ -154,7 +154,7 @@ export function checkedRevision(asked: number, readable: Readable): number {
 }
 
 /** Whether results are in ascending key order. */
-export function isInKeyOrder({ sortTarget, sortOrder }: RangeRequest): boolean {
+function isInKeyOrder({ sortTarget, sortOrder }: RangeRequest): boolean {
   return sortTarget === SortTarget.KEY && sortOrder !== SortOrder.DESCEND
 }
 
@@ -281,62 +281,82 @@ export interface RangePiece {
   readonly end: { readonly more: boolean; readonly count: number } | undefined
 }
 
+/** How far a range has been streamed. */
+export interface RangePosition {
+  /** The store revision when the read started. */
+  readonly storeRevision: number
+  readonly taken: number
+  /** The unread remainder. Undefined if the whole range is buffered. */
+  readonly rest: KeySpan | undefined
+}
+
 /**
  * Streams a range in chunks at a single revision. In key order, only one chunk is in memory at a
  * time. Any other order buffers the whole range.
  */
 export class RangePieces {
+  /** The store revision when the read started. */
+  readonly revision: number
   readonly #reader: CommittedReader
   readonly #readable: Readable
   readonly #request: RangeRequest
-  readonly #size: PieceSize
   readonly #revision: number
-  /** The unread remainder. Undefined if the whole range is buffered. */
   #rest: KeySpan | undefined
   #whole: RangeResult | undefined
-  #taken = 0
-  #done = false
+  #taken: number
+  #isClosed = false
 
   /**
-   * Takes ownership of `reader`, even if it throws.
+   * Takes ownership of `reader`, even if it throws. `from` continues a stream that was closed.
    * @throws MetastoreError `future-revision`, `compacted`
    */
-  constructor(reader: CommittedReader, readable: Readable, request: RangeRequest, size: PieceSize) {
+  constructor(
+    reader: CommittedReader,
+    { revision, compactedRevision }: Readable,
+    request: RangeRequest,
+    from?: RangePosition,
+  ) {
+    this.revision = from?.storeRevision ?? revision
     this.#reader = reader
-    this.#readable = readable
+    this.#readable = { revision: this.revision, compactedRevision }
     this.#request = request
-    this.#size = size
-    this.#revision = checkedRevision(request.revision, readable)
+    this.#revision = checkedRevision(request.revision, this.#readable)
+    this.#taken = from?.taken ?? 0
     reader.hold()
     const { key, rangeEnd, countOnly } = request
     const isWhole = rangeEnd.length === 0 || countOnly || !isInKeyOrder(request)
-    if (!isWhole) this.#rest = spanOf(key, rangeEnd)
+    if (!isWhole) this.#rest = from?.rest ?? spanOf(key, rangeEnd)
   }
 
-  /** The store revision when the read started. */
-  get revision(): number {
-    return this.#readable.revision
+  get position(): RangePosition {
+    return { storeRevision: this.revision, taken: this.#taken, rest: this.#rest }
   }
 
-  /** Returns the next chunk, or undefined after the last. Do not call concurrently. */
-  async next(): Promise<RangePiece | undefined> {
-    if (this.#done) return undefined
+  /** Whether the whole range is in memory. */
+  get isBuffered(): boolean {
+    return this.#whole !== undefined
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Returns the next chunk. If it fails, the position is unchanged. Do not call concurrently. */
+  async next(size: PieceSize): Promise<RangePiece> {
     const rest = this.#rest
-    const piece = await runSteps(rest === undefined ? this.#pieceOfWhole() : this.#piece(rest))
-    this.#done = piece.end !== undefined
-    return piece
+    return runSteps(rest === undefined ? this.#pieceOfWhole(size) : this.#piece(rest, size))
   }
 
   /** Idempotent. */
   close(): void {
-    this.#done = true
+    this.#isClosed = true
+    this.#whole = undefined
     this.#reader.close()
   }
 
-  *#pieceOfWhole(): Steps<RangePiece> {
+  *#pieceOfWhole({ maxKeys, maxBytes }: PieceSize): Steps<RangePiece> {
     this.#whole ??= yield* executeRange(this.#reader, this.#readable, this.#request)
     const { keyValues, more, count } = this.#whole
-    const { maxKeys, maxBytes } = this.#size
     const from = this.#taken
     let bytes = 0
     for (; this.#taken < keyValues.length && this.#taken - from < maxKeys; this.#taken++) {
@@ -348,9 +368,8 @@ export class RangePieces {
     return { keyValues: piece, end: isLast ? { more, count } : undefined }
   }
 
-  *#piece(span: KeySpan): Steps<RangePiece> {
+  *#piece(span: KeySpan, { maxKeys, maxBytes }: PieceSize): Steps<RangePiece> {
     const { limit: wanted } = this.#request
-    const { maxKeys, maxBytes } = this.#size
     const limit = wanted > 0 ? Math.min(maxKeys, wanted - this.#taken) : maxKeys
     const take = { revision: this.#revision, limit, maxBytes }
     const { keyValues, rest } = this.#request.keysOnly

@@ -1,4 +1,4 @@
-import { ByteBudget, type ByteShare } from '../../../base/byte-budget.js'
+import { ByteLimit, type ByteShare } from '../../../base/byte-budget.js'
 import { toByteString } from '../../../base/bytes.js'
 import { hasCode } from '../../../base/errors.js'
 import {
@@ -112,7 +112,7 @@ export class WriteTransaction implements KeyReader {
    */
   *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
     if (!this.#responds) return undefined
-    const share = new ByteBudget(maxResponseBytes - this.#responseBytes).share()
+    const share = new ByteLimit(maxResponseBytes - this.#responseBytes)
     this.share = share
     try {
       if (this.#responseBytes > bytesPerTurn) yield* otherWork(this)
