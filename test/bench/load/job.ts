@@ -28,6 +28,7 @@ export type LoadJob =
       readonly calls: Calls
       readonly connections: number
       readonly warmUpMs: number
+      readonly measureMs?: number
     } & Rate &
       CallAccess &
       Part)

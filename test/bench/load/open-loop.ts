@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { type Calls, messageAt, pathOf } from './calls.js'
 import { type CallAccess, FrameConnection, type FrameListener } from './frame-connection.js'
 import type { LoadResult, Part } from './job.js'
@@ -14,6 +15,8 @@ export interface OpenLoopOptions extends Part, CallAccess {
   readonly callsPerSecond: number
   /** Requests sent during the warm-up are not counted. */
   readonly warmUpMs: number
+  /** The least time to measure for, however long it takes to connect. */
+  readonly measureMs?: number
 }
 
 /**
@@ -57,6 +60,8 @@ class OpenLoop {
       const due = ((performance.now() - from) / 1000) * this.#options.callsPerSecond
       while (this.#started < due) starters[this.#started % starters.length]?.()
     }, tickMs)
+    const { warmUpMs, measureMs } = this.#options
+    if (measureMs !== undefined) await pause(warmUpMs + measureMs)
     await stopped
     clearInterval(timer)
     const elapsedMs = performance.now() - this.#measureFrom

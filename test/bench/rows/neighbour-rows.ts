@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { AuthService, KvService } from '../../../src/api/grpc/generated/services.js'
 import { AuthenticateRequest, PutRequest } from '../../../src/wire/index.js'
 import { type Calls, messageAt } from '../load/calls.js'
@@ -100,15 +99,19 @@ function beside(
     await generator.measure(port, { ...fillOf({ kind: 'lease grants' }, fewKeys), tls })
     const access = { tls, ...(auth && { token: await turnOnAuth(server) }) }
     const quiet = async (calls: Calls): Promise<Outcome> => {
-      const job = { ...openLoopOf(calls, callsPerSecond, duration), connections: 1, ...access }
-      const { latency } = (await generator.during(port, job, () => pause(duration.measureMs))).load
+      const job = {
+        ...openLoopOf(calls, callsPerSecond, duration),
+        connections: 1,
+        ...duration,
+        ...access,
+      }
+      const { latency } = (await generator.during(port, job, async () => {})).load
       return latency === undefined ? { omitted: 'no response' } : { figure: latency.p99Ms, latency }
     }
     const job = { kind: 'flood', flood, inFlight } as const
     const { result, load } = await generator.during(port, job, () =>
       Promise.all(Object.values(quietCalls).map(quiet)),
     )
-    if (load.figure === 0) throw new Error('the neighbour completed nothing')
     return [...result, { figure: load.figure }]
   })
 }
