@@ -254,16 +254,20 @@ export class ReplicatedStore implements Store {
     return this.#snapshots.read(options)
   }
 
-  watch(sink: WatchSink, { caller = program }: CallOptions = {}): WatchStream {
+  watch(sink: WatchSink, { caller = program, client }: CallOptions = {}): WatchStream {
     const { hub, state } = this.#parts
-    if (caller.bypassesAuth === true) return hub.open(sink)
+    if (caller.bypassesAuth === true) return hub.open(sink, undefined, client)
     // The user's password may change while the stream is open, so every new watch revalidates the
     // caller. A running watch only requires that its user can still read the keys.
-    return hub.open(sink, (keys, watch) => {
-      const current =
-        watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)
-      state.keyValues.auth.require(current, ...permissionsForRange(keys))
-    })
+    return hub.open(
+      sink,
+      (keys, watch) => {
+        const current =
+          watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)
+        state.keyValues.auth.require(current, ...permissionsForRange(keys))
+      },
+      client,
+    )
   }
 
   watchStatus(): WatchStatus {
