@@ -1,6 +1,9 @@
 import type { Codec } from '../../base/bytes.js'
+import type { Clock } from '../../base/clock.js'
 import { MetastoreError } from '../../base/errors.js'
+import { MemoryBudget } from '../../base/memory-budget.js'
 import { BodyBudget } from '../../net/rpc/body-budget.js'
+import { clientOf } from '../../net/rpc/client-id.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { MethodDescriptor, Route } from '../../net/rpc/method.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
@@ -13,15 +16,14 @@ export interface RequestLimitOptions {
   readonly store: Store
   /** `--max-txn-ops`. Default: 128. */
   readonly maxTxnOps?: number | undefined
-  /** Maximum size of an encoded message. The budget scales with it. */
-  readonly maxReceiveBytes?: number | undefined
+  readonly clock: Clock
+  readonly budget?: MemoryBudget | undefined
 }
 
 type Method = MethodDescriptor<unknown, unknown>
 
-const minBudgetBytes = 128 * 1024 * 1024
-/** The budget fits at least this many maximum-size messages. */
-const minBudgetMessages = 16
+/** Fits 4,096 waiting requests. */
+const minUnreservedBytes = 64 * 1024 * 1024
 /** For logins, and for streams, which outlive their token and report that in a response. */
 const generousAnonymousBytes = 64 * 1024
 const maxAppendRecords = 262_144
@@ -29,9 +31,10 @@ const maxListElements = 65_536
 
 /** Adds the limits that apply to each request before it is decoded. */
 export function withRequestLimits(routes: readonly Route[], options: RequestLimitOptions): Route[] {
-  const budget = new BodyBudget(
-    Math.max(minBudgetBytes, minBudgetMessages * (options.maxReceiveBytes ?? 0)),
-  )
+  const { clock } = options
+  const memory = (options.budget ?? new MemoryBudget(clock)).requests
+  const maxUnreservedBytes = Math.max(minUnreservedBytes, memory.capacity)
+  const budget = new BodyBudget({ memory, clock, maxUnreservedBytes })
   return routes.map((route) => {
     const { method } = route
     const limits = {
@@ -62,7 +65,7 @@ function elementLimits(
 function senderLimits(
   { path, kind }: Method,
   store: Store,
-): Pick<RequestLimits, 'anonymousBytes' | 'rejection' | 'finalRejection' | 'isAuthenticated'> {
+): Pick<RequestLimits, 'anonymousBytes' | 'rejection' | 'finalRejection' | 'clientOf'> {
   const { auth } = store
   const isLogin = path === AuthService.authenticate.path
   const currentRejection = (sender: Sender) => {
@@ -76,7 +79,10 @@ function senderLimits(
   }
   return {
     anonymousBytes: isLogin || kind === 'bidi-stream' ? generousAnonymousBytes : smallRequestBytes,
-    isAuthenticated: (sender) => authenticationError(store, sender) === undefined,
+    clientOf(sender) {
+      if (authenticationError(store, sender) !== undefined) return undefined
+      return clientOf(sender.peer, auth.identify(() => credentialsOf(sender)).user)
+    },
     rejection(sender) {
       const error = currentRejection(sender)
       return error !== undefined && catchUp(sender) === undefined ? error : undefined

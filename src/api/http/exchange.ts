@@ -57,6 +57,15 @@ export abstract class Exchange {
   /** Aborts the exchange without completing the response. */
   abstract abort(): void
 
+  /** The declared size of the request body, if any. */
+  get contentLength(): number | undefined {
+    const length = Number(this.header('content-length'))
+    return length > 0 ? length : undefined
+  }
+
+  /** Lets the client send this much of the body without waiting for it to be read. */
+  allowBody(_bytes: number): void {}
+
   /** For unexpected exceptions in callbacks: reports the error and aborts this exchange only. */
   fail(thrown: unknown): void {
     this.onInternalError(thrown)
@@ -93,7 +102,7 @@ export class Http2Exchange extends Exchange implements StreamListener {
   readonly body = new Readable({ read: () => this.#takeMore() })
   readonly #stream: Http2Stream
   readonly #request: RequestHeaders
-  /** Body bytes not yet returned to the flow-control window. */
+  /** Body bytes not yet returned to the flow-control window. Negative if returned in advance. */
   #unconsumedBytes = 0
 
   constructor(stream: Http2Stream, request: RequestHeaders, peer: SocketPeer) {
@@ -156,9 +165,14 @@ export class Http2Exchange extends Exchange implements StreamListener {
     this.listener.onSent(bytes)
   }
 
-  #takeMore(): void {
-    const bytes = this.#unconsumedBytes
-    this.#unconsumedBytes = 0
+  override allowBody(bytes: number): void {
+    this.#takeMore(bytes)
+  }
+
+  #takeMore(advanceBytes = 0): void {
+    const bytes = this.#unconsumedBytes + advanceBytes
+    if (bytes <= 0) return
+    this.#unconsumedBytes -= bytes
     this.#stream.consumed(bytes)
   }
 }

@@ -206,9 +206,13 @@ export class Gateway {
     }
     const transport = new GatewayCall(exchange, method, requests, form)
     const call = calls.add(`/${method.parent.typeName}/${method.name}`, transport)
-    if (call === undefined)
+    if (call === undefined) {
+      requests.close()
       exchange.respondJson(404, { code: statusNumbers.NotFound, message: 'Not Found' })
-    else transport.start(call, timeoutMs)
+      return
+    }
+    call.onEnd(() => requests.close())
+    transport.start(call, timeoutMs)
   }
 }
 
@@ -234,7 +238,13 @@ class Requests {
     this.#messages = messages
     this.#form = form
     this.#maxReceiveBytes = maxReceiveBytes
-    const options = { maxBytes: maxJsonBytes(maxReceiveBytes), limits, sender: senderOf(exchange) }
+    const options = {
+      maxBytes: maxJsonBytes(maxReceiveBytes),
+      limits,
+      sender: senderOf(exchange),
+      contentLength: exchange.contentLength,
+      onAdmitted: (bytes: number) => exchange.allowBody(bytes),
+    }
     this.#body = new JsonBody(
       exchange.body,
       this.#isStream ? options : { ...options, timeoutMs: bodyTimeoutMs },
@@ -249,8 +259,14 @@ class Requests {
       this.#body.discardRest()
       return undefined
     } catch (error) {
+      this.close()
       return statusOf(error)
     }
+  }
+
+  /** Frees the memory of the last message. */
+  close(): void {
+    this.#body.close()
   }
 
   /** Returns the next message, or undefined at the end. */

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import { emptyBuffer } from '../../base/bytes.js'
 import type { StatusName } from '../../base/error-catalogue.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../../base/timers.js'
-import { type BodyHolder, evictedStatus } from '../../net/rpc/body-budget.js'
+import { RequestBody } from '../../net/rpc/body-budget.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
 import { statusNumbers } from '../grpc/index.js'
 
@@ -24,14 +24,19 @@ export interface JsonBodyOptions {
   readonly timeoutMs?: number
   readonly limits: RequestLimits
   readonly sender: Sender
+  /** The declared size of the whole body, if any. */
+  readonly contentLength?: number | undefined
+  /** Called when there is memory for an object of up to `bytes`. */
+  readonly onAdmitted?: (bytes: number) => void
 }
 
-/** Reads a sequence of JSON objects from a request body. */
+/** Reads a sequence of JSON objects from a request body. Must be closed. */
 export class JsonBody {
   readonly #body: Readable
   readonly #options: JsonBodyOptions
   readonly #object = new ObjectEnd()
   #bytes: Buffer = emptyBuffer
+  #text: ObjectText | undefined
 
   constructor(body: Readable, options: JsonBodyOptions) {
     this.#body = body
@@ -44,8 +49,10 @@ export class JsonBody {
    */
   async next(): Promise<string | undefined> {
     const { maxBytes, timeoutMs } = this.#options
-    const deadlineMs = monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    let deadlineMs = monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    this.close()
     const text = new ObjectText(this.#options)
+    this.#text = text
     try {
       for (;;) {
         // Discard the rest of a rejected body unparsed. Closing the connection while the client is
@@ -58,21 +65,34 @@ export class JsonBody {
         if (text.length > maxBytes) {
           throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
         }
+        while (!text.admit(end !== undefined)) {
+          const sinceMs = monotonicMs()
+          await text.turn(this.#body)
+          deadlineMs += monotonicMs() - sinceMs
+        }
         // Fail a streaming request immediately, because its body may never end.
         if (text.failure !== undefined && timeoutMs === undefined) throw text.failure
         if (end !== undefined && text.failure === undefined) return await text.finish()
+        if (this.#bytes.length > 0) continue
         const piece: Buffer | null = this.#body.read()
         if (piece !== null) this.#bytes = piece
         else if (this.#body.readableEnded) break
         else if (this.#body.destroyed) throw new BodyError('Canceled', 'client disconnected')
         else await arrival(this.#body, deadlineMs)
       }
-    } finally {
+    } catch (error) {
       text.release()
+      throw error
     }
+    text.release()
     if (text.failure !== undefined) throw text.failure
     if (this.#object.hasBegun) throw new BodyError('InvalidArgument', 'unexpected EOF')
     return undefined
+  }
+
+  /** Frees the memory of the last object, which stays charged while it is handled. Idempotent. */
+  close(): void {
+    this.#text?.release()
   }
 
   /** Discards the rest of the body, which would otherwise stay buffered until the call ends. */
@@ -93,7 +113,11 @@ class ObjectText {
   failure: BodyError | undefined
   readonly #options: JsonBodyOptions
   #parts: Buffer[] = []
-  #holder: BodyHolder | undefined
+  #body: RequestBody | undefined
+  #isAnonymous = false
+  #isAdmitted = false
+  #isReleased = false
+  #wake = (): void => {}
 
   constructor(options: JsonBodyOptions) {
     this.#options = options
@@ -102,7 +126,7 @@ class ObjectText {
   add(part: Buffer): void {
     const lengthBefore = this.length
     this.length += part.length
-    if (this.failure !== undefined || part.length === 0) return
+    if (this.failure !== undefined || part.length === 0 || this.#isReleased) return
     const { limits, sender } = this.#options
     if (lengthBefore <= limits.anonymousBytes && this.length > limits.anonymousBytes) {
       const rejection = limits.rejection(sender)
@@ -114,27 +138,73 @@ class ObjectText {
     this.#parts.push(part)
     const heldBytes = this.length + this.#parts.length * partOverheadBytes
     if (heldBytes <= smallRequestBytes) return
-    this.#holder ??= {
-      isAuthenticated: limits.isAuthenticated(sender),
-      evict: () => this.#fail(new BodyError('ResourceExhausted', evictedStatus.message)),
-    }
-    limits.budget.hold(this.#holder, heldBytes)
+    this.#body ??= this.#openBody()
+    this.#body.setBuffered(heldBytes)
+  }
+
+  /** Whether reading may go on. Otherwise, wait for {@link turn} and ask again. */
+  admit(isComplete: boolean): boolean {
+    if (this.#body === undefined || this.failure !== undefined) return true
+    if (this.#isReleased) throw new BodyError('Canceled', 'client disconnected')
+    const { maxBytes, contentLength = maxBytes, limits, sender, onAdmitted } = this.#options
+    const isLimited = this.#isAnonymous && limits.rejection(sender) !== undefined
+    const allowedBytes = isLimited ? limits.anonymousBytes : maxBytes
+    const bytes = isComplete ? this.length : Math.min(contentLength, allowedBytes)
+    if (!this.#body.admit(bytes, isComplete)) return false
+    if (!this.#isAdmitted && !isComplete) onAdmitted?.(bytes)
+    this.#isAdmitted = true
+    return true
+  }
+
+  /** @throws BodyError if the client disconnects */
+  async turn(source: Readable): Promise<void> {
+    const wake = () => this.#wake()
+    source.once('close', wake)
+    // A body that was read to its end is destroyed too.
+    const isLost = () => source.destroyed && !source.readableEnded
+    if (!isLost())
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    source.off('close', wake)
+    if (isLost()) throw new BodyError('Canceled', 'client disconnected')
   }
 
   /** @throws BodyError if the sender turns out not to be authenticated */
   async finish(): Promise<string> {
     const { limits, sender } = this.#options
-    if (this.length > limits.anonymousBytes && this.#holder?.isAuthenticated === false) {
+    if (this.length > limits.anonymousBytes && this.#isAnonymous) {
       const rejection = await limits.finalRejection(sender)
       if (rejection !== undefined) throw new BodyError(rejection.status, rejection.message)
       if (this.failure !== undefined) throw this.failure
     }
-    return Buffer.concat(this.#parts).toString()
+    const text = Buffer.concat(this.#parts).toString()
+    this.#parts = []
+    this.#body?.setBuffered(0)
+    this.#body?.run(this.length)
+    return text
   }
 
   release(): void {
     this.#parts = []
-    if (this.#holder !== undefined) this.#options.limits.budget.release(this.#holder)
+    this.#isReleased = true
+    this.#body?.close()
+    this.#wake()
+  }
+
+  #openBody(): RequestBody {
+    const { limits, sender } = this.#options
+    const client = limits.clientOf(sender)
+    this.#isAnonymous = client === undefined
+    return new RequestBody(limits.budget, {
+      peer: sender.peer,
+      client,
+      onAdmitted: () => this.#wake(),
+      onDropped: ({ code, message }) => {
+        const isStopped = code === statusNumbers.Unavailable
+        this.#fail(new BodyError(isStopped ? 'Unavailable' : 'ResourceExhausted', message))
+      },
+    })
   }
 
   #fail(failure: BodyError): void {

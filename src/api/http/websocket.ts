@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { containErrors } from '../../base/contain-errors.js'
-import { type BodyHolder, evictedStatus } from '../../net/rpc/body-budget.js'
+import { RequestBody } from '../../net/rpc/body-budget.js'
 import type { CallStatus, SocketPeer } from '../../net/rpc/call-context.js'
 import { type RequestLimits, type Sender, smallRequestBytes } from '../../net/rpc/request-limits.js'
 import { statusNumbers } from '../grpc/index.js'
@@ -21,6 +21,7 @@ const closeTimeoutMs = 1000
 const closeCodes = { normal: 1000, policyViolation: 1008 } as const
 /** The header and mask of a client's ping or pong. */
 const controlHeaderBytes = 6
+type PauseReason = 'unread' | 'memory'
 const newline = Buffer.from('\n')
 
 /**
@@ -44,9 +45,7 @@ export function acceptWebSocket(
   const { socket, head } = handshake
   new WebSocketServer(settings).handleUpgrade(handshake.request, socket, head, (webSocket) => {
     const exchange = new WebSocketExchange(request, webSocket)
-    const partial = new PartialMessage(options.limits, options.senderOf(exchange), (status) =>
-      exchange.reject(status),
-    )
+    const partial = new PartialMessage(options, exchange)
     // These two run before and after the library has parsed the chunk.
     socket.prependListener('data', (chunk: Buffer) => partial.add(chunk.length))
     socket.on('data', () => partial.check())
@@ -66,13 +65,14 @@ class WebSocketExchange extends Exchange {
   readonly method = 'POST'
   readonly target: string
   readonly peer: SocketPeer
-  readonly body = new Readable({ read: () => this.#webSocket.resume() })
+  readonly body = new Readable({ read: () => this.#setPaused('unread', false) })
   readonly #request: Exchange
   readonly #webSocket: WebSocket
   #unsentFrames = 0
   /** Whether the last frame left a message unfinished. */
   #isInMessage = false
   #hasEnded = false
+  readonly #pauseReasons = new Set<PauseReason>()
 
   constructor(request: Exchange, webSocket: WebSocket) {
     super()
@@ -85,7 +85,7 @@ class WebSocketExchange extends Exchange {
     containErrors(webSocket, (thrown) => this.fail(thrown))
     webSocket.on('message', (message: Buffer) => {
       if (this.#hasEnded) return
-      if (!this.body.push(Buffer.concat([message, newline]))) webSocket.pause()
+      if (!this.body.push(Buffer.concat([message, newline]))) this.#setPaused('unread', true)
     })
     // After a protocol error, the library sends the close frame.
     webSocket.on('error', () => this.#lose())
@@ -123,6 +123,19 @@ class WebSocketExchange extends Exchange {
 
   abort(): void {
     this.#webSocket.terminate()
+  }
+
+  waitForMemory(isWaiting: boolean): void {
+    this.#setPaused('memory', isWaiting)
+  }
+
+  #setPaused(reason: PauseReason, isPaused: boolean): void {
+    if (isPaused) {
+      this.#pauseReasons.add(reason)
+      this.#webSocket.pause()
+    } else if (this.#pauseReasons.delete(reason) && this.#pauseReasons.size === 0) {
+      this.#webSocket.resume()
+    }
   }
 
   /** Fails the call without reading the rest of the current message. */
@@ -169,17 +182,19 @@ function browserToken(request: Exchange): string | undefined {
 class PartialMessage {
   readonly #limits: RequestLimits
   readonly #sender: Sender
-  readonly #onRejected: (status: CallStatus) => void
+  readonly #maxBytes: number
+  readonly #exchange: WebSocketExchange
   #bytes = 0
   #controlBytes = 0
   #chunks = 0
   #isPermitted = false
-  #holder: BodyHolder | undefined
+  #body: RequestBody | undefined
 
-  constructor(limits: RequestLimits, sender: Sender, onRejected: (status: CallStatus) => void) {
+  constructor({ limits, senderOf, maxBytes }: WebSocketOptions, exchange: WebSocketExchange) {
     this.#limits = limits
-    this.#sender = sender
-    this.#onRejected = onRejected
+    this.#sender = senderOf(exchange)
+    this.#maxBytes = maxBytes
+    this.#exchange = exchange
   }
 
   add(chunkBytes: number): void {
@@ -200,23 +215,29 @@ class PartialMessage {
     if (!this.#isPermitted && this.#bytes > limits.anonymousBytes) {
       const rejection = limits.rejection(this.#sender)
       if (rejection !== undefined) {
-        this.#onRejected({ code: statusNumbers[rejection.status], message: rejection.message })
+        this.#exchange.reject({ code: statusNumbers[rejection.status], message: rejection.message })
         return
       }
       this.#isPermitted = true
     }
     const heldBytes = this.#bytes + this.#chunks * partOverheadBytes
     if (heldBytes <= smallRequestBytes) return
-    this.#holder ??= {
-      isAuthenticated: limits.isAuthenticated(this.#sender),
-      evict: () => this.#onRejected(evictedStatus),
-    }
-    limits.budget.hold(this.#holder, heldBytes)
+    this.#body ??= new RequestBody(limits.budget, {
+      peer: this.#sender.peer,
+      client: limits.clientOf(this.#sender),
+      onAdmitted: () => this.#exchange.waitForMemory(false),
+      onDropped: (status) => this.#exchange.reject(status),
+    })
+    const body = this.#body
+    body.setBuffered(heldBytes)
+    // The library does not reveal the message's length.
+    if (this.#isPermitted && !body.admit(this.#maxBytes, false)) this.#exchange.waitForMemory(true)
   }
 
   clear(): void {
-    if (this.#holder !== undefined) this.#limits.budget.release(this.#holder)
-    this.#holder = undefined
+    this.#body?.close()
+    this.#body = undefined
+    this.#exchange.waitForMemory(false)
     this.#bytes = 0
     this.#controlBytes = 0
     this.#chunks = 0

@@ -11,6 +11,7 @@ import { type Logger, RateLimitedLogger } from '../../base/logger.js'
 import type { CallStarter, Host, HostOptions } from '../../net/rpc/host.js'
 import { Http2Host } from '../../net/rpc/http2-host.js'
 import { canReusePorts } from '../../net/rpc/listeners.js'
+import { requestWindowBytes } from '../../net/rpc/request-limits.js'
 import type { ListenUrl, MemberConfiguration } from '../configuration/index.js'
 import type { ClientListener, ClientListenerOptions } from '../environment.js'
 import { versions } from '../process-statuses.js'
@@ -46,7 +47,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     clock: systemClock,
     electionTimeoutMs,
     maxTxnOps: configuration.maxTxnOps,
-    maxReceiveBytes: maxMessageBytes(configuration),
+    budget: store.budget,
   })
   const { routes, interceptors = [] } =
     audit === undefined ? unaudited : withAudit(unaudited, audit)
@@ -158,6 +159,7 @@ async function makeHost(
     ...options,
     clock: systemClock,
     onWrongProtocol,
+    initialWindowBytes: requestWindowBytes,
     minPingIntervalMs: configuration.minPingIntervalMs,
   })
 }

@@ -143,8 +143,12 @@ export class PeerSettings {
 /** The settings that a server sends to its clients. */
 export interface OwnSettings {
   readonly maxConcurrentStreams: number
-  /** At least 65,535, which clients assume until they receive the settings. */
   readonly initialWindowBytes: number
+  /**
+   * The window that is enforced, by default the initial one. At least 65,535, which clients assume
+   * until they receive the settings.
+   */
+  readonly maxUnreadBytes?: number
   /** Maximum size of a request's headers, both decoded and encoded. */
   readonly maxHeaderListBytes: number
 }

@@ -122,7 +122,8 @@ export class Streams implements StreamConnection {
     stream.unconsumedBytes += bytes
     this.#unconsumedBytes += bytes
     const usedWindowBytes = stream.unconsumedBytes + stream.creditBytes
-    if (usedWindowBytes > this.#options.settings.initialWindowBytes) {
+    const { initialWindowBytes, maxUnreadBytes = initialWindowBytes } = this.#options.settings
+    if (usedWindowBytes > maxUnreadBytes) {
       throw new StreamError(stream.id, errorCodes.flowControlError, 'flow-control window exceeded')
     }
     if (this.#unconsumedBytes > maxUnconsumedBytes) {

@@ -1,62 +1,291 @@
-import { type CallStatus, statusCodes } from './call-context.js'
+import { CancelSource } from '../../base/cancel-signal.js'
+import type { Clock, Timer } from '../../base/clock.js'
+import { hasCode } from '../../base/errors.js'
+import { FairBudget } from '../../base/fair-budget.js'
+import type { ClientId } from '../../base/fair-queue.js'
+import { type CallStatus, type Peer, statusCodes } from './call-context.js'
 
-/** The status of an evicted request. Its handler has not seen it, so a retry is safe. */
-export const evictedStatus: CallStatus = {
+/** The handler of a dropped request has not seen it, so a retry is safe. */
+const droppedStatus: CallStatus = {
   code: statusCodes.resourceExhausted,
   message: 'too many incomplete requests: this one was dropped to free memory; send it again',
 }
+const stoppedStatus: CallStatus = {
+  code: statusCodes.unavailable,
+  message: 'etcdserver: server stopped',
+}
 
-/** One request's claim on a {@link BodyBudget}. */
-export interface BodyHolder {
-  readonly isAuthenticated: boolean
-  /** The holder must drop its bytes and fail its request. The budget has already released them. */
-  evict(): void
+/** How much one connection may be sending at once. More would only delay every message. */
+const connectionBytes = 4 * 1024 * 1024
+/**
+ * Messages up to this size do not wait for their connection's larger ones, or at all if their
+ * sender is not authenticated.
+ */
+const mediumBytes = 65 * 1024
+const checkIntervalMs = 250
+/** A sender that delivers less per check has stalled. */
+const minProgressBytes = 32 * 1024
+/** A request that runs longer, such as a campaign, waits for other clients and must not block them. */
+const maxRunningMs = 10_000
+
+export interface BodyBudgetOptions {
+  readonly memory: FairBudget
+  readonly clock: Clock
+  /** Limit on received bytes for which no memory is reserved. */
+  readonly maxUnreservedBytes: number
+}
+
+/** The transport's side of a {@link RequestBody}. */
+export interface BodyOwner {
+  readonly peer: Peer
+  /** Undefined if the sender is not authenticated. */
+  readonly client: ClientId | undefined
+  /** The wait is over: call {@link RequestBody.admit} again. Must not throw. */
+  onAdmitted(): void
+  /** The owner must drop its bytes and fail its request. The body is already closed. */
+  onDropped(status: CallStatus): void
+}
+
+/** One connection's bodies, oldest first. */
+interface Connection {
+  readonly bodies: Set<RequestBody>
+  readonly turns: FairBudget
+  unreservedBytes: number
 }
 
 /**
- * Bounds the memory used by partially received request bodies.
+ * Makes large requests wait for memory. A message is reserved whole before the sender may go on, so
+ * partly received messages cannot deadlock. A sender that stalls while others wait loses its
+ * reservation, but not its request.
  *
- * When the budget is exceeded, existing holders are evicted to admit the new one: unauthenticated
- * holders first, oldest first. A stalled sender therefore loses its own request and cannot block
- * others.
+ * What has arrived without a reservation is bounded separately. Only at that bound are requests
+ * dropped: those of unauthenticated senders, then stalled ones, then the heaviest connection's.
  */
 export class BodyBudget {
-  readonly #maxBytes: number
-  /** Both maps iterate in insertion order, which is oldest first. */
-  readonly #anonymous = new Map<BodyHolder, number>()
-  readonly #authenticated = new Map<BodyHolder, number>()
-  #usedBytes = 0
+  readonly options: BodyBudgetOptions
+  readonly anonymous = new Set<RequestBody>()
+  readonly stalled = new Set<RequestBody>()
+  readonly waiting = new Set<RequestBody>()
+  /** Bodies that hold a reservation or their connection's turn. */
+  readonly admitted = new Set<RequestBody>()
+  readonly #connections = new Map<Peer, Connection>()
+  #unreservedBytes = 0
+  #timer: Timer | undefined
 
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes
+  constructor(options: BodyBudgetOptions) {
+    this.options = options
   }
 
   get usedBytes(): number {
-    return this.#usedBytes
+    return this.options.memory.used + this.#unreservedBytes
   }
 
-  /** Records that `holder` now holds `bytes` in total. May evict any holder, including this one. */
-  hold(holder: BodyHolder, bytes: number): void {
-    const holders = this.#holdersLike(holder)
-    this.#usedBytes += bytes - (holders.get(holder) ?? 0)
-    holders.set(holder, bytes)
-    while (this.#usedBytes > this.#maxBytes) {
-      const [victim = holder] = (
-        this.#anonymous.size > 0 ? this.#anonymous : this.#authenticated
-      ).keys()
-      this.release(victim)
-      victim.evict()
+  join(body: RequestBody, peer: Peer): Connection {
+    let connection = this.#connections.get(peer)
+    if (connection === undefined) {
+      connection = { bodies: new Set(), turns: new FairBudget(connectionBytes), unreservedBytes: 0 }
+      this.#connections.set(peer, connection)
+    }
+    connection.bodies.add(body)
+    return connection
+  }
+
+  leave(body: RequestBody, peer: Peer): void {
+    const bodies = this.#connections.get(peer)?.bodies
+    bodies?.delete(body)
+    if (bodies?.size === 0) this.#connections.delete(peer)
+  }
+
+  /** May drop any body, including the caller. */
+  addUnreserved(connection: Connection, bytes: number): void {
+    connection.unreservedBytes += bytes
+    this.#unreservedBytes += bytes
+    while (bytes > 0 && this.#unreservedBytes > this.options.maxUnreservedBytes) {
+      const [victim = this.#newestOfHeaviest()] =
+        this.anonymous.size > 0 ? this.anonymous : this.stalled
+      if (victim === undefined) return
+      victim.drop(droppedStatus)
     }
   }
 
-  /** Idempotent. */
-  release(holder: BodyHolder): void {
-    const holders = this.#holdersLike(holder)
-    this.#usedBytes -= holders.get(holder) ?? 0
-    holders.delete(holder)
+  /** Looks for stalled senders for as long as any body waits. */
+  watchProgress(): void {
+    if (this.waiting.size === 0) {
+      this.#timer?.cancel()
+      this.#timer = undefined
+      return
+    }
+    this.#timer ??= this.options.clock.schedule(checkIntervalMs, () => {
+      this.#timer = undefined
+      for (const body of [...this.admitted]) body.checkProgress()
+      this.watchProgress()
+    })
   }
 
-  #holdersLike({ isAuthenticated }: BodyHolder): Map<BodyHolder, number> {
-    return isAuthenticated ? this.#authenticated : this.#anonymous
+  #newestOfHeaviest(): RequestBody | undefined {
+    let heaviest: Connection | undefined
+    for (const connection of this.#connections.values()) {
+      if (connection.unreservedBytes > (heaviest?.unreservedBytes ?? 0)) heaviest = connection
+    }
+    return [...(heaviest?.bodies ?? [])].findLast((body) => body.unreservedBytes > 0)
+  }
+}
+
+/** One request's use of a {@link BodyBudget}, a message at a time. Must be closed. */
+export class RequestBody {
+  readonly #budget: BodyBudget
+  readonly #owner: BodyOwner
+  readonly #connection: Connection
+  readonly #closed = new CancelSource()
+  #state: 'idle' | 'waiting' | 'receiving' | 'stalled' | 'running' = 'idle'
+  #bufferedBytes = 0
+  #reservedBytes = 0
+  #turnBytes = 0
+  #unreservedBytes = 0
+  /** The buffered bytes at the last check. */
+  #checkedBytes: number | undefined
+  #startedMs = 0
+
+  constructor(budget: BodyBudget, owner: BodyOwner) {
+    this.#budget = budget
+    this.#owner = owner
+    this.#connection = budget.join(this, owner.peer)
+  }
+
+  get unreservedBytes(): number {
+    return this.#unreservedBytes
+  }
+
+  /** Records how many bytes the transport now holds. May drop any body, including this one. */
+  setBuffered(bytes: number): void {
+    if (this.#closed.aborted) return
+    this.#bufferedBytes = bytes
+    this.#account()
+  }
+
+  /**
+   * Whether the next message, of at most `bytes`, may be received, or run if it is complete. If not,
+   * {@link BodyOwner.onAdmitted} or {@link BodyOwner.onDropped} follows.
+   */
+  admit(bytes: number, isComplete: boolean): boolean {
+    const state = this.#state
+    if (this.#closed.aborted || state === 'waiting') return false
+    if (state === 'receiving' || (state === 'stalled' && !isComplete)) return true
+    if (this.#owner.client === undefined && bytes <= mediumBytes) return true
+    this.#release()
+    void this.#reserve(bytes, isComplete || bytes <= mediumBytes ? 0 : bytes)
+    return this.#state === 'receiving'
+  }
+
+  /** The admitted message has left the transport's buffer, and takes `bytes` until it is released. */
+  run(bytes: number): void {
+    if (this.#state !== 'receiving') return
+    this.#state = 'running'
+    this.#startedMs = this.#budget.options.clock.nowMs()
+    this.#endTurn()
+    this.#shrinkTo(Math.min(bytes, this.#reservedBytes))
+  }
+
+  /** Frees the memory of a message that has been handled. */
+  finish(): void {
+    if (this.#state === 'running') this.#release()
+  }
+
+  /** Idempotent. */
+  close(): void {
+    if (this.#closed.aborted) return
+    this.setBuffered(0)
+    this.#closed.abort(undefined)
+    this.#release()
+    this.#budget.leave(this, this.#owner.peer)
+  }
+
+  drop(status: CallStatus): void {
+    this.close()
+    this.#owner.onDropped(status)
+  }
+
+  /** Called periodically while other bodies wait. */
+  checkProgress(): void {
+    const { clock, memory } = this.#budget.options
+    if (this.#state === 'running' && clock.nowMs() - this.#startedMs > maxRunningMs) this.#release()
+    if (this.#state !== 'receiving') return
+    const progressBytes = this.#bufferedBytes - (this.#checkedBytes ?? Number.NEGATIVE_INFINITY)
+    this.#checkedBytes = this.#bufferedBytes
+    // On a slow link, admitting more of the same connection's messages would not help.
+    if (progressBytes >= (memory.waitingCount > 0 ? minProgressBytes : 1)) return
+    this.#release()
+    this.#state = 'stalled'
+    this.#budget.stalled.add(this)
+    this.#account()
+  }
+
+  #release(): void {
+    const budget = this.#budget
+    this.#state = 'idle'
+    this.#checkedBytes = undefined
+    budget.admitted.delete(this)
+    budget.stalled.delete(this)
+    if (budget.waiting.delete(this)) budget.watchProgress()
+    this.#endTurn()
+    this.#shrinkTo(0)
+  }
+
+  /** Completes synchronously unless it has to wait. */
+  async #reserve(bytes: number, turnBytes: number): Promise<void> {
+    const budget = this.#budget
+    const claimant = { client: this.#owner.client ?? 'anonymous', signal: this.#closed }
+    try {
+      const turn = turnBytes > 0 ? this.#connection.turns.acquire(turnBytes, claimant) : undefined
+      if (turn !== undefined) await this.#wait(turn)
+      this.#turnBytes = turnBytes
+      const room = budget.options.memory.acquire(bytes, claimant)
+      if (room !== undefined) await this.#wait(room)
+      this.#reservedBytes = bytes
+    } catch (error) {
+      const status = hasCode(error, 'server-stopped') ? stoppedStatus : droppedStatus
+      if (!this.#closed.aborted) this.drop(status)
+    }
+    if (this.#closed.aborted) {
+      this.#release()
+      return
+    }
+    const hasWaited = budget.waiting.delete(this)
+    this.#state = 'receiving'
+    budget.admitted.add(this)
+    this.#account()
+    if (!hasWaited) return
+    budget.watchProgress()
+    if (!this.#closed.aborted) this.#owner.onAdmitted()
+  }
+
+  #wait(turn: Promise<void>): Promise<void> {
+    this.#state = 'waiting'
+    this.#budget.waiting.add(this)
+    this.#budget.watchProgress()
+    return turn
+  }
+
+  #account(): void {
+    const coveredBytes = this.#state === 'receiving' ? this.#reservedBytes : 0
+    const bytes = Math.max(0, this.#bufferedBytes - coveredBytes)
+    const addedBytes = bytes - this.#unreservedBytes
+    if (addedBytes === 0) return
+    this.#unreservedBytes = bytes
+    if (bytes === 0) this.#budget.anonymous.delete(this)
+    else if (this.#owner.client === undefined) this.#budget.anonymous.add(this)
+    this.#budget.addUnreserved(this.#connection, addedBytes)
+  }
+
+  #endTurn(): void {
+    const bytes = this.#turnBytes
+    this.#turnBytes = 0
+    if (bytes > 0) this.#connection.turns.release(bytes)
+  }
+
+  #shrinkTo(bytes: number): void {
+    const freedBytes = this.#reservedBytes - bytes
+    this.#reservedBytes = bytes
+    if (freedBytes > 0) this.#budget.options.memory.release(freedBytes)
   }
 }

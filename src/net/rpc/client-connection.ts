@@ -17,7 +17,7 @@ import { messageOf } from '../../base/errors.js'
 import { setImmediate } from '../../base/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
-import { MessageError, MessageReader, messagePrefixBytes } from './http2-call.js'
+import { MessageError, MessageReader, messagePrefixBytes } from './message-reader.js'
 
 /** How to reach a host name, where Node's defaults do not fit. */
 export interface DialOptions {

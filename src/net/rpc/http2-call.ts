@@ -1,9 +1,5 @@
-import { gunzipSync, inflateSync } from 'node:zlib'
-import { emptyBuffer } from '../../base/bytes.js'
 import type { Clock, Timer } from '../../base/clock.js'
-import { messageOf } from '../../base/errors.js'
 import { quote } from '../../base/quoting.js'
-import { isError } from '../../base/realm.js'
 import { maxTimerMs } from '../../base/timers.js'
 import {
   errorCodes,
@@ -13,18 +9,26 @@ import {
   type RequestHeaders,
   type StreamListener,
 } from '../http2/index.js'
-import { type BodyHolder, evictedStatus } from './body-budget.js'
+import { RequestBody } from './body-budget.js'
 import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
 import { parseTimeoutMs } from './grpc-timeout.js'
 import type { RouteTable } from './host.js'
 import type { InterceptedRoute } from './interceptor.js'
-import { smallRequestBytes } from './request-limits.js'
+import {
+  isSingleMessage,
+  MessageError,
+  MessageReader,
+  messagePrefixBytes,
+  supportedEncodings,
+} from './message-reader.js'
+import { type RequestLimits, smallRequestBytes } from './request-limits.js'
 import type { CallTransport, ServerCall } from './server-call.js'
 
 /** Settings shared by all calls of a host. */
 export interface Http2CallSettings {
   readonly maxReceiveBytes: number
   readonly clock: Clock
+  readonly onInternalError: (error: unknown) => void
   /** Scratch space for message prefixes. It can be shared because streams copy it immediately. */
   readonly prefixBuffer: Buffer
 }
@@ -38,11 +42,13 @@ export class Http2Call implements CallTransport, StreamListener {
   /** Created only if a message is not a single DATA frame or arrives before it is requested. */
   #reader: MessageReader | undefined
   /** Created when the reader first buffers more than a small request. */
-  #holder: BodyHolder | undefined
+  #body: RequestBody | undefined
+  /** The size of the message that is being received, once the client may send all of it. */
+  #admittedBytes = 0
   #call: ServerCall | undefined
   /** Messages requested by the call but not yet delivered. */
   #pendingReads = 0
-  /** Received bytes not yet reported to the stream as consumed. */
+  /** Received bytes not yet reported to the stream as consumed. Negative if reported in advance. */
   #unconsumedBytes = 0
   #halfClosed = false
   #ended = false
@@ -78,6 +84,7 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   startRead(): void {
+    this.#body?.finish()
     this.#pendingReads++
     this.#deliver()
   }
@@ -98,6 +105,7 @@ export class Http2Call implements CallTransport, StreamListener {
   #messagePrefix(length: number): Buffer {
     if (!this.#headersSent) {
       this.#headersSent = true
+      this.#body?.finish()
       this.#stream.respond(responseHeaders, false)
     }
     const { prefixBuffer } = this.#settings
@@ -125,7 +133,7 @@ export class Http2Call implements CallTransport, StreamListener {
       this.#stream.consumed(end - start)
       return
     }
-    if (this.#pendingReads > 0 && this.#bufferedBytes === 0) {
+    if (this.#pendingReads > 0 && this.#bufferedBytes === 0 && end - start <= smallRequestBytes) {
       const { maxReceiveBytes } = this.#settings
       if (isSingleMessage(bytes, start, end, maxReceiveBytes)) {
         this.#pendingReads--
@@ -191,12 +199,29 @@ export class Http2Call implements CallTransport, StreamListener {
 
   #nextMessage(reader: MessageReader): Buffer | undefined {
     try {
-      return reader.next()
+      const bytes = reader.nextBytes()
+      if (bytes === 0 || !this.#admit(reader, bytes)) return undefined
+      this.#admittedBytes = bytes
+      const message = reader.next()
+      if (message === undefined) return undefined
+      this.#admittedBytes = 0
+      this.#body?.run(message.length)
+      return message
     } catch (thrown) {
       if (!(thrown instanceof MessageError)) throw thrown
       this.#reject(thrown)
       return undefined
     }
+  }
+
+  /** Whether there is memory for the next message. A bare prefix claims none. */
+  #admit(reader: MessageReader, bytes: number): boolean {
+    const { limits } = this.#headers.route.method
+    const { bufferedBytes, maxNextBytes } = reader
+    if (limits === undefined || maxNextBytes <= smallRequestBytes) return true
+    const isComplete = bufferedBytes >= bytes
+    if (!isComplete && bufferedBytes <= smallRequestBytes) return false
+    return this.#openBody(limits).admit(maxNextBytes, isComplete)
   }
 
   #deliverEnd(): void {
@@ -217,34 +242,46 @@ export class Http2Call implements CallTransport, StreamListener {
   #endReading(): void {
     this.#ended = true
     this.#reader = undefined
-    if (this.#holder !== undefined) this.#headers.route.method.limits?.budget.release(this.#holder)
+    this.#body?.close()
   }
 
-  #evict(): void {
-    // These bytes follow a unary request whose write may be in progress, so leave its status alone.
-    if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
-    else this.#reject({ status: evictedStatus })
+  #openBody(limits: RequestLimits): RequestBody {
+    this.#body ??= new RequestBody(limits.budget, {
+      peer: this.peer,
+      client: limits.clientOf(this),
+      onAdmitted: () => this.#resume(),
+      onDropped: (status) => {
+        // These bytes follow a unary request whose write may be in progress, so leave its status alone.
+        if ('unary' in this.#headers.route && this.#pendingReads === 0) this.#endReading()
+        else this.#reject({ status })
+      },
+    })
+    return this.#body
   }
 
-  /** Charges the reader's buffered bytes to the shared budget. */
+  #resume(): void {
+    try {
+      this.#deliver()
+    } catch (thrown) {
+      this.#settings.onInternalError(thrown)
+      this.#stream.reset(errorCodes.internalError)
+      this.onReset()
+    }
+  }
+
   #chargeBudget(): void {
     const { limits } = this.#headers.route.method
     if (limits === undefined) return
-    if (this.#bufferedBytes > smallRequestBytes) {
-      this.#holder ??= {
-        isAuthenticated: limits.isAuthenticated(this),
-        evict: () => this.#evict(),
-      }
-      limits.budget.hold(this.#holder, this.#bufferedBytes)
-    } else if (this.#holder !== undefined) limits.budget.release(this.#holder)
+    if (this.#bufferedBytes > smallRequestBytes) this.#openBody(limits)
+    this.#body?.setBuffered(this.#bufferedBytes)
   }
 
   /**
-   * Returns delivered bytes to the flow-control window. Buffered bytes still count against it,
-   * which applies backpressure when messages are not being read.
+   * Returns delivered bytes to the flow-control window, and an admitted message in advance. Other
+   * buffered bytes count against it, which applies backpressure.
    */
   #reportConsumed(): void {
-    const consumedBytes = this.#unconsumedBytes - this.#bufferedBytes
+    const consumedBytes = this.#unconsumedBytes - this.#bufferedBytes + this.#admittedBytes
     this.#unconsumedBytes -= consumedBytes
     this.#stream.consumed(consumedBytes)
   }
@@ -355,192 +392,4 @@ function percentEncode(text: string): string {
       : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
   }
   return encoded
-}
-
-/** Each message is prefixed with a one-byte compression flag and a four-byte length. */
-export const messagePrefixBytes = 5
-
-/** A rejected message and the resulting call status. */
-export class MessageError extends Error {
-  override readonly name = 'MessageError'
-  readonly status: CallStatus
-
-  constructor(code: keyof typeof statusCodes | number, message: string) {
-    super(message)
-    this.status = { code: typeof code === 'number' ? code : statusCodes[code], message }
-  }
-}
-
-/** Limits message size, compressed or not, depending on the sender. */
-interface SenderGate {
-  /** Maximum message size that requires no authentication. */
-  readonly freeBytes: number
-  /** Returns an error status if the sender is not allowed to exceed `freeBytes`. */
-  rejection(): CallStatus | undefined
-}
-
-const minBufferBytes = 64
-
-/**
- * Splits a call's body into messages on demand. Unread data stays in one buffer, so many small
- * messages use no more memory than their bytes.
- */
-export class MessageReader {
-  readonly #maxBytes: number
-  readonly #encoding: string | undefined
-  /** Cleared once the sender has passed the check. */
-  #gate: SenderGate | undefined
-  #buffer: Buffer = emptyBuffer
-  #start = 0
-  #end = 0
-  /** False if the buffer is the last pushed chunk, which may pin a much larger allocation. */
-  #ownsBuffer = false
-
-  /** `maxBytes` applies per message. `encoding` is the call's `grpc-encoding`. */
-  constructor(maxBytes: number, encoding: string | undefined, gate?: SenderGate) {
-    this.#gate = gate
-    this.#maxBytes = maxBytes
-    this.#encoding = encoding
-  }
-
-  /** Bytes pushed but not yet read as messages. */
-  get bufferedBytes(): number {
-    return this.#end - this.#start
-  }
-
-  /** Whether {@link next} would return a message or throw. */
-  get hasMessage(): boolean {
-    if (this.bufferedBytes < messagePrefixBytes) return false
-    const length = this.#messageLength()
-    return length > this.#maxBytes || this.bufferedBytes >= messagePrefixBytes + length
-  }
-
-  /** Appends `chunk` from `start` to `end`. Call {@link releaseChunk} afterwards. */
-  push(chunk: Buffer, start: number, end: number): void {
-    if (this.bufferedBytes > 0) {
-      this.#reserve(end - start)
-      this.#end += chunk.copy(this.#buffer, this.#end, start, end)
-      return
-    }
-    this.#buffer = chunk
-    this.#start = start
-    this.#end = end
-    this.#ownsBuffer = false
-  }
-
-  /**
-   * Returns the next complete message, if any. It may be a view of a pushed chunk.
-   * @throws MessageError if the declared length is too large or decompression fails
-   */
-  next(): Buffer | undefined {
-    if (this.bufferedBytes < messagePrefixBytes) return undefined
-    const length = this.#messageLength()
-    if (length > this.#maxBytes) {
-      // Matches grpc-go, because clients compare the text.
-      const text = `grpc: received message larger than max (${length} vs. ${this.#maxBytes})`
-      throw new MessageError('resourceExhausted', text)
-    }
-    if (this.#gate !== undefined && length > this.#gate.freeBytes) this.#passGate()
-    const start = this.#start + messagePrefixBytes
-    const end = start + length
-    if (end > this.#end) return undefined
-    const compressed = this.#buffer[this.#start] ?? 0
-    this.#start = end
-    const message = this.#buffer.subarray(start, end)
-    if (compressed === 0) return message
-    if (compressed === 1) return this.#decompress(message)
-    throw new MessageError('internal', `grpc: received unexpected payload format ${compressed}`)
-  }
-
-  /** Copies the unread bytes out of the last pushed chunk so that it can be freed. */
-  releaseChunk(): void {
-    if (this.bufferedBytes > 0) {
-      if (!this.#ownsBuffer) this.#reserve(0)
-      return
-    }
-    this.#buffer = emptyBuffer
-    this.#start = 0
-    this.#end = 0
-  }
-
-  /** @throws MessageError if the sender is rejected */
-  #passGate(): void {
-    const rejection = this.#gate?.rejection()
-    if (rejection !== undefined) throw new MessageError(rejection.code, rejection.message)
-    this.#gate = undefined
-  }
-
-  /** Inflates no more than the sender could have sent uncompressed. */
-  #decompress(message: Buffer): Buffer {
-    const gate = this.#gate
-    const rejection = gate?.rejection()
-    if (gate === undefined || rejection === undefined) {
-      return decompress(message, this.#encoding, this.#maxBytes)
-    }
-    try {
-      return decompress(message, this.#encoding, Math.min(gate.freeBytes, this.#maxBytes))
-    } catch (thrown) {
-      const isTooLarge =
-        thrown instanceof MessageError && thrown.status.code === statusCodes.resourceExhausted
-      throw isTooLarge ? new MessageError(rejection.code, rejection.message) : thrown
-    }
-  }
-
-  #messageLength(): number {
-    return this.#buffer.readUInt32BE(this.#start + 1)
-  }
-
-  /**
-   * Ensures an owned buffer with space for `extraBytes`. It grows 2× to amortize copying, or 8× for
-   * a single large message, since untouched memory is cheap. It never grows straight to the
-   * declared length, because a client could declare 4 GiB with five bytes.
-   */
-  #reserve(extraBytes: number): void {
-    if (this.#ownsBuffer && this.#end + extraBytes <= this.#buffer.length) return
-    const { bufferedBytes } = this
-    const neededBytes = bufferedBytes + extraBytes
-    const knowsLength = bufferedBytes >= messagePrefixBytes
-    const messageBytes = knowsLength ? messagePrefixBytes + this.#messageLength() : 0
-    const doubledBytes = Math.max(minBufferBytes, 2 * neededBytes)
-    const isOneMessage = neededBytes <= messageBytes
-    const capacity = isOneMessage ? Math.min(4 * doubledBytes, messageBytes) : doubledBytes
-    const buffer = Buffer.allocUnsafeSlow(capacity)
-    this.#buffer.copy(buffer, 0, this.#start, this.#end)
-    this.#buffer = buffer
-    this.#start = 0
-    this.#end = bufferedBytes
-    this.#ownsBuffer = true
-  }
-}
-
-/**
- * Whether the bytes are exactly one uncompressed message within the limit, which is the common
- * case.
- */
-function isSingleMessage(bytes: Buffer, start: number, end: number, maxBytes: number): boolean {
-  const length = end - start - messagePrefixBytes
-  if (length < 0 || length > maxBytes || bytes[start] !== 0) return false
-  return bytes.readUInt32BE(start + 1) === length
-}
-
-const supportedEncodings: readonly string[] = ['identity', 'gzip', 'deflate']
-
-function decompress(message: Buffer, encoding: string | undefined, maxBytes: number): Buffer {
-  const options = { maxOutputLength: Math.max(1, maxBytes) }
-  try {
-    switch (encoding) {
-      case 'gzip':
-        return gunzipSync(message, options)
-      case 'deflate':
-        return inflateSync(message, options)
-    }
-  } catch (thrown) {
-    if (isError(thrown) && 'code' in thrown && thrown.code === 'ERR_BUFFER_TOO_LARGE') {
-      const text = `grpc: received message after decompression larger than max ${maxBytes}`
-      throw new MessageError('resourceExhausted', text)
-    }
-    const text = `grpc: failed to decompress the message: ${messageOf(thrown)}`
-    throw new MessageError('internal', text)
-  }
-  throw new MessageError('internal', 'grpc: compressed flag set with identity or empty encoding')
 }

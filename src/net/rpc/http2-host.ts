@@ -13,15 +13,17 @@ import {
   type CallHeaders,
   Http2Call,
   type Http2CallSettings,
-  messagePrefixBytes,
   type RejectedRequest,
   readCallHeaders,
 } from './http2-call.js'
+import { messagePrefixBytes } from './message-reader.js'
 
 export interface Http2HostOptions extends HostOptions {
   readonly clock: Clock
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number
+  /** What a client may send on a stream before its message is admitted. Default: two messages. */
+  readonly initialWindowBytes?: number
   /** Called when a client is disconnected for not using HTTP/2. */
   readonly onWrongProtocol?: ((client: string, reason: string) => void) | undefined
   /** Receives internal errors that close a connection. */
@@ -60,11 +62,13 @@ export class Http2Host extends BaseHost {
     const { maxReceiveBytes, maxConcurrentStreams, clock, onInternalError, onWrongProtocol } =
       this.#options
     const peer = new SocketPeer(socket)
+    // Fits two maximum-size messages, so that one can arrive while the other is being read.
+    const maxUnreadBytes = Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes))
     const connection = new Http2Connection(socket, {
       settings: {
         maxConcurrentStreams,
-        // Fits two maximum-size messages, so that one can arrive while the other is being read.
-        initialWindowBytes: Math.max(minWindowBytes, 2 * (maxReceiveBytes + messagePrefixBytes)),
+        initialWindowBytes: this.#options.initialWindowBytes ?? maxUnreadBytes,
+        maxUnreadBytes,
         maxHeaderListBytes,
       },
       flushScheduler: this.#flushScheduler,

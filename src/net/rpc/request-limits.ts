@@ -1,4 +1,5 @@
 import type { MetastoreError } from '../../base/errors.js'
+import type { ClientId } from '../../base/fair-queue.js'
 import type { BodyBudget } from './body-budget.js'
 import type { CallContext } from './call-context.js'
 
@@ -7,6 +8,9 @@ export type Sender = Pick<CallContext, 'metadata' | 'peer'>
 
 /** Requests up to this size skip all limits: they cost little more than their stream or connection. */
 export const smallRequestBytes = 4 * 1024
+
+/** The HTTP/2 stream window, and so all that a request holds while it waits for memory. */
+export const requestWindowBytes = 16 * 1024
 
 /**
  * Per-method limits that a transport checks before buffering, decompressing or decoding a request.
@@ -27,8 +31,6 @@ export interface RequestLimits {
   rejection(sender: Sender): MetastoreError | undefined
   /** Like {@link rejection}, but waits until a new token can be validated. Never rejects. */
   finalRejection(sender: Sender): Promise<MetastoreError | undefined>
-  /**
-   * Determines the sender's priority in the budget. Always true while authentication is disabled.
-   */
-  isAuthenticated(sender: Sender): boolean
+  /** Whose turn the sender takes in the budget. Undefined if it has to log in but has not. */
+  clientOf(sender: Sender): ClientId | undefined
 }

@@ -2,7 +2,8 @@ import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { JsonBody } from '../../../src/api/http/json-body.js'
 import { MetastoreError } from '../../../src/base/errors.js'
-import { BodyBudget } from '../../../src/net/rpc/body-budget.js'
+import type { BodyBudget } from '../../../src/net/rpc/body-budget.js'
+import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const start = `{"key":"${'a'.repeat(60_000)}`
@@ -20,27 +21,34 @@ function openBody(budget: BodyBudget, rejection?: MetastoreError) {
       tooManyElements: () => new MetastoreError('request-too-large'),
       rejection: () => rejection,
       finalRejection: async () => rejection,
-      isAuthenticated: () => rejection === undefined,
+      clientOf: () => (rejection === undefined ? 'a' : undefined),
     },
   })
   socket.write(start)
-  return { socket, text: body.next() }
+  return { socket, body, text: body.next() }
 }
 
-test('a stalled body is evicted in favour of a new one', async () => {
-  const budget = new BodyBudget(100_000)
+test('a body is not read while it waits, and passes a stalled one', async () => {
+  const { budget, clock } = tinyBodyBudget(100_000)
   const stalled = openBody(budget)
   await waitFor('the body is held', () => budget.usedBytes > 0)
   const fresh = openBody(budget)
+  await waitFor('the second body waits', () => budget.waiting.size === 1)
   fresh.socket.end('"}')
+  await clock.advance(100)
+  expect(fresh.socket.readableLength).toBe(2)
+  await clock.advance(500)
   expect(await fresh.text).toBe(`${start}"}`)
-  expect(budget.usedBytes).toBe(0)
+  fresh.body.close()
   stalled.socket.end('"}')
-  await expect(stalled.text).rejects.toThrow(/too many incomplete requests/)
+  expect(await stalled.text).toBe(`${start}"}`)
+  expect(budget.usedBytes).toBe(start.length + 2)
+  stalled.body.close()
+  expect(budget.usedBytes).toBe(0)
 })
 
 test('a lost connection returns its bytes to the budget', async () => {
-  const budget = new BodyBudget(100_000)
+  const { budget } = tinyBodyBudget(100_000)
   const { socket, text } = openBody(budget)
   await waitFor('the body is held', () => budget.usedBytes > 0)
   socket.destroy()
@@ -49,7 +57,7 @@ test('a lost connection returns its bytes to the budget', async () => {
 })
 
 test('the body of a rejected sender is discarded as it arrives', async () => {
-  const budget = new BodyBudget(100_000)
+  const { budget } = tinyBodyBudget(100_000)
   const { socket, text } = openBody(budget, new MetastoreError('invalid-auth-token'))
   await waitFor('the body is read', () => socket.readableLength === 0)
   expect(budget.usedBytes).toBe(0)

@@ -1,40 +1,57 @@
 import { expect, test } from 'vitest'
-import { BodyBudget } from '../../../src/net/rpc/body-budget.js'
+import { RequestBody } from '../../../src/net/rpc/body-budget.js'
+import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
 
 function setUp() {
-  const evicted: string[] = []
-  const holder = (name: string, isAuthenticated: boolean) => ({
-    isAuthenticated,
-    evict: () => void evicted.push(name),
-  })
-  return { budget: new BodyBudget(100), evicted, holder }
+  const { budget, clock } = tinyBodyBudget(100, 100)
+  const events: string[] = []
+  const peers = new Map(
+    [...'abcx'].map((name) => [name, { address: name, certificate: undefined }]),
+  )
+  /** The first letter names the client, and `x` is not authenticated. */
+  const open = (name: string, bufferedBytes: number) => {
+    const client = name.slice(0, 1)
+    const body = new RequestBody(budget, {
+      peer: peers.get(client) ?? expect.unreachable(),
+      client: client === 'x' ? undefined : client,
+      onAdmitted: () => void events.push(name),
+      onDropped: () => void events.push(`dropped ${name}`),
+    })
+    body.admit(100, false)
+    body.setBuffered(bufferedBytes)
+    return body
+  }
+  return { budget, clock, events, open }
 }
 
-test('a new request evicts the oldest holder, even one that keeps sending', () => {
-  const { budget, evicted, holder } = setUp()
-  const slow = holder('slow', true)
-  budget.hold(slow, 40)
-  budget.hold(holder('second', true), 40)
-  budget.hold(slow, 41)
-  budget.hold(holder('new', true), 40)
-  expect(evicted).toEqual(['slow'])
-  expect(budget.usedBytes).toBe(80)
-})
-
-test('unauthenticated holders are evicted first and never evict an authenticated one', () => {
-  const { budget, evicted, holder } = setUp()
-  budget.hold(holder('user', true), 60)
-  budget.hold(holder('stranger', false), 30)
-  budget.hold(holder('second user', true), 30)
-  budget.hold(holder('second stranger', false), 30)
-  expect(evicted).toEqual(['stranger', 'second stranger'])
-})
-
-test('release frees the bytes only once', () => {
-  const { budget, holder } = setUp()
-  const done = holder('done', true)
-  budget.hold(done, 100)
-  budget.release(done)
-  budget.release(done)
+test('clients take turns, and closing at any moment frees the memory', async () => {
+  const { budget, clock, events, open } = setUp()
+  const bodies = new Map(['a1', 'a2', 'a3', 'a4', 'b1'].map((name) => [name, open(name, 10)]))
+  // a2 is closed after it was granted memory, but before it has heard of that.
+  for (const names of [['a1', 'a2'], ['b1'], ['a4', 'a3']]) {
+    for (const name of names) bodies.get(name)?.close()
+    await clock.advance(1)
+  }
+  expect(events).toEqual(['b1', 'a3'])
   expect(budget.usedBytes).toBe(0)
+})
+
+test('a running request keeps its memory for up to 10 s', async () => {
+  const { clock, events, open } = setUp()
+  open('a', 0).run(100)
+  open('b', 10)
+  await clock.advance(10_000)
+  expect(events).toEqual([])
+  await clock.advance(300)
+  expect(events).toEqual(['b'])
+})
+
+test('at the bound, unauthenticated, stalled and then the heaviest senders are dropped', async () => {
+  const { clock, events, open } = setUp()
+  open('a', 30)
+  open('b1', 0)
+  await clock.advance(600)
+  open('x', 30)
+  for (const name of ['b2', 'b3', 'b4', 'c']) open(name, 30)
+  expect(events).toEqual(['b1', 'dropped x', 'dropped a', 'dropped b4'])
 })

@@ -1,10 +1,12 @@
+import { connect } from 'node:http2'
+import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors.js'
-import { BodyBudget } from '../../../src/net/rpc/body-budget.js'
 import { unary } from '../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../support/frames.js'
 import { newHost } from '../../support/hosts.js'
 import { framed, textMethod } from '../../support/test-service.js'
+import { tinyBodyBudget } from '../../support/tiny-body-budget.js'
 import { FrameCaller } from './frame-caller.js'
 
 const ask = '/test.Text/Ask'
@@ -12,7 +14,7 @@ const message = framed('x'.repeat(15_000))
 const [head, tail] = [message.subarray(0, 12_000), message.subarray(12_000)]
 
 async function setUp() {
-  const budget = new BodyBudget(20_000)
+  const { budget, clock } = tinyBodyBudget(20_000)
   const limits = {
     budget,
     anonymousBytes: 4096,
@@ -20,7 +22,7 @@ async function setUp() {
     tooManyElements: () => new MetastoreError('request-too-large'),
     rejection: () => undefined,
     finalRejection: async () => undefined,
-    isAuthenticated: () => true,
+    clientOf: () => 'a',
   }
   const route = unary({ ...textMethod('Ask', 'unary'), limits }, (text) => String(text.length))
   const options = {
@@ -28,6 +30,7 @@ async function setUp() {
     errorToStatus: (thrown: unknown) => ({ code: 2, message: String(thrown) }),
     maxReceiveBytes: 100_000,
     maxConcurrentStreams: 10,
+    initialWindowBytes: 16_384,
   }
   const host = newHost('own', options, (error) => {
     throw error
@@ -43,16 +46,35 @@ async function setUp() {
   const id = first.begin(ask)
   first.client.send(data(id, head))
   await first.client.settled()
-  expect(budget.usedBytes).toBe(head.length)
-  return { budget, first, second, id }
+  expect(budget.usedBytes).toBe(message.length)
+  return { budget, clock, first, second, id, port }
 }
 
-test('a stalled request is evicted in favour of one on another connection', async () => {
-  const { budget, first, second, id } = await setUp()
-  const secondId = second.begin(ask)
-  second.client.send(data(secondId, head), data(secondId, tail, true))
-  expect(await second.ending(secondId)).toMatchObject({ code: 0, messages: ['15000'] })
-  expect(await first.ending(id)).toMatchObject({ code: 8, messages: [] })
+test('a large request waits for a stalled one, a small one does not, and all succeed', async () => {
+  const { budget, clock, first, second, id } = await setUp()
+  const large = second.begin(ask)
+  second.client.send(data(large, head), data(large, tail, true))
+  const small = second.begin(ask)
+  second.client.send(data(small, framed('x'), true))
+  expect(await second.ending(small)).toMatchObject({ code: 0, messages: ['1'] })
+  expect(budget.waiting.size).toBe(1)
+  await clock.advance(600)
+  expect(await second.ending(large)).toMatchObject({ code: 0, messages: ['15000'] })
+  first.client.send(data(id, tail, true))
+  expect(await first.ending(id)).toMatchObject({ code: 0, messages: ['15000'] })
+  expect(budget.usedBytes).toBe(0)
+})
+
+test('messages larger than the window and the budget pass one by one', async () => {
+  const { budget, first, id, port } = await setUp()
+  first.client.send(resetStream(id))
+  const session = connect(`http://127.0.0.1:${port}`)
+  onTestFinished(() => session.destroy())
+  const call = () => {
+    const headers = { ':method': 'POST', ':path': ask, 'content-type': 'application/grpc' }
+    return buffer(session.request(headers).end(framed('x'.repeat(90_000))))
+  }
+  expect(await Promise.all(Array.from({ length: 8 }, call))).toEqual(Array(8).fill(framed('90000')))
   expect(budget.usedBytes).toBe(0)
 })
 
