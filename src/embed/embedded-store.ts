@@ -84,7 +84,7 @@ type CheckedMethod =
  * All other errors are MetastoreErrors.
  */
 export interface EmbeddedStore
-  extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'leased' | 'prefixSizes'> {
+  extends Omit<Store, CheckedMethod | 'auth' | 'cluster' | 'health' | 'leased' | 'prefixSizes'> {
   range(request: MessageInit<RangeRequest>, options?: CallOptions): Promise<RangeResponse>
   /**
    * Streams a range in key order, in responses of about 1 MiB, all at the same revision. The last

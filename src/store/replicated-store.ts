@@ -62,6 +62,7 @@ import { handleAlarm } from './maintenance/alarms.js'
 import type { Compactions } from './maintenance/compaction.js'
 import { handleDowngrade } from './maintenance/downgrades.js'
 import { Hashes, type HashOptions } from './maintenance/hashes.js'
+import { HealthProbes } from './maintenance/health-probes.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
@@ -109,6 +110,7 @@ export interface ReplicatedStoreParts extends StoreContext {
 export class ReplicatedStore implements Store {
   readonly auth: AuthService
   readonly cluster: ClusterService
+  readonly health: HealthProbes
   readonly history: HistoryService
   /** Operation counters since startup. */
   readonly operations: OperationCounts
@@ -125,6 +127,7 @@ export class ReplicatedStore implements Store {
     this.#parts = parts
     this.auth = parts.auth
     this.cluster = parts.cluster
+    this.health = new HealthProbes(parts)
     this.history = new HistoryService(parts)
     this.operations = parts.operations
     this.budget = parts.budget
@@ -425,6 +428,7 @@ export class ReplicatedStore implements Store {
     this.#parts.hub.close()
     this.#rangeStreams.close()
     this.budget.rejectWaiting(new MetastoreError('server-stopped'))
+    this.#snapshots.close()
     await this.#parts.indexSaver?.close()
     await Promise.all([
       this.auth.close(),

@@ -326,15 +326,13 @@ export interface Store {
   /**
    * Returns the CRC-32C of this member's history at `revision` (0 for the current one). It matches
    * etcd's for the same history, on either engine.
-   * @throws MetastoreError `future-revision`, `compacted`, or `too-many-requests` if 8 hashes are
-   * already running
+   * @throws MetastoreError `future-revision`, `compacted`
    */
   hashKv(request: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse>
   /**
    * Returns a CRC-32C of all replicated rows: those covered by {@link hashKv}, the current and
    * compacted revisions, and all leases. Equal on members with the same history, on either engine.
    * Not comparable with etcd's, which hashes its database file.
-   * @throws MetastoreError `too-many-requests` if 8 hashes are already running
    */
   hash(options?: CallOptions): Promise<HashResponse>
   /**
@@ -349,11 +347,13 @@ export interface Store {
    * Streams an etcd-compatible backup of this member: the file's chunks, then its SHA-256. The
    * state is captured at the first iteration and pinned until iteration ends. Writes are not
    * blocked.
-   * @throws MetastoreError `too-many-requests` if 4 snapshots are already running
+   * @throws MetastoreError `too-many-requests` if the reader stalls while other snapshots wait
    */
   snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse>
   readonly auth: Auth
   readonly cluster: Cluster
+  /** Each probe rejects if a linearizable read, or a write, would fail. */
+  readonly health: { read(): Promise<void>; write(): Promise<void> }
   readonly history: StoreHistory
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(sink: WatchSink, options?: { readonly caller?: Caller }): WatchStream

@@ -1,7 +1,7 @@
 import { hasCode, messageOf } from '../../base/errors.js'
 import type { Store } from '../../store/index.js'
 import { describeTotals } from '../../topics/controller/index.js'
-import { AlarmAction, AlarmType } from '../../wire/index.js'
+import { AlarmType } from '../../wire/index.js'
 import { alarmNames, lacksLeader } from '../grpc/index.js'
 import type { Exchange } from './exchange.js'
 import type { WorkCounts } from './work-counts.js'
@@ -106,16 +106,14 @@ export class HealthEndpoints {
   }
 
   async #read(serializable: boolean): Promise<void> {
-    await this.#store.range({ key: Buffer.of(0), keysOnly: true, limit: 1, serializable })
+    if (!serializable) await this.#store.health.read()
+    await this.#store.range({ key: Buffer.of(0), keysOnly: true, limit: 1, serializable: true })
   }
 
-  /** Commits a no-op, because a leader with a hung or full disk can still serve reads. */
   async #write(): Promise<void> {
-    this.#probe ??= this.#store
-      .alarm({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NONE })
-      .finally(() => {
-        this.#probe = undefined
-      })
+    this.#probe ??= this.#store.health.write().finally(() => {
+      this.#probe = undefined
+    })
     try {
       await this.#probe
     } catch (error) {

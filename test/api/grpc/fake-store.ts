@@ -103,6 +103,10 @@ export class FakeStore implements Store {
     promoteMember: (request, options) =>
       this.#answer('promoteMember', request, options, MemberPromoteResponse.create({ header })),
   }
+  readonly health: Store['health'] = {
+    read: () => this.#answer('health.read', {}, {}, undefined),
+    write: () => this.#answer('health.write', {}, {}, undefined),
+  }
   readonly history: Store['history'] = {
     list: (request, options) =>
       this.#answer('history.list', request, options, ListHistoryResponse.create({ header })),

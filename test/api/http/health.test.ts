@@ -50,11 +50,15 @@ test('unhealthy partitions fail only their own check', async () => {
 describe('/health', () => {
   test('is healthy when a write commits', async () => {
     expect(await health()).toEqual({ health: 'true', reason: '' })
-    expect(store.calls.map(({ method }) => method)).toEqual(['range', 'alarm'])
+    expect(store.calls.map(({ method }) => method)).toEqual([
+      'health.read',
+      'range',
+      'health.write',
+    ])
   })
 
   test('is unhealthy when reads work but writes do not commit', async () => {
-    store.alarm = () => Promise.reject(new MetastoreError('request-timed-out'))
+    store.health.write = () => Promise.reject(new MetastoreError('request-timed-out'))
     expect(await health()).toEqual({
       health: 'false',
       reason: 'WRITE ERROR:etcdserver: request timed out',
@@ -63,7 +67,7 @@ describe('/health', () => {
   })
 
   test('is healthy when writes are rejected by backpressure', async () => {
-    store.alarm = () => Promise.reject(new MetastoreError('too-many-requests'))
+    store.health.write = () => Promise.reject(new MetastoreError('too-many-requests'))
     expect(await health()).toMatchObject({ health: 'true' })
   })
 
@@ -75,6 +79,6 @@ describe('/health', () => {
 
   test('shares one probe write between concurrent checks', async () => {
     await Promise.all([health(), health(), health()])
-    expect(store.calls.filter(({ method }) => method === 'alarm')).toHaveLength(1)
+    expect(store.calls.filter(({ method }) => method === 'health.write')).toHaveLength(1)
   })
 })

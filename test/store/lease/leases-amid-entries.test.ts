@@ -67,6 +67,7 @@ test('renewals, health checks and the lease clock do not wait for a long deletio
     expect((await cluster.wait(store.leaseKeepAlive({ id: 1n }), 50)).ttl).toBe(100)
     expect((await cluster.wait(store.leaseTimeToLive({ id: 1n }), 50)).grantedTtl).toBe(100)
   }
+  await cluster.wait(Promise.all([leader.health.read(), leader.health.write()]), 50)
   await cluster.clock.advance(2500)
   await finish()
   expect((await cluster.wait(follower.leaseTimeToLive({ id: 2n }))).ttl).toBe(-1)
@@ -86,7 +87,9 @@ test('a renewal sees the grant and the revocation that a faster member acknowled
 test('a long deletion hides neither a lost quorum nor an entry that never finishes', async () => {
   const { leader, finish, ...started } = await startLongDeletion()
   await using cluster = started.cluster
+  await cluster.wait(leader.health.read())
   await cluster.clock.advance(7000)
+  expect(await cluster.wait(rejection(leader.health.read()))).toBe('request-timed-out')
   cluster.network.isolate(idOf(leader))
   expect(await cluster.wait(rejection(leader.leaseKeepAlive({ id: 1n })))).toBe('no-leader')
   await finish()

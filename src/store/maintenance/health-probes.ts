@@ -1,0 +1,74 @@
+import { CancelSource } from '../../base/cancel-signal.js'
+import { pause } from '../../base/clock.js'
+import { MetastoreError } from '../../base/errors.js'
+import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
+
+const pollIntervalMs = 10
+/** An entry that takes longer makes clients' requests time out, so it no longer excuses a probe. */
+const maxEntryMs = 7000
+
+/**
+ * Checks that linearizable reads and writes work. A probe does not wait for another client's large
+ * delete or rollback: it also passes once that entry is all that holds it up.
+ */
+export class HealthProbes {
+  readonly #parts: StoreContext
+  /** The partially applied entry that a probe saw last. */
+  #seen: { readonly entry: object; readonly sinceMs: number } | undefined
+
+  constructor(parts: StoreContext) {
+    this.#parts = parts
+  }
+
+  /** @throws MetastoreError the errors of a linearizable read */
+  read(): Promise<void> {
+    const { node } = this.#parts
+    return this.#probe((signal) => {
+      const busy = node.confirmCommit({ signal }).then(() => this.#untilBusy(() => true, signal))
+      return Promise.race([node.readIndex({ signal }), busy])
+    })
+  }
+
+  /**
+   * Commits a no-op, because a leader with a hung or full disk can still serve reads.
+   * @throws MetastoreError the errors of a write
+   */
+  write(): Promise<void> {
+    const { node, proposer } = this.#parts
+    const { lastIndex } = node
+    const alarm = AlarmRequest.create({ action: AlarmAction.DEACTIVATE, alarm: AlarmType.NONE })
+    const hasCommitted = () => node.durableCommit > lastIndex
+    return this.#probe((signal) =>
+      Promise.race([
+        proposer.propose({ alarm }, { signal }),
+        this.#untilBusy(hasCommitted, signal),
+      ]),
+    )
+  }
+
+  async #probe(run: (signal: CancelSource) => Promise<unknown>): Promise<void> {
+    const source = new CancelSource()
+    try {
+      await run(source)
+    } finally {
+      source.abort(new MetastoreError('context-canceled'))
+    }
+  }
+
+  async #untilBusy(isConfirmed: () => boolean, signal: CancelSource): Promise<void> {
+    while (!signal.aborted && !(this.#isApplyingLongEntry() && isConfirmed())) {
+      await pause(this.#parts.clock, pollIntervalMs, signal)
+    }
+  }
+
+  /** A member that is catching up applies many short entries, and is not healthy yet. */
+  #isApplyingLongEntry(): boolean {
+    const { state, clock } = this.#parts
+    const entry = state.partialEntry
+    if (entry === undefined) return false
+    if (this.#seen?.entry !== entry) this.#seen = { entry, sinceMs: clock.nowMs() }
+    const elapsedMs = clock.nowMs() - this.#seen.sinceMs
+    return elapsedMs >= pollIntervalMs && elapsedMs < maxEntryMs
+  }
+}
