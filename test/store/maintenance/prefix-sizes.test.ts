@@ -49,7 +49,7 @@ test('lists very many children by their stem, and the largest of those that have
 })
 
 test('counts readable history at one revision, in short turns, while the keys change', async () => {
-  const state = await KeyValueState.open(new MemoryEngine(), { keysPerTurn: 2 })
+  const state = await KeyValueState.open(new MemoryEngine(), { keysPerTurn: 1 })
   const apply = async (command: Command) => {
     await state.apply(state.appliedIndex + 1, 1, command)
     state.commit()
@@ -90,7 +90,7 @@ test('shares, reuses and cancels scans, also under NOSPACE', async () => {
   await using cluster = await StoreCluster.start(() => ({ limits, nextTurn }))
   const store = await cluster.leader()
   const put = (key: string) => cluster.wait(store.put({ key: bytes(key), value: bytes('1') }))
-  for (const key of ['a/1', 'a/1', 'b/1', 'b/2', 'c']) await put(key)
+  for (const key of ['a/1', 'a/1', 'a/1', 'a/1', 'b/1', 'b/2', 'c']) await put(key)
   const turnsOf = async (work: () => Promise<unknown>) => {
     await cluster.settled()
     turns = 0

@@ -67,11 +67,9 @@ export class PrefixChildren {
 
   /** Adds the next key, which must start with the prefix. */
   add(key: Buffer, sizes: Sizes): void {
-    const from = this.#prefixBytes
-    const rest = key.toString('latin1', from, from + maxNameBytes)
     const last = this.#open.at(-1)
-    const isInLast = last !== undefined && !last.isKey && rest.startsWith(last.name)
-    addTo(isInLast ? last : this.#begin(rest, key.length - from), sizes)
+    const isInLast = last !== undefined && !last.isKey && hasAt(key, this.#prefixBytes, last.name)
+    addTo(isInLast ? last : this.#begin(key), sizes)
     addTo(this.#total, sizes)
   }
 
@@ -81,15 +79,17 @@ export class PrefixChildren {
     return { total: this.#total, children: this.#largest, childCount: this.#count }
   }
 
-  #begin(rest: ByteString, fullLength: number): Child {
+  #begin(key: Buffer): Child {
+    const from = this.#prefixBytes
+    const rest = key.toString('latin1', from, from + maxNameBytes)
     // A key's leading slash is not a folder of its own.
-    const slash = rest.indexOf('/', this.#prefixBytes === 0 ? 1 : 0)
+    const slash = rest.indexOf('/', from === 0 ? 1 : 0)
     const name = slash < 0 ? rest : rest.slice(0, slash + 1)
     const stem = name.slice(0, name.search(endOfStem) + 1)
     if (stem === '' || stem !== this.#stem) this.#closeStem()
     this.#stem = stem
     const isStem = this.#open.length === maxChildrenPerStem
-    const isKey = !isStem && slash < 0 && rest.length === fullLength
+    const isKey = !isStem && slash < 0 && from + rest.length === key.length
     const child = emptyChild(isStem ? stem : name, isKey)
     if (isStem) for (const merged of this.#open.splice(0)) addTo(child, merged)
     this.#open.push(child)
@@ -112,6 +112,13 @@ export class PrefixChildren {
     largest.length = maxListedChildren
     this.#threshold = this.#measure(largest.at(-1) as Child)
   }
+}
+
+/** For short texts, this is much faster than a call to one of Buffer's native methods. */
+export function hasAt(key: Buffer, offset: number, text: ByteString): boolean {
+  for (let at = 0; at < text.length; at++)
+    if (key[offset + at] !== text.charCodeAt(at)) return false
+  return true
 }
 
 function emptyChild(name: ByteString, isKey: boolean): Child {

@@ -1,7 +1,8 @@
+import { toByteString } from '../../../base/bytes.js'
 import type { GetPrefixSizesRequest } from '../../../wire/index.js'
 import type { Pause, Steps } from '../steps.js'
 import type { CommittedReader } from './committed-reader.js'
-import { type Children, noSizes, PrefixChildren, type Sizes } from './prefix-children.js'
+import { type Children, hasAt, noSizes, PrefixChildren, type Sizes } from './prefix-children.js'
 import type { Readable } from './range.js'
 
 /** Copying this much of a long key costs about as much as visiting a version. */
@@ -31,7 +32,10 @@ export function* measurePrefix(
   { prefix, order, pause }: SizesScan,
 ): Steps<Children> {
   reader.hold()
-  const { index, keysPerTurn } = reader
+  const { index } = reader
+  // No rows are read, so a key costs less than in a range.
+  const stepsPerTurn = 2 * reader.keysPerTurn
+  const sought = toByteString(prefix)
   const { records, past } = index
   const oldestVersion = past.endAt(compactedRevision)
   const children = new PrefixChildren(prefix.length, order)
@@ -44,7 +48,7 @@ export function* measurePrefix(
     const { key, sizes } = tally
     unfinished = tally
     for (; tally.version >= oldestVersion; tally.version = past.previous(tally.version)) {
-      if (steps++ >= keysPerTurn) return
+      if (steps++ >= stepsPerTurn) return
       if (past.until(tally.version) <= revision) {
         sizes.historyVersions++
         sizes.historyBytes += index.pastBytes(tally.version)
@@ -58,9 +62,9 @@ export function* measurePrefix(
   }
 
   const visit = (record: number): boolean => {
-    if (steps >= keysPerTurn) return false
+    if (steps >= stepsPerTurn) return false
     const key = records.key(record)
-    isPastPrefix = !startsWith(key, prefix)
+    isPastPrefix = !hasAt(key, 0, sought)
     if (isPastPrefix) return false
     steps += Math.ceil(key.length / keyBytesPerStep)
     const sizes = noSizes()
@@ -74,14 +78,8 @@ export function* measurePrefix(
 
   for (let next: Buffer | undefined = prefix; ; steps = 0) {
     if (unfinished !== undefined) addVersions(unfinished)
-    else if (next !== undefined) next = index.visitAll(next, keysPerTurn, visit)
+    else if (next !== undefined) next = index.visitAll(next, stepsPerTurn, visit)
     if (unfinished === undefined && (next === undefined || isPastPrefix)) return children.finish()
     yield pause()
   }
-}
-
-/** Faster than `Buffer.compare` for short prefixes. */
-function startsWith(key: Buffer, prefix: Buffer): boolean {
-  for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false
-  return true
 }
