@@ -14,6 +14,7 @@ import { LeasesPage } from './leases/leases.js'
 import { Samples } from './overview/metrics.js'
 import { Overview } from './overview/overview.js'
 import { type Said, Toast } from './toast.js'
+import { Top } from './top/top.js'
 import { Topics } from './topics/topics.js'
 import { LogIn } from './users/log-in.js'
 import { Users } from './users/users.js'
@@ -108,6 +109,8 @@ function Page({ route, samples }: { readonly route: Route; readonly samples: Sam
       return <LeasesPage />
     case 'topics':
       return <Topics />
+    case 'top':
+      return <Top prefix={route.key} />
     case 'users':
       return <Users />
     default:

@@ -11,6 +11,7 @@ export const pages: readonly {
   { name: 'changes', title: 'Changes', icon: 'changes' },
   { name: 'leases', title: 'Leases', icon: 'leases' },
   { name: 'topics', title: 'Topics', icon: 'topics' },
+  { name: 'top', title: 'Top', icon: 'top' },
   { name: 'users', title: 'Users', icon: 'users' },
 ]
 

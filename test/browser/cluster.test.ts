@@ -238,7 +238,7 @@ test('the phone layout shows one pane without overflow', async () => {
   expect(await page.getByRole('tree').isVisible()).toBe(false)
   await page.getByRole('link', { name: 'Back to all keys' }).tap()
   await page.getByRole('treeitem', { name: 'port' }).waitFor()
-  for (const name of ['Overview', 'Keys', 'Changes', 'Leases', 'Topics', 'Users']) {
+  for (const name of ['Overview', 'Keys', 'Changes', 'Leases', 'Topics', 'Top', 'Users']) {
     await page.getByRole('link', { name, exact: true }).tap()
     const widths = await page.evaluate('[document.documentElement.scrollWidth, innerWidth]')
     expect([name, widths]).toEqual([name, [360, 360]])
@@ -315,4 +315,43 @@ test('a topic shows partition leaders, record counts and lag', async () => {
     await route.fulfill({ json: body })
   })
   await page.getByText('north (1,234 entries behind)').waitFor()
+})
+
+test('top ranks prefixes and clients for root, as text', async () => {
+  const markup = '<img src=x onerror=alert(1)>'
+  await using served = await serveKeys({
+    '/registry/pods/a': 'x'.repeat(5000),
+    [`/registry/${markup}/1`]: '',
+    [`/registry/${markup}/2`]: '',
+  })
+  const { store } = served.member
+  await turnOnAuth(store)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/top`)
+  const { page } = visitor
+  const logIn = async (name: string, password: string) => {
+    await page.getByLabel('User').fill(name)
+    await page.getByLabel('Password').fill(password)
+    await page.getByRole('button', { name: 'Log in' }).click()
+  }
+  await logIn('ann', 'hers')
+  await page.getByText('Log in as a user with the root role to see prefixes.').waitFor()
+  await page.getByRole('button', { name: 'Log out' }).click()
+  await logIn('root', 'secret')
+  const prefixes = page.getByRole('region', { name: 'Prefixes' })
+  const links = () => prefixes.getByRole('link').allTextContents()
+  await expect.poll(links).toEqual(['/registry/pods/', `/registry/${markup}/`])
+  await prefixes.getByRole('button', { name: 'Keys' }).press('Enter')
+  await expect.poll(links).toEqual([`/registry/${markup}/`, '/registry/pods/'])
+
+  // The focused link keeps the focus when a refresh moves its row.
+  await prefixes.getByRole('link', { name: '/registry/pods/' }).focus()
+  for (const name of 'bcd') await store.put({ key: bytes(`/registry/pods/${name}`) })
+  await passTimeUntil(prefixes.getByRole('row').nth(1).getByText('/registry/pods/'))
+  await passTimeUntil(
+    page.getByRole('region', { name: 'Clients' }).getByText('root', { exact: true }),
+  )
+  await page.keyboard.press('Enter')
+  await prefixes.getByRole('link', { name: '/registry/pods/a' }).waitFor()
+  const ancestors = page.getByRole('navigation', { name: 'Prefix' }).getByRole('link')
+  expect(await ancestors.allTextContents()).toEqual(['All keys', '/registry/', 'pods/'])
 })

@@ -37,6 +37,7 @@ const views: readonly View[] = [
   { name: 'changes', link: '#/changes', text: 'motd' },
   { name: 'leases', link: '#/leases', text: 'worker-1' },
   { name: 'topics', link: '#/topics', text: 'orders' },
+  { name: 'top', link: '#/top', text: 'config/' },
   { name: 'users', link: '#/users', text: 'billing' },
 ]
 const widths = { phone: 390, tablet: 820, desktop: 1280 }
