@@ -39,7 +39,10 @@ test('lists very many children by their stem, and the largest of those that have
   const keys = [
     ...numbered(3500, (at) => `user:${at}`),
     ...numbered(1001, (at) => `\x01${at}/a`),
-    ...['job-1', 'job-2', 'x'.repeat(2000), 'x'.repeat(2001)],
+    'job-1',
+    'job-2',
+    'x'.repeat(2000),
+    'x'.repeat(2001),
   ]
   const cut = `${'x'.repeat(1024)}* 2`
   expect(childrenOf('', keys).rows).toEqual(['user:* 3500', '\x01* 1001', cut, 'job-1', 'job-2'])
