@@ -1,7 +1,6 @@
-import type { CallContext } from '../../net/rpc/call-context.js'
-import { type Route, stream, unary } from '../../net/rpc/method.js'
+import type { Route } from '../../net/rpc/method.js'
 import type { Topics } from '../../topics/controller/index.js'
-import { callOptions, PacedSink, storeRoute } from './call-options.js'
+import { storeRoute, streamingRoute } from './call-options.js'
 import { TopicsService } from './generated/services.js'
 
 /** metastore.v1.Topics. */
@@ -35,27 +34,14 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
     storeRoute(service.append, (request, options) => topics.append(request, options)),
-    unary(service.read, (request, context) => topics.read(request, readOptions(context))),
+    storeRoute(service.read, (request, options) => topics.read(request, options)),
     storeRoute(service.wait, (request, options) => topics.wait(request, options)),
-    followRoute(topics),
-  ]
-}
-
-function readOptions(context: CallContext) {
-  return { ...callOptions(context), delivery: context }
-}
-
-function followRoute(topics: Topics): Route {
-  return stream(TopicsService.follow, async (requests, sink, context) => {
-    const paced = new PacedSink(sink, context.signal)
-    for await (const request of requests) {
-      for await (const response of topics.follow(request, readOptions(context))) {
-        paced.send(response)
-        // The suspended generators still refer to the response, and the budget counts only its encoding.
+    streamingRoute(
+      service.follow,
+      (request, options) => topics.follow(request, options),
+      (response) => {
         response.records = []
-        await paced.ready()
-      }
-      return
-    }
-  })
+      },
+    ),
+  ]
 }

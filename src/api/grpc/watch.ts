@@ -4,15 +4,19 @@ import type { CallContext } from '../../net/rpc/call-context.js'
 import { type ResponseSink, type Route, stream } from '../../net/rpc/method.js'
 import type { Store } from '../../store/store.js'
 import { SharingWatchResponse, type WatchRequest, type WatchResponse } from '../../wire/index.js'
+import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
 import { PacedSink } from './call-options.js'
 import { WatchService } from './generated/services.js'
 
 /** etcdserverpb.Watch. */
 export function watchRoutes(store: Store): Route[] {
+  const events = new WaitingEvents()
   return [
-    stream({ ...WatchService.watch, response: SharingWatchResponse }, (requests, sink, context) =>
-      watch(store, requests, sink, context).catch(throwAsWatch),
-    ),
+    stream({ ...WatchService.watch, response: SharingWatchResponse }, (requests, sink, context) => {
+      const { responseMemory: memory } = context
+      const budgeted = memory ? new BudgetedWatchSink(sink, context, memory, events) : sink
+      return watch(store, requests, budgeted, context).catch(throwAsWatch)
+    }),
   ]
 }
 

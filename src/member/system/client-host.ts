@@ -18,7 +18,7 @@ import { versions } from '../process-statuses.js'
 import { bindClientUrls, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
 
-type Served = Pick<HostOptions, 'routes' | 'interceptors' | 'web' | 'admit'>
+type Served = Pick<HostOptions, 'routes' | 'interceptors' | 'responseMemory' | 'web' | 'admit'>
 
 /** Maximum message size: the largest request plus overhead. */
 export function maxMessageBytes({ maxRequestBytes }: MemberConfiguration): number {
@@ -54,6 +54,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const tracing = await loadTracing(systemClock)
   const services = {
     routes,
+    responseMemory: store.budget.responses,
     interceptors: [
       callCosts({ clock: systemClock, logger, tracing, ...configuration }),
       options.work.clientRequests.interceptor,

@@ -17,6 +17,8 @@ import { Streams } from './streams.js'
 export interface ConnectionOptions {
   readonly settings: OwnSettings
   /** Shared by all connections of a server. */
+  /** See {@link StreamsOptions.hasMemoryBudget}. */
+  readonly hasMemoryBudget?: boolean | undefined
   readonly flushScheduler: FlushScheduler
   /** Clients that keep pinging at shorter intervals are disconnected. Default: 0, for no limit. */
   readonly minPingIntervalMs?: number | undefined
@@ -71,6 +73,7 @@ export class Http2Connection {
     const writeBuffer = new WriteBuffer(socket, options.flushScheduler, () => this.#onDrain())
     const writer = new FrameWriter(writeBuffer)
     const streams = new Streams({
+      hasMemoryBudget: options.hasMemoryBudget,
       writeBuffer,
       writer,
       peerSettings,

@@ -17,6 +17,8 @@ export interface StreamsOptions {
   readonly writer: FrameWriter
   readonly peerSettings: PeerSettings
   readonly settings: OwnSettings
+  /** Whether the host bounds unsent bodies, so that only their streams count towards the limits. */
+  readonly hasMemoryBudget?: boolean | undefined
   /** Called whenever the number of open streams drops to zero. */
   readonly onIdle: () => void
   /** Receives exceptions that listeners throw while handling a lost connection. */
@@ -190,7 +192,7 @@ export class Streams implements StreamConnection {
 
   onPending(stream: ServerStream, bytes: number): void {
     const isFirst = stream.pendingBytes === bytes
-    this.#pendingBytes += isFirst ? bytes + pendingStreamBytes : bytes
+    this.#pendingBytes += this.#counted(bytes) + (isFirst ? pendingStreamBytes : 0)
     if (this.#pendingBytes > maxPendingBytes) {
       const message = 'too many unread responses'
       this.resetForError(new StreamError(stream.id, errorCodes.enhanceYourCalm, message))
@@ -202,7 +204,11 @@ export class Streams implements StreamConnection {
 
   onPendingSent(stream: ServerStream, bytes: number): void {
     const isLast = stream.pendingBytes === 0
-    this.#pendingBytes -= isLast ? bytes + pendingStreamBytes : bytes
+    this.#pendingBytes -= this.#counted(bytes) + (isLast ? pendingStreamBytes : 0)
+  }
+
+  #counted(bodyBytes: number): number {
+    return this.#options.hasMemoryBudget ? 0 : bodyBytes
   }
 
   onConsumed(stream: ServerStream, bytes: number): void {
@@ -239,7 +245,8 @@ export class Streams implements StreamConnection {
     this.table.remove(stream)
     this.#sendQueue.remove(stream)
     this.#dropUnconsumed(stream)
-    if (stream.pendingBytes > 0) this.#pendingBytes -= stream.pendingBytes + pendingStreamBytes
+    if (stream.pendingBytes > 0)
+      this.#pendingBytes -= this.#counted(stream.pendingBytes) + pendingStreamBytes
     stream.close(isReset)
     if (this.table.size === 0) this.#options.onIdle()
   }

@@ -3,9 +3,9 @@ import { type PeerCertificate, TLSSocket } from 'node:tls'
 import { endpointOf } from '../../base/address.js'
 import type { Caller } from '../../base/caller.js'
 import type { CancelSignal } from '../../base/cancel-signal.js'
-import type { Delivery } from '../../base/delivery.js'
 import type { MetastoreError } from '../../base/errors.js'
 import type { RequestTiming } from '../../base/request-timing.js'
+import type { ResponseMemory } from '../../base/response-memory.js'
 
 /** The client side of a call's connection. */
 export interface Peer {
@@ -18,7 +18,7 @@ export interface Peer {
 export type CallEndListener = (status: CallStatus) => void
 
 /** The transport-independent view of a call, for handlers and interceptors. */
-export interface CallContext extends Delivery {
+export interface CallContext {
   /**
    * Aborts when the client cancels the call or disconnects, when the deadline passes, and when the host closes. The
    * reason is a MetastoreError: `context-canceled`, `deadline-exceeded` or `server-stopped`.
@@ -35,6 +35,10 @@ export interface CallContext extends Delivery {
    * throw.
    */
   onEnd(listener: CallEndListener): void
+  /** Resets the call and frees its unsent responses. The client receives no status. */
+  discard(): void
+  /** The budget that the call's unsent responses count against, if any. */
+  readonly responseMemory?: ResponseMemory | undefined
   /** The call's timeout, measured from its start. Undefined if the client set no deadline. */
   readonly timeoutMs: number | undefined
   /**

@@ -4,6 +4,7 @@ import { LinkedSet } from '../../base/collections.js'
 import { containErrors } from '../../base/contain-errors.js'
 import { invariant, MetastoreError } from '../../base/errors.js'
 import { excerpt, quote } from '../../base/quoting.js'
+import type { ResponseMemory } from '../../base/response-memory.js'
 import { clearTimeout, setTimeout } from '../../base/timers.js'
 import type { Http2Stream, RequestHeaders } from '../http2/index.js'
 import { TlsServer, type TlsServerOptions } from '../tls/index.js'
@@ -33,6 +34,8 @@ export interface HostOptions {
   readonly errorToStatus: ErrorToStatus
   /** Larger messages are rejected with RESOURCE_EXHAUSTED before they are read. */
   readonly maxReceiveBytes: number
+  /** Counts responses until the socket has taken them. Default: they are not counted. */
+  readonly responseMemory?: ResponseMemory | undefined
   /** Per connection. */
   readonly maxConcurrentStreams: number
   /** Idle time after which the host pings a client. Default: two hours. */
@@ -148,7 +151,11 @@ export abstract class BaseHost implements Host {
       onError: this.onInternalError,
     })
     this.routes = new RouteTable(options)
-    this.calls = new RunningCalls(options.errorToStatus, () => this.#checkIdle())
+    this.calls = new RunningCalls(
+      options.errorToStatus,
+      () => this.#checkIdle(),
+      options.responseMemory,
+    )
     this.callStarter = {
       add: (path, transport) => {
         const route = this.routes.get(path)
@@ -327,10 +334,12 @@ function unimplemented(message: string): CallStatus {
 /** Tracks the calls whose handlers are running. */
 export class RunningCalls implements CallRegistry {
   readonly errorToStatus: ErrorToStatus
+  readonly responseMemory: ResponseMemory | undefined
   readonly #calls = new LinkedSet<ServerCall>()
   readonly #onRemove: () => void
 
-  constructor(errorToStatus: ErrorToStatus, onRemove: () => void) {
+  constructor(errorToStatus: ErrorToStatus, onRemove: () => void, responseMemory?: ResponseMemory) {
+    this.responseMemory = responseMemory
     this.errorToStatus = errorToStatus
     this.#onRemove = onRemove
   }

@@ -125,7 +125,9 @@ export class Http2Call implements CallTransport, StreamListener {
   }
 
   reset(): void {
-    this.#stream.reset(errorCodes.enhanceYourCalm)
+    // etcd's client resumes a watch after INTERNAL, but not after RESOURCE_EXHAUSTED.
+    const resumes = this.#headers.route.method.kind === 'bidi-stream'
+    this.#stream.reset(resumes ? errorCodes.internalError : errorCodes.enhanceYourCalm)
   }
 
   onData(bytes: Buffer, start: number, end: number): void {

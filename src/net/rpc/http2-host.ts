@@ -71,6 +71,7 @@ export class Http2Host extends BaseHost {
         maxUnreadBytes,
         maxHeaderListBytes,
       },
+      hasMemoryBudget: this.#options.responseMemory !== undefined,
       flushScheduler: this.#flushScheduler,
       minPingIntervalMs: this.#options.minPingIntervalMs,
       nowMs: () => clock.nowMs(),

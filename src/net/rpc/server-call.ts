@@ -1,11 +1,11 @@
 import type { Caller } from '../../base/caller.js'
 import { type CancelSignal, CancelSource } from '../../base/cancel-signal.js'
 import type { Linked } from '../../base/collections.js'
-import type { DeliveryListener } from '../../base/delivery.js'
 import { hasCode, invariant, MetastoreError, messageOf } from '../../base/errors.js'
 import { abridge } from '../../base/quoting.js'
 import { isPromise } from '../../base/realm.js'
 import type { RequestTiming } from '../../base/request-timing.js'
+import { type ResponseMemory, UnsentResponses } from '../../base/response-memory.js'
 import { monotonicMs } from '../../base/timers.js'
 import {
   type CallContext,
@@ -16,6 +16,8 @@ import {
   statusCodes,
 } from './call-context.js'
 import type { CallCounts } from './call-counts.js'
+import { clientOf } from './client-id.js'
+import { inProcessPeer } from './in-process-peer.js'
 import type { Intercepted, MethodInterceptor, StreamObserver } from './interceptor.js'
 import type { ResponseSink, StreamRoute, UnaryRoute } from './method.js'
 import type { RequestLimits } from './request-limits.js'
@@ -59,6 +61,7 @@ export interface CallListener {
 /** The host's registry of running calls. */
 export interface CallRegistry {
   readonly errorToStatus: ErrorToStatus
+  readonly responseMemory?: ResponseMemory | undefined
   isRunning(call: ServerCall): boolean
   /** The call's handler has settled, or will never run. */
   remove(call: ServerCall): void
@@ -81,7 +84,11 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   #statusSent = false
   #caller: Caller | undefined
   #endListeners: CallEndListener[] | undefined
-  #deliveryListener: DeliveryListener | undefined
+  /** Negative while the transport reports a message as sent before it returns its size. */
+  protected unsentBytes = 0
+  /** Created when a response first has to wait for the socket. */
+  #unsent: UnsentResponses | undefined
+  #isLost = false
 
   constructor(transport: CallTransport, registry: CallRegistry, counts: CallCounts) {
     super()
@@ -128,8 +135,8 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.#endListeners.push(listener)
   }
 
-  watchDelivery(listener: DeliveryListener): void {
-    this.#deliveryListener = listener
+  get responseMemory(): ResponseMemory | undefined {
+    return this.transport.peer === inProcessPeer ? undefined : this.registry.responseMemory
   }
 
   discard(): void {
@@ -138,7 +145,8 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   }
 
   onCancel(): void {
-    this.#deliveryListener?.onLost()
+    this.#isLost = true
+    this.#unsent?.set(0)
     this.abort(new MetastoreError('context-canceled'))
   }
 
@@ -152,13 +160,9 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
     this.abort(new MetastoreError('context-canceled', status.message))
   }
 
-  /** Reports bytes that the transport has taken, and will pass to {@link onSent}. */
-  onQueued(bytes: number): void {
-    this.#deliveryListener?.onQueued(bytes)
-  }
-
   onSent(bytes: number): void {
-    this.#deliveryListener?.onSent(bytes)
+    this.unsentBytes -= bytes
+    if (!this.#isLost) this.#unsent?.set(this.unsentBytes)
   }
 
   /** Returns an error status if the client is not allowed to send a large message. */
@@ -195,7 +199,18 @@ export abstract class ServerCall extends CancelSource implements CallContext, Ca
   protected sent(bytes: number): void {
     this.sentBytes += bytes
     this.counts.sent(bytes)
-    this.onQueued(bytes)
+    this.unsentBytes += bytes
+    if (this.#isLost) return
+    if (this.unsentBytes > 0) this.#unsent ??= this.#countUnsent(bytes)
+    this.#unsent?.set(this.unsentBytes)
+  }
+
+  #countUnsent(messageBytes: number): UnsentResponses | undefined {
+    const memory = this.responseMemory
+    if (memory === undefined) return undefined
+    const client = clientOf(this.peer, this.#caller?.user)
+    const totalBytes = this instanceof StreamCall ? Number.POSITIVE_INFINITY : messageBytes
+    return new UnsentResponses(memory, client, totalBytes, () => this.discard())
   }
 
   /** Sends the final status, unless one has already been sent. */
@@ -341,6 +356,8 @@ export class UnaryCall extends ServerCall {
 
 /** `send` returns false once this many response bytes are unsent. */
 const highWaterMarkBytes = 128 * 1024
+/** Takes its place while memory is scarce. */
+const scarceWaterMarkBytes = 16 * 1024
 /** The drain listener is called once unsent bytes fall to this level. */
 const lowWaterMarkBytes = highWaterMarkBytes / 2
 
@@ -348,7 +365,6 @@ const lowWaterMarkBytes = highWaterMarkBytes / 2
 export class StreamCall extends ServerCall implements ResponseSink<unknown> {
   readonly #route: StreamRoute & Intercepted
   readonly #requests: RequestStream<unknown>
-  #unsentBytes = 0
   #needsDrain = false
   #observer: StreamObserver | undefined
   #drainListener: () => void = () => {}
@@ -398,11 +414,11 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
     const bytes = this.#encode(response)
     if (bytes === undefined) return true
     this.#observer?.sent(response, bytes.length)
-    // Keep this a separate statement: `onSent` may run synchronously and change `#unsentBytes`.
-    const unsentBytes = this.transport.sendMessage(bytes)
-    this.sent(unsentBytes)
-    this.#unsentBytes += unsentBytes
-    if (this.#unsentBytes >= highWaterMarkBytes) this.#needsDrain = true
+    this.sent(this.transport.sendMessage(bytes))
+    if (this.unsentBytes >= highWaterMarkBytes) this.#needsDrain = true
+    else if (this.unsentBytes >= scarceWaterMarkBytes && this.responseMemory?.isScarce) {
+      this.#needsDrain = true
+    }
     return !this.#needsDrain
   }
 
@@ -412,8 +428,7 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
 
   override onSent(bytes: number): void {
     super.onSent(bytes)
-    this.#unsentBytes -= bytes
-    if (!this.#needsDrain || this.#unsentBytes > lowWaterMarkBytes) return
+    if (!this.#needsDrain || this.unsentBytes > lowWaterMarkBytes) return
     this.#needsDrain = false
     if (!this.statusSent) this.#drainListener()
   }

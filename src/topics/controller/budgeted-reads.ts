@@ -1,16 +1,9 @@
 import { emptyBuffer } from '../../base/bytes.js'
-import {
-  abortable,
-  type CancelSignal,
-  CancelSource,
-  readCanceledError,
-} from '../../base/cancel-signal.js'
-import type { Delivery } from '../../base/delivery.js'
-import { MetastoreError } from '../../base/errors.js'
+import { programClient } from '../../base/fair-queue.js'
+import { Reservation, type ResponseMemory } from '../../base/response-memory.js'
 import type { CallOptions } from '../../store/index.js'
 import { ReadRequest, ReadResponse } from '../../wire/index.js'
-import { bytesOf, maxReadBytes } from './leader-reads.js'
-import type { Reader, ReadMemory } from './read-memory.js'
+import { maxReadBytes } from './leader-reads.js'
 
 const mebibyte = 1024 * 1024
 /** Covers a read with the default size, and one record with the default request limit. */
@@ -20,16 +13,8 @@ const maxRoomBytes = 8 * mebibyte
 /** A long poll reserves no memory, so it returns only this much. More takes a second request. */
 const pollRoomBytes = 16 * 1024
 const maxWaitMs = 30_000
-/** How long a Read waits for memory. */
-const maxQueueMs = 10_000
-const busyMessage = 'too many topic reads are in progress on this member: try again later'
 /** A following reader re-resolves the leader at this interval. */
 const followWaitMs = 5_000
-
-export interface ReadCallOptions extends CallOptions {
-  /** Makes a response count against the budget until the client has read it. */
-  readonly delivery?: Delivery
-}
 
 /** Sends a read to the leader found for this attempt, and returns the encoded response. */
 export type SendRead = (read: ReadRequest, roomBytes: number) => Promise<Buffer>
@@ -40,47 +25,56 @@ export type AskLeader = (
   waitMs: number,
 ) => Promise<Buffer>
 
-/** Serves one Read or Follow request within the member's {@link ReadMemory}. */
+/** Serves one Read or Follow request within the member's memory budget. */
 export class BudgetedReads {
-  readonly #memory: ReadMemory
-  readonly #reader: Reader
+  readonly #memory: ResponseMemory
+  readonly #reservation: Reservation
   readonly #askLeader: AskLeader
   readonly #request: ReadRequest
+  readonly #options: CallOptions
   #roomBytes: number
   #offset: number
   /** Whether records are known to exist at the offset, so that a long poll would be wasted. */
   #isBehind = false
 
-  constructor(memory: ReadMemory, askLeader: AskLeader, request: ReadRequest, delivery?: Delivery) {
+  constructor(
+    memory: ResponseMemory,
+    askLeader: AskLeader,
+    request: ReadRequest,
+    options: CallOptions,
+  ) {
     this.#memory = memory
-    this.#reader = memory.reader(delivery)
+    this.#reservation = new Reservation(memory, options)
     this.#askLeader = askLeader
     this.#request = request
+    this.#options = options
     this.#offset = request.offset
     this.#roomBytes = Math.max(Math.min(request.maxBytes, maxReadBytes), minRoomBytes)
   }
 
-  /** @throws MetastoreError `too-many-requests` if no memory becomes free in time */
-  read(signal: CancelSignal | undefined): Promise<ReadResponse> {
-    return this.#next(Math.min(Math.max(this.#request.waitMs, 0), maxWaitMs), signal, maxQueueMs)
+  read(): Promise<ReadResponse> {
+    return this.#next(Math.min(Math.max(this.#request.waitMs, 0), maxWaitMs))
   }
 
-  /** Waits for memory for as long as it takes. Yields empty responses while idle. */
-  async *follow(signal: CancelSignal | undefined): AsyncGenerator<ReadResponse, void> {
-    while (signal?.aborted !== true) yield await this.#next(followWaitMs, signal)
+  /** Yields empty responses while idle. */
+  async *follow(): AsyncGenerator<ReadResponse, void> {
+    while (this.#options.signal?.aborted !== true) yield await this.#next(followWaitMs)
   }
 
-  async #next(waitMs: number, signal?: CancelSignal, queueMs?: number): Promise<ReadResponse> {
-    if (waitMs > 0 && !this.#isBehind) {
-      const roomBytes = this.#memory.isShort ? 1 : pollRoomBytes
+  async #next(waitMs: number): Promise<ReadResponse> {
+    const { client = programClient } = this.#options
+    // While memory is short, a poll spares a small read from waiting behind large ones.
+    const polls = waitMs > 0 || !this.#memory.large.admits(client, this.#roomBytes)
+    if (polls && !this.#isBehind) {
+      const roomBytes = this.#memory.small.waitingCount > 0 ? 1 : pollRoomBytes
       const polled = await this.#askLeader((send) => send(this.#readOf(waitMs), roomBytes), waitMs)
       const found = this.#accept(polled)
       if (found.records.length > 0 || !this.#isBehind) return found
     }
-    const found = this.#accept(await this.#fetch(signal, queueMs))
+    const found = await this.#fetch()
     if (found.records.length > 0 || !this.#isBehind) return found
     this.#roomBytes = maxRoomBytes
-    return this.#accept(await this.#fetch(signal, queueMs))
+    return this.#fetch()
   }
 
   /**
@@ -88,44 +82,28 @@ export class BudgetedReads {
    * memory. The leader's timeout restarts after a wait: otherwise the oldest waiters would be
    * admitted just in time to fail, and an overloaded member would complete nothing.
    */
-  async #fetch(signal: CancelSignal | undefined, queueMs: number | undefined): Promise<Buffer> {
-    let isReserved = false
+  async #fetch(): Promise<ReadResponse> {
+    const reservation = this.#reservation
     let waiting: Promise<void> | undefined
     const attempt = async (send: SendRead): Promise<Buffer> => {
-      waiting = isReserved ? undefined : this.#reserve(signal, queueMs)
+      const bytes = Math.min(this.#roomBytes, this.#memory.maxResponseBytes)
+      waiting = reservation.bytes > 0 ? undefined : reservation.reserve(bytes)
       if (waiting !== undefined) return emptyBuffer
-      isReserved = false
-      return send(this.#readOf(0), this.#roomBytes).catch((error: unknown) => this.#fail(error))
-    }
-    for (;;) {
-      const response = await this.#askLeader(attempt, 0).catch((error) => this.#fail(error))
-      if (waiting === undefined) return response
-      await waiting
-      isReserved = true
-    }
-  }
-
-  /** Returns a promise only if it has to wait. */
-  #reserve(
-    signal: CancelSignal | undefined,
-    queueMs: number | undefined,
-  ): Promise<void> | undefined {
-    const source = new CancelSource()
-    const waiting = this.#reader.reserve(this.#roomBytes, source)
-    if (waiting === undefined) return undefined
-    const giveUp = () => source.abort(new MetastoreError('too-many-requests', busyMessage))
-    const timer = queueMs === undefined ? undefined : this.#memory.clock.schedule(queueMs, giveUp)
-    return abortable(waiting, signal, readCanceledError)
-      .catch((error: unknown) => {
-        source.abort(error)
-        return this.#fail(error)
+      return send(this.#readOf(0), this.#roomBytes).catch((error: unknown) => {
+        reservation.release()
+        throw error
       })
-      .finally(() => timer?.cancel())
-  }
-
-  #fail(error: unknown): never {
-    this.#reader.release()
-    throw error
+    }
+    try {
+      for (;;) {
+        const response = await this.#askLeader(attempt, 0)
+        if (waiting === undefined) return this.#accept(response)
+        await waiting
+      }
+    } finally {
+      // The host counts the response before any read that this admits can complete.
+      reservation.release()
+    }
   }
 
   #readOf(waitMs: number): ReadRequest {
@@ -134,7 +112,6 @@ export class BudgetedReads {
 
   #accept(response: Buffer): ReadResponse {
     const found = ReadResponse.decode(response)
-    this.#reader.keep(bytesOf(found.records))
     this.#offset = found.nextOffset
     this.#isBehind = found.nextOffset < found.endOffset
     return found

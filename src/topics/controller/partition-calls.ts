@@ -3,6 +3,7 @@ import { type Clock, pause } from '../../base/clock.js'
 import type { ErrorCode } from '../../base/error-catalogue.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
 import { excerpt } from '../../base/quoting.js'
+import type { ResponseMemory } from '../../base/response-memory.js'
 import type { CallOptions } from '../../store/index.js'
 import {
   AppendRequest,
@@ -14,15 +15,9 @@ import {
   type ReadResponse,
   type WaitRequest,
 } from '../../wire/index.js'
-import {
-  type AskLeader,
-  BudgetedReads,
-  type ReadCallOptions,
-  type SendRead,
-} from './budgeted-reads.js'
+import { type AskLeader, BudgetedReads, type SendRead } from './budgeted-reads.js'
 import type { LocalBroker } from './local-broker.js'
 import { groupIdOf } from './metadata-schema.js'
-import { ReadMemory } from './read-memory.js'
 import { waitForRecords } from './record-waits.js'
 
 /** Timeout for locating the partition leader and getting its response. */
@@ -62,6 +57,7 @@ interface CalledPartition extends PartitionName {
 interface PartitionCallsParts {
   readonly broker: LocalBroker
   readonly clock: Clock
+  readonly memory: ResponseMemory
   /** Waits until the local cache has all previously written metadata. */
   readonly refresh: (topic: string, options: CallOptions) => Promise<void>
 }
@@ -69,11 +65,9 @@ interface PartitionCallsParts {
 /** Routes appends and reads to partition leaders. */
 export class PartitionCalls {
   readonly #parts: PartitionCallsParts
-  readonly #readMemory: ReadMemory
 
   constructor(parts: PartitionCallsParts) {
     this.#parts = parts
-    this.#readMemory = new ReadMemory(parts.clock)
   }
 
   /**
@@ -107,13 +101,13 @@ export class PartitionCalls {
    * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `offset-out-of-range`,
    * `too-many-requests`
    */
-  read(request: ReadRequest, options: ReadCallOptions): Promise<ReadResponse> {
-    return this.#readsOf(request, options).read(options.signal)
+  read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
+    return this.#readsOf(request, options).read()
   }
 
   /** Reads until the signal aborts or the topic is deleted. Yields empty responses while idle. */
-  follow(request: ReadRequest, options: ReadCallOptions): AsyncGenerator<ReadResponse, void> {
-    return this.#readsOf(request, options).follow(options.signal)
+  follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
+    return this.#readsOf(request, options).follow()
   }
 
   /** See {@link waitForRecords}. */
@@ -125,7 +119,7 @@ export class PartitionCalls {
     return waitForRecords({ ...this.#parts, leaderOf }, request, signal)
   }
 
-  #readsOf(request: ReadRequest, options: ReadCallOptions): BudgetedReads {
+  #readsOf(request: ReadRequest, options: CallOptions): BudgetedReads {
     const called = calledBy(request)
     const askLeader: AskLeader = (attempt, waitMs) => {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
@@ -135,7 +129,7 @@ export class PartitionCalls {
       }
       return this.#askLeader(called, options, ask, waitMs)
     }
-    return new BudgetedReads(this.#readMemory, askLeader, request, options.delivery)
+    return new BudgetedReads(this.#parts.memory, askLeader, request, options)
   }
 
   /** Reads a page of batches for a backup. @throws MetastoreError `partition-leaderless` */

@@ -30,7 +30,6 @@ import type { PartitionGroups } from '../partitions/index.js'
 import { acceptLoss } from './accept-loss.js'
 import { AppendOrder } from './append-order.js'
 import { Brokers } from './brokers.js'
-import type { ReadCallOptions } from './budgeted-reads.js'
 import { Catalog } from './catalog.js'
 import { startHealer } from './healer.js'
 import type { HealthMonitor } from './health-monitor.js'
@@ -158,7 +157,7 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.read}. */
-  async read(request: ReadRequest, options: ReadCallOptions): Promise<ReadResponse> {
+  async read(request: ReadRequest, options: CallOptions): Promise<ReadResponse> {
     this.catalog.require('read', request.topic, options)
     const found = await (await this.#begin()).partitions.read(request, options)
     this.#requireStillReadable(request.topic, options)
@@ -166,10 +165,7 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.follow}. */
-  async *follow(
-    request: ReadRequest,
-    options: ReadCallOptions,
-  ): AsyncGenerator<ReadResponse, void> {
+  async *follow(request: ReadRequest, options: CallOptions): AsyncGenerator<ReadResponse, void> {
     this.catalog.require('read', request.topic, options)
     for await (const found of (await this.#begin()).partitions.follow(request, options)) {
       this.#requireStillReadable(request.topic, options)
@@ -256,7 +252,7 @@ export class Topics {
       backup: open && startMetadataBackup({ ...context, open }),
       healer: startHealer({ ...context, brokers, metadata: broker.metadata }),
       changes: new TopicChanges({ ...context, broker, brokers, catalog }),
-      partitions: new PartitionCalls({ broker, clock, refresh }),
+      partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }
   }
 

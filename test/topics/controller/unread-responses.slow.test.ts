@@ -1,12 +1,12 @@
-// Every transport must report its unsent responses to the read budget, and be able to drop them.
+// Every transport must report its unsent responses to the memory budget, and be able to drop them.
 import { once } from 'node:events'
 import { request as post } from 'node:http'
 import { connect } from 'node:http2'
 import type { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { TopicsService } from '../../../src/api/grpc/generated/services.js'
+import { UnsentResponses } from '../../../src/base/response-memory.js'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
-import { type Reader, ReadMemory } from '../../../src/topics/controller/read-memory.js'
 import { ReadRequest } from '../../../src/wire/index.js'
 import { hostKinds } from '../../support/hosts.js'
 import { serveMember } from '../../support/served-member.js'
@@ -47,9 +47,10 @@ test.each(hostKinds)('unread responses count until they are read or dropped (%s)
     replicationFactor: 1,
   })
   await client.send(TopicsService.append, { topic: 'orders', records: [Buffer.alloc(recordBytes)] })
-  const spy = vi.spyOn(ReadMemory.prototype, 'reader')
+  const spy = vi.spyOn(UnsentResponses.prototype, 'set')
   onTestFinished(() => spy.mockRestore())
-  const usedBytes = () => (spy.mock.contexts[0] as ReadMemory | undefined)?.usedBytes
+  const backlogs = () => [...new Set(spy.mock.contexts as UnsentResponses[])]
+  const usedBytes = () => backlogs().reduce((sum, { bytes }) => sum + bytes, 0)
   const poll = <T>(look: () => T) => expect.poll(look, { interval: 2 })
 
   for (const [name, open] of Object.entries(transports)) {
@@ -64,7 +65,7 @@ test.each(hostKinds)('unread responses count until they are read or dropped (%s)
           expect(usedBytes(), `${name} ${method}`).toBeGreaterThan(recordBytes / 2)
         }
         if (ending === 'cancel') response.destroy()
-        if (ending === 'reset') (spy.mock.results.at(-1) as { value: Reader }).value.reset()
+        if (ending === 'reset') backlogs().at(-1)?.discard()
         response.resume()
         if (ending === 'reset') await poll(() => response.closed).toBe(true)
         await poll(usedBytes).toBe(0)
