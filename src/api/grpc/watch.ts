@@ -1,12 +1,17 @@
 import type { CancelSignal } from '../../base/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors.js'
+import { nextTurn } from '../../base/timers.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
+import { clientOf } from '../../net/rpc/client-id.js'
 import { type ResponseSink, type Route, stream } from '../../net/rpc/method.js'
 import type { Store } from '../../store/store.js'
 import { SharingWatchResponse, type WatchRequest, type WatchResponse } from '../../wire/index.js'
 import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
 import { PacedSink } from './call-options.js'
 import { WatchService } from './generated/services.js'
+
+/** A client that reconnects sends all of its create requests at once. */
+const requestsPerTurn = 64
 
 /** etcdserverpb.Watch. */
 export function watchRoutes(store: Store): Route[] {
@@ -28,13 +33,16 @@ async function watch(
   context: CallContext,
 ): Promise<void> {
   const paced = new PacedSink(sink, context.signal)
-  const watches = store.watch(paced, { caller: context.caller })
+  const { caller, peer } = context
+  const watches = store.watch(paced, { caller, client: clientOf(peer, caller.user) })
+  let served = 0
   paced.onDrain(() => watches.drained())
   try {
     for await (const request of requests) {
       serve(watches, request)
       // Create and cancel responses ignore backpressure, so pause reading requests instead.
       await paced.ready()
+      if (++served % requestsPerTurn === 0) await nextTurn()
     }
     await aborted(context.signal)
   } finally {
