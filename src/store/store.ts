@@ -356,7 +356,10 @@ export interface Store {
   readonly health: { read(): Promise<void>; write(): Promise<void> }
   readonly history: StoreHistory
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
-  watch(sink: WatchSink, options?: { readonly caller?: Caller }): WatchStream
+  watch(
+    sink: WatchSink,
+    options?: { readonly caller?: Caller; readonly client?: ClientId },
+  ): WatchStream
   watchStatus(): WatchStatus
   /**
    * Transfers leadership to a voter, and resolves when it has become the leader.
