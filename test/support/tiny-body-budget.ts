@@ -2,7 +2,7 @@ import { FairBudget } from '../../src/base/fair-budget.js'
 import { BodyBudget } from '../../src/net/rpc/body-budget.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
 
-export function tinyBodyBudget(bytes: number, maxUnreservedBytes = 1_000_000) {
+export function tinyBodyBudget(bytes: number, maxUnreservedBytes = 10_000_000) {
   const clock = new SimulatedClock()
   const budget = new BodyBudget({ memory: new FairBudget(bytes), clock, maxUnreservedBytes })
   return { budget, clock }

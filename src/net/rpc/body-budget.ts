@@ -25,6 +25,11 @@ const mediumBytes = 65 * 1024
 const checkIntervalMs = 250
 /** A sender that delivers less per check has stalled. */
 const minProgressBytes = 32 * 1024
+/**
+ * If a stalled sender's message might get dropped for lack of room, it keeps its reservation for
+ * this many checks while it is silent or slow. It may only be short of CPU time.
+ */
+const patience = { silentChecks: 8, slowChecks: 40 }
 /** A request that runs longer, such as a campaign, waits for other clients and must not block them. */
 const maxRunningMs = 10_000
 
@@ -108,6 +113,13 @@ export class BodyBudget {
     }
   }
 
+  /** Whether `bytes` more, and the rest of all stalled messages, can arrive without a reservation. */
+  hasUnreservedRoom(bytes: number): boolean {
+    let total = this.#unreservedBytes + bytes
+    for (const body of this.stalled) total += body.missingBytes
+    return total <= this.options.maxUnreservedBytes
+  }
+
   /** Looks for stalled senders for as long as any body waits. */
   watchProgress(): void {
     if (this.waiting.size === 0) {
@@ -144,6 +156,9 @@ export class RequestBody {
   #unreservedBytes = 0
   /** The buffered bytes at the last check. */
   #checkedBytes: number | undefined
+  #silentChecks = 0
+  #slowChecks = 0
+  #messageBytes = 0
   #startedMs = 0
 
   constructor(budget: BodyBudget, owner: BodyOwner) {
@@ -154,6 +169,10 @@ export class RequestBody {
 
   get unreservedBytes(): number {
     return this.#unreservedBytes
+  }
+
+  get missingBytes(): number {
+    return Math.max(0, this.#messageBytes - this.#bufferedBytes)
   }
 
   /** Records how many bytes the transport now holds. May drop any body, including this one. */
@@ -173,6 +192,7 @@ export class RequestBody {
     if (state === 'receiving' || (state === 'stalled' && !isComplete)) return true
     if (this.#owner.client === undefined && bytes <= mediumBytes) return true
     this.#release()
+    this.#messageBytes = bytes
     void this.#reserve(bytes, isComplete || bytes <= mediumBytes ? 0 : bytes)
     return this.#state === 'receiving'
   }
@@ -213,7 +233,12 @@ export class RequestBody {
     const progressBytes = this.#bufferedBytes - (this.#checkedBytes ?? Number.NEGATIVE_INFINITY)
     this.#checkedBytes = this.#bufferedBytes
     // On a slow link, admitting more of the same connection's messages would not help.
-    if (progressBytes >= (memory.waitingCount > 0 ? minProgressBytes : 1)) return
+    const isSlow = progressBytes < (memory.waitingCount > 0 ? minProgressBytes : 1)
+    this.#slowChecks = isSlow ? this.#slowChecks + 1 : 0
+    this.#silentChecks = progressBytes === 0 ? this.#silentChecks + 1 : 0
+    const isOverdue =
+      this.#silentChecks >= patience.silentChecks || this.#slowChecks >= patience.slowChecks
+    if (!isSlow || !(isOverdue || this.#budget.hasUnreservedRoom(this.#messageBytes))) return
     this.#release()
     this.#state = 'stalled'
     this.#budget.stalled.add(this)

@@ -46,6 +46,16 @@ test('a running request keeps its memory for up to 10 s', async () => {
   expect(events).toEqual(['b'])
 })
 
+test('a stalled sender gets 2 s if its message would not fit without a reservation', async () => {
+  const { clock, events, open } = setUp()
+  open('a', 30)
+  open('b', 10)
+  await clock.advance(2000)
+  expect(events).toEqual([])
+  await clock.advance(300)
+  expect(events).toEqual(['b'])
+})
+
 test('at the bound, unauthenticated, stalled and then the heaviest senders are dropped', async () => {
   const { clock, events, open } = setUp()
   open('a', 30)
