@@ -13,7 +13,7 @@ const progressBytes = 16 * 1024
  * Socket buffers and flow control make a slow reader's progress visible only in bursts. One that
  * has continued after a pause of `pauseMs` is given `slowStallMs`.
  */
-const pauseMs = 500
+const pauseMs = 2_500
 const slowStallMs = 30_000
 /** An admitted stream skips the queue for this long, so that it is not held to one response. */
 const turnMs = 1_000

@@ -44,6 +44,6 @@ export function needsConfirmation(groups: PartitionGroups, groupId: bigint): boo
   return groups.status(groupId)?.isRetired !== true
 }
 
-export function bytesOf(records: readonly Buffer[]): number {
+function bytesOf(records: readonly Buffer[]): number {
   return records.reduce((sum, record) => sum + record.length, 0)
 }
