@@ -6,7 +6,7 @@ import { type ClientId, FairQueue, type Ticket } from '../../base/fair-queue.js'
 export const memberClient: ClientId = 'member'
 
 /** A new write waits for the disk behind all writes in flight, so they are kept few. */
-const windowBytes = 2 * 1024 * 1024
+const windowBytes = 1024 * 1024
 const smallWriteBytes = 16 * 1024
 /** What small writes may add to a full window, or to congested storage. */
 const reserveBytes = 4 * 1024 * 1024

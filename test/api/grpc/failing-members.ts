@@ -1,4 +1,5 @@
 import { Metadata } from '@grpc/grpc-js'
+import { vi } from 'vitest'
 import {
   HealthService,
   KvService,
@@ -7,12 +8,13 @@ import {
   MaintenanceService,
   WatchService,
 } from '../../../src/api/grpc/generated/services.js'
-import { systemClock } from '../../../src/base/clock.js'
+import { MetastoreError } from '../../../src/base/errors.js'
 import {
   type FileHandle,
   type FileSystem,
   systemFileSystem,
 } from '../../../src/base/file-system.js'
+import { PendingRequests } from '../../../src/consensus/driver/pending-requests.js'
 import { ReplaceableLevelEngine } from '../../../src/store/engine/index.js'
 import {
   AlarmAction,
@@ -169,41 +171,19 @@ export const failingMembers: Record<string, (host: HostKind) => Promise<Failure[
     ])
   },
   'too many requests': async (host) => {
-    let letGo = () => {}
-    const held = new Promise<void>((resolve) => {
-      letGo = resolve
-    })
-    let slow = false
-    const createDatabase = databaseWith(async (proceed) => {
-      if (slow) await held
-      await proceed()
-    })
-    await using folder = await temporaryFolder('errors')
-    const engine = await ReplaceableLevelEngine.open({
-      folder: folder.path,
-      maxOverlayBytes: 10_000,
-      createDatabase,
-    })
-    let skippedMs = 0
-    const clock = { ...systemClock, nowMs: () => systemClock.nowMs() + skippedMs }
-    await using member = await serveStore({ host, engine, clock })
+    await using member = await serveStore({ host })
+    // Stands in for 100,000 waiting writes.
+    const full = vi.spyOn(PendingRequests.prototype, 'admissionError')
+    full.mockReturnValue(new MetastoreError('too-many-requests'))
     try {
-      slow = true
-      await member.client.call(KvService.put, { ...put, value: Buffer.alloc(20_000) })
-      const calls = [putting({}), deleting({ key }), compacting(1), granting({ ttl: 60 })]
-      let refused: Failure[] | undefined
-      const rejections = all(member, calls).then((failures) => {
-        refused = failures
-      })
-      // Waiting writes are rejected after five seconds.
-      await waitFor('the rejections', () => {
-        skippedMs += 100
-        return refused !== undefined
-      })
-      await rejections
-      return refused ?? []
+      return await all(member, [
+        putting({}),
+        deleting({ key }),
+        compacting(1),
+        granting({ ttl: 60 }),
+      ])
     } finally {
-      letGo()
+      full.mockRestore()
     }
   },
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../src/consensus/driver/write-throttle.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
 
-const mebibyte = 1024 * 1024
+const megabyte = 1_000_000
 
 function setUp(maxCount = 10_000) {
   const storage = { congested: false, failure: undefined as MetastoreError | undefined }
@@ -33,8 +33,8 @@ function setUp(maxCount = 10_000) {
 
 test("a small write passes another client's large writes, but not its own client's", () => {
   const { write, finish, names } = setUp()
-  const first = write('a1', mebibyte)
-  for (const name of ['a2', 'a3']) write(name, mebibyte)
+  const first = write('a1', megabyte)
+  for (const name of ['a2', 'a3']) write(name, megabyte)
   write('a4', 10)
   write('b1', 10)
   expect(names()).toEqual(['a1', 'a2', 'b1'])
@@ -57,7 +57,7 @@ test('congested storage admits 4 MiB of small writes, and the rest once it catch
   storage.congested = true
   for (let count = 0; count < 256; count++) finish(write('a', 16 * 1024))
   write('b', 10)
-  write('c', mebibyte)
+  write('c', megabyte)
   await clock.advance(100)
   expect(names()).toHaveLength(256)
   storage.congested = false
@@ -68,7 +68,7 @@ test('congested storage admits 4 MiB of small writes, and the rest once it catch
 test('writes that wait for failed storage are rejected', async () => {
   const { storage, clock, write, errors } = setUp()
   storage.congested = true
-  write('a', mebibyte)
+  write('a', megabyte)
   storage.failure = new MetastoreError('no-space')
   await clock.advance(5)
   expect(errors).toEqual(['no-space'])
