@@ -36,7 +36,8 @@ test('writes wait for a lagging engine to catch up, but reads do not', async () 
     expect(accepted).toBeLessThanOrEqual(maxOverlayBytes / valueBytes + 1)
     const answered: string[] = []
     const writes = {
-      put: store.put({ key: Buffer.from('another') }),
+      // Too large for the reserve of small writes, which wait behind it because they have the same client.
+      put: store.put({ key: Buffer.from('another'), value: Buffer.alloc(2 * valueBytes) }),
       deleteRange: store.deleteRange({ key: Buffer.from('key 0') }),
       compact: store.compact({ revision: 2 }),
       leaseGrant: store.leaseGrant({ ttl: 60 }),
@@ -65,7 +66,9 @@ test('closing the store rejects waiting writes', async () => {
   for (let index = 0; !engine.congested; index++) {
     await store.put({ key: Buffer.from(`key ${index}`), value: Buffer.alloc(valueBytes) })
   }
-  const waiting = rejection(store.put({ key: Buffer.from('late') }))
+  const waiting = rejection(
+    store.put({ key: Buffer.from('late'), value: Buffer.alloc(2 * valueBytes) }),
+  )
   const closed = store.close()
   expect(await waiting).toBe('server-stopped')
   gate.letAllThrough()

@@ -23,7 +23,7 @@ test('the web UI allows only its own scripts and cannot be framed', async () => 
 test('the HTML contains the navigation, so it renders before scripts load', async () => {
   const { text } = await server.get('/')
   const links = text.matchAll(/<a href="#\/(\w*)">/g)
-  const pages = ['', 'keys', 'changes', 'leases', 'topics', 'users']
+  const pages = ['', 'keys', 'changes', 'leases', 'topics', 'top', 'users']
   expect([...links].map(([, name]) => name)).toEqual(pages)
 })
 
