@@ -68,15 +68,16 @@ describe('an embedded server', () => {
       warn: (message, fields) => lines.push([message, fields]),
     }
     const server = await create({ ...options, quotaBytes: 1500, logger })
+    const hint = expect.stringContaining('metastore top')
     expect(lines).toEqual([
       [
         'storage quota exceeded; writes are rejected until space is freed',
-        { quotaBytes: 1500, quotaUsedBytes: 2000 },
+        { quotaBytes: 1500, quotaUsedBytes: 2000, hint },
       ],
     ])
     await expect(put(server, 'c', '')).rejects.toMatchObject({ code: 'no-space' })
     const alarms = [`memberID:${server.store.header().memberId} alarm:NOSPACE`]
-    expect(lines.at(-1)).toEqual(['alarms are active; writes are rejected', { alarms }])
+    expect(lines.at(-1)).toEqual(['alarms are active; writes are rejected', { alarms, hint }])
     await server.store.deleteRange({ key: 'a' })
     await server.store.compact({ revision: 4 })
     await put(server, 'c', '')

@@ -72,7 +72,8 @@ describe('write status codes', () => {
     const others = unaryPaths.filter((path) => !isWrite(path)).map((path) => path.split('/')[2])
     expect(others.sort().join(' ')).toBe(
       'AuthStatus Authenticate Campaign Changes Check DescribeQuorum DescribeTopic Diff ExportRecords ' +
-        'GetClusterStatus GetRaftStatus Hash HashKV Info Leader LeaseLeases LeaseTimeToLive Leased List List ' +
+        'GetClientActivity GetClusterStatus GetPrefixSizes GetRaftStatus ' +
+        'Hash HashKV Info Leader LeaseLeases LeaseTimeToLive Leased List List ' +
         'ListBrokers ListReassignments ListTopics Lock MemberList Page Range Read Resolve RoleGet RoleList ' +
         'Search Status UserGet UserList Wait',
     )

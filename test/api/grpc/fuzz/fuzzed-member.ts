@@ -1,4 +1,5 @@
-import { errorMapping, memberServices } from '../../../../src/api/grpc/index.js'
+import { activityRoute } from '../../../../src/api/grpc/cluster-activity.js'
+import { ActivityLog, errorMapping, memberServices } from '../../../../src/api/grpc/index.js'
 import { silentLogger } from '../../../../src/base/logger.js'
 import type { CallStatus } from '../../../../src/net/rpc/call-context.js'
 import type { CallStarter, Host, WebHandler } from '../../../../src/net/rpc/host.js'
@@ -102,8 +103,20 @@ export class FuzzedMember implements AsyncDisposable {
       with: () => logger,
     }
     const versions = { api: '3.7.1', storage: '3.7.0' }
+    const { routes, interceptors } = memberServices({
+      store,
+      versions,
+      clock,
+      electionTimeoutMs: 1000,
+    })
+    // Nothing is counted, because a message and its canonical form differ in size.
+    const activities = {
+      activity: new ActivityLog(clock),
+      askActivity: () => Promise.reject(new Error('no peers')),
+    }
     const options = {
-      ...memberServices({ store, versions, clock, electionTimeoutMs: 1000 }),
+      routes: [...routes, activityRoute(store, clock, activities)],
+      interceptors,
       errorToStatus: errorMapping(logger),
       maxReceiveBytes: 2 * 1024 * 1024,
       maxConcurrentStreams: 1000,
